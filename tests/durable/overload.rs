@@ -410,6 +410,20 @@ async fn waiting_grain_keeps_its_other_messages_in_order() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn waiting_grain_can_be_stopped() {
+    let fixture = Fixture::start().await;
+    for key in 0..3003 {
+        fixture.counter(key).add().tell().unwrap();
+    }
+    fixture.counter(3000).stop();
+    fixture.counter(3001).drain();
+    fixture.counter(3002).kill();
+    pass(60).await;
+    assert_eq!(fixture.handled(), 3002);
+    assert_eq!(fixture.node.grains().count(), 3000);
+}
+
+#[tokio::test(start_paused = true)]
 async fn send_waits_for_the_store() {
     let fixture = Fixture::start().await;
     for key in 0..12_000 {

@@ -279,12 +279,12 @@ fn calls_that_race_with_evictions_are_handled_once() {
 #[test]
 fn policy_keeps_grains_with_something_to_lose() {
     run(policy(0).grain::<Counter>(), async |node| {
-        let topic = node.system().topic::<u64>("prices").unwrap();
+        let (subscribed, subscription) = tokio::sync::oneshot::channel();
         let idler = node.system().spawn(Idler).await.unwrap();
         script(node, 0, |ctx| ctx.timer("t").after(HOUR, |me| me.add())).await;
-        let prices = topic.clone();
         script(node, 1, move |ctx| {
-            prices.subscribe(ctx.this().as_actor_ref()).unwrap();
+            let this = ctx.this().as_actor_ref().recipient::<u64>();
+            drop(subscribed.send(ctx.system().events().subscribe_actor(this)));
         })
         .await;
         let watched = idler.clone();
@@ -305,10 +305,7 @@ fn policy_keeps_grains_with_something_to_lose() {
         assert_eq!(evictions(node, "policy"), 1.0);
 
         script(node, 0, |ctx| ctx.cancel_timers()).await;
-        script(node, 1, move |ctx| {
-            assert!(topic.unsubscribe(ctx.this().as_actor_ref()));
-        })
-        .await;
+        subscription.await.unwrap().cancel();
         idler.stop();
         script(node, 3, |ctx| ctx.become_(CounterState::Open)).await;
         pass(20 * SECOND).await;

@@ -18,6 +18,7 @@ mod placement;
 mod processes;
 mod register;
 mod seeds;
+mod subscribers;
 mod transactions;
 
 const SECOND: Duration = Duration::from_secs(1);

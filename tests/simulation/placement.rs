@@ -158,6 +158,25 @@ fn stateless_workers_are_local_and_grow_to_their_limit() {
 }
 
 #[test]
+fn stop_reaches_every_stateless_worker() {
+    let mut sim = Simulation::new(seed(), 3, |node, builder| {
+        builder
+            .roles((node < 2).then_some("worker"))
+            .grain_kind(places(node).role("worker").stateless(4))
+    });
+    sim.start_all();
+    // The last node does not host the kind.
+    for from in [0, 2] {
+        call(&mut sim, 0, vec![1; 20]);
+        call(&mut sim, 1, [vec![1; 20], vec![2]].concat());
+        assert_eq!(counts(&sim), [4, 5, 0]);
+        sim.run_on(from, |node| async move { node.grain::<Place>(1).stop() });
+        sim.run_for(SECOND);
+        assert_eq!(counts(&sim), [0, 1, 0]);
+    }
+}
+
+#[test]
 fn rebalancing_is_rate_limited_except_for_called_grains() {
     let mut sim = Simulation::new(seed(), 2, |node, builder| {
         builder

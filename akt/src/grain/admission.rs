@@ -17,7 +17,7 @@ use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
-use crate::actor::{Protocol, SendFault, StoreError, StoreErrorKind};
+use crate::actor::{Protocol, SendFault, StopKind, StoreError, StoreErrorKind};
 use crate::base::time::{self, Instant};
 use crate::grain::activation::{Fault, Parcel};
 use crate::grain::entry::Entry;
@@ -30,6 +30,8 @@ use crate::grain::spec::{Grain, kind_of};
 #[derive(Default)]
 pub(super) struct EntryAdmission {
     is_queued: AtomicBool,
+    /// The grain was asked to stop while its calls were held.
+    has_deferred_stop: AtomicBool,
     /// While the grain's mailbox is overloaded, how long the last call waited in it, in milliseconds.
     mailbox_delay: AtomicU32,
     /// Counts a new activation from its creation until it takes this permit for its load.
@@ -281,6 +283,31 @@ impl<G: Grain> Host<G> {
 }
 
 impl<G: Grain> Entry<G> {
+    /// Stops a grain that has no activation yet. Its next activation handles the held calls and then
+    /// stops, except that a kill fails those of a queued grain.
+    pub(super) fn stop_held(&self, how: StopKind) {
+        if how == StopKind::Kill && self.admission.dequeue() {
+            return self.reject(&SendFault::Stopped);
+        }
+        if self.slot.held() > 0 || self.slot.is_running() {
+            let flag = &self.admission.has_deferred_stop;
+            flag.store(true, Ordering::Release);
+            // The activation may have started, and checked the flag, before it was set.
+            if self.slot.is_running() {
+                self.apply_deferred_stop();
+            }
+        }
+    }
+
+    pub(super) fn apply_deferred_stop(&self) {
+        let flag = &self.admission.has_deferred_stop;
+        if flag.swap(false, Ordering::AcqRel)
+            && let Some(live) = self.slot.close()
+        {
+            live.end(StopKind::Drain);
+        }
+    }
+
     /// Lets a handoff forward a queued grain's calls without waiting for its turn.
     pub(super) fn release_queued(&self) {
         if self.admission.is_queued.load(Ordering::Acquire)

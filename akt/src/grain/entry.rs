@@ -188,8 +188,9 @@ impl<G: Grain> AnyEntry for Entry<G> {
     }
 
     fn stop(&self, how: StopKind) {
-        if let Some(live) = self.slot.end() {
-            live.end(how);
+        match self.slot.end() {
+            Some(live) => live.end(how),
+            None => self.stop_held(how),
         }
     }
 
@@ -197,8 +198,10 @@ impl<G: Grain> AnyEntry for Entry<G> {
         if let Some(live) = self.slot.close() {
             self.is_moving.store(true, Ordering::Relaxed);
             live.end(how);
-        } else if how != StopKind::Drain {
-            self.stop(how);
+        } else if how != StopKind::Drain
+            && let Some(live) = self.slot.end()
+        {
+            live.end(how);
         }
         // A grain is queued under the slot's lock, so one that `close` missed is seen here.
         self.release_queued();

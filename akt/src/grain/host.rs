@@ -50,6 +50,10 @@ const MIN_SWEEP_INTERVAL: Duration = Duration::from_millis(10);
 pub(super) trait AnyHost: Any + Send + Sync {
     fn name(&self) -> &'static str;
 
+    fn kind_id(&self) -> u64;
+
+    fn router(&self) -> &Router;
+
     #[cfg(feature = "persistence")]
     fn is_durable(&self) -> bool;
 
@@ -69,6 +73,15 @@ pub(super) trait AnyHost: Any + Send + Sync {
 
     /// Activates the singletons that this node owns.
     fn start_singletons(self: Arc<Self>);
+
+    /// Activates a grain without calling it. This does nothing if another node owns it.
+    fn start(self: Arc<Self>, key: &[u8]);
+
+    /// Deactivates a grain on whichever nodes it runs.
+    fn stop(&self, key: &[u8], how: StopKind);
+
+    /// Stops the grain's activations on this node. Returns `false` if it has no entry here.
+    fn stop_here(&self, key: &[u8], how: StopKind) -> bool;
 
     /// Passivates the grains that have been idle for too long.
     fn sweep(&self) -> BoxFuture<'_, ()>;
@@ -427,7 +440,8 @@ impl<G: Grain> Host<G> {
         );
         self.changed(entry.hash).notify_waiters();
         match aftermath {
-            Aftermath::Activated | Aftermath::Removed => {}
+            Aftermath::Activated => entry.apply_deferred_stop(),
+            Aftermath::Removed => {}
             Aftermath::Held => return is_queued,
             Aftermath::Stranded(fault, parcels) => {
                 let fault = fault.into();
@@ -512,6 +526,31 @@ impl<G: Grain> AnyHost for Host<G> {
         }
     }
 
+    fn start(self: Arc<Self>, key: &[u8]) {
+        if let Ok(entry) = self.entry_for(key) {
+            drop(self.offer(&entry, Parcel::Activate));
+        }
+    }
+
+    fn stop(&self, key: &[u8], how: StopKind) {
+        let was_here = self.stop_here(key, how);
+        if self.is_stateless() {
+            self.router.stop_on_other_hosts(self.kind_id(), key, how);
+        } else if !was_here {
+            self.router.stop(self.kind_id(), key, how);
+        }
+    }
+
+    fn stop_here(&self, key: &[u8], how: StopKind) -> bool {
+        let directories = std::iter::once(self).chain(self.workers.iter().map(|host| &**host));
+        let mut was_here = false;
+        for entry in directories.filter_map(|host| host.entry(key)) {
+            entry.stop(how);
+            was_here = true;
+        }
+        was_here
+    }
+
     #[cfg(feature = "persistence")]
     fn is_durable(&self) -> bool {
         G::DURABILITY.is_some()
@@ -529,6 +568,14 @@ impl<G: Grain> AnyHost for Host<G> {
 
     fn name(&self) -> &'static str {
         kind_of::<G>().text
+    }
+
+    fn kind_id(&self) -> u64 {
+        kind_of::<G>().id
+    }
+
+    fn router(&self) -> &Router {
+        &self.router
     }
 
     fn active(&self) -> usize {

@@ -98,7 +98,7 @@ impl<G: Grain> GrainKind<G> {
     /// Limits the active grains of this kind on each node, by evicting the least recently used.
     ///
     /// Eviction is an early passivation: the stop hook runs and no message is lost, but state that
-    /// is not durable, timers and subscriptions end with the activation.
+    /// is not durable, timers and watches end with the activation.
     ///
     /// The limit never delays or refuses a call. It is exceeded while the other grains are
     /// singletons, are busy, have children, have paused passivation, or were
@@ -112,7 +112,7 @@ impl<G: Grain> GrainKind<G> {
     /// the system's [`Eviction`](crate::system::Eviction) policy apply to this kind.
     ///
     /// By default, they evict only grains that lose nothing by it: durable ones without
-    /// `#[transient]` fields, timers, subscriptions, watches or a behavior state. With `true`, they
+    /// `#[transient]` fields, timers, watches, watchers or a behavior state. With `true`, they
     /// evict the same grains as [`max_active`](Self::max_active), and with `false`, none.
     pub fn evictable(mut self, is_evictable: bool) -> Self {
         self.is_evictable = Some(is_evictable);

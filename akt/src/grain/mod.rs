@@ -31,6 +31,7 @@ mod durable;
 mod entry;
 mod eviction;
 mod explain;
+mod follow;
 mod handle;
 mod handoff;
 mod host;

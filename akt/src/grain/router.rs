@@ -61,14 +61,24 @@ impl Router {
         let known = self
             .owner(kind, hash_of(kind, key))
             .filter(|_| self.coordinator.view().is_joined);
-        let owner = known.unwrap_or_else(guess);
-        if let Some(remote) = self.remote().filter(|_| owner != self.coordinator.me) {
+        self.stop_on(known.unwrap_or_else(guess), kind, key, how);
+    }
+
+    /// Deactivates a stateless worker, which can be active on every host of its kind.
+    pub(super) fn stop_on_other_hosts(&self, kind: u64, key: &[u8], how: StopKind) {
+        for host in self.coordinator.view().layout.hosts_of(kind) {
+            self.stop_on(host, kind, key, how);
+        }
+    }
+
+    fn stop_on(&self, node: NodeId, kind: u64, key: &[u8], how: StopKind) {
+        if let Some(remote) = self.remote().filter(|_| node != self.coordinator.me) {
             let request = Request::Stop {
                 kind,
                 key: key.to_vec(),
                 how: how.code(),
             };
-            drop(remote.grain_control(owner, Some((kind, key)), &request.encode()));
+            drop(remote.grain_control(node, Some((kind, key)), &request.encode()));
         }
     }
 

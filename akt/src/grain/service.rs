@@ -141,6 +141,7 @@ impl Service {
                 handoff::run_rounds(Arc::clone(&service)),
             ));
             super::client::serve_topology(remote, weak());
+            super::follow::serve(remote, weak());
             let draining = weak();
             let leaving = weak();
             cluster.before_leave(Box::pin(async move {
@@ -299,8 +300,8 @@ impl Service {
             call.hops = call.hops.max(FOREIGN_HOPS - 1);
         } else if call.method == STOP {
             let how = StopKind::from_code(call.fingerprint);
-            match self.entry(kind, key) {
-                Some(entry) => entry.stop(how),
+            match &host {
+                Some(host) => host.stop(key, how),
                 None => self.router.stop(kind, key, how),
             }
             return None;

@@ -15,8 +15,9 @@ use crate::actor::{ActorPath, ActorRef, AnyRef, RefTarget, SendFault, StopKind, 
 use crate::grain::activation::Parcel;
 use crate::grain::client::{ClientTarget, Gateway, Members};
 use crate::grain::entry::Entry;
+use crate::grain::follow::follow;
 use crate::grain::handoff::AnyEntry;
-use crate::grain::host::Host;
+use crate::grain::host::{AnyHost, Host};
 use crate::grain::router::grain;
 use crate::grain::service::host_of;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
@@ -264,6 +265,18 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
             .or_else(|| self.find()?.activation())
     }
 
+    fn grain_identity(&self) -> Option<u64> {
+        // Each activation of a stateless worker is a subscriber of its own.
+        let is_unique = self.origin.is_some() && !self.host.get()?.is_stateless();
+        is_unique.then(|| self.hash())
+    }
+
+    fn follow_grain(&self) -> Option<BoxFuture<'static, ()>> {
+        self.grain_identity()?;
+        let (host, bytes) = self.host_and_key().ok()?;
+        Some(Box::pin(follow(Arc::clone(host) as _, bytes.clone())))
+    }
+
     fn activations(&self) -> Option<Arc<dyn Activations>> {
         let entry = self.entry.get()?;
         Some(if entry.is_removed() {
@@ -308,10 +321,7 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
 
     fn stop(&self, how: StopKind) {
         if let Ok((host, bytes)) = self.host_and_key() {
-            match host.find(bytes) {
-                Some(entry) => entry.stop(how),
-                None => host.router.stop(kind_of::<G>().id, bytes.as_slice(), how),
-            }
+            host.stop(bytes.as_slice(), how);
         }
     }
 }

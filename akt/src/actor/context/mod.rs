@@ -523,7 +523,8 @@ impl<A: Actor> Ctx<A> {
     /// Returns a reference to this actor. Requires a `&mut Ctx<Self>`.
     ///
     /// In a grain, calls through the reference reactivate the grain and follow it to other nodes.
-    /// Death watch, subscriptions and metrics refer to the current activation.
+    /// Topics and group routers keep the grain after it is passivated. Death watch, metrics, repeating
+    /// schedules and other subscriptions refer to the current activation.
     #[must_use]
     #[allow(unsafe_code)]
     pub fn this(&self) -> A::Ref {

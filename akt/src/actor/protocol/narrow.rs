@@ -403,6 +403,14 @@ where
         self.actor.local_recipient()
     }
 
+    fn grain_identity(&self) -> Option<u64> {
+        self.actor.grain_identity()
+    }
+
+    fn follow_grain(&self) -> Option<BoxFuture<'static, ()>> {
+        self.actor.follow_grain()
+    }
+
     fn has_admission_control(&self) -> bool {
         self.actor.has_admission_control()
     }

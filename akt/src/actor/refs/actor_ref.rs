@@ -395,6 +395,31 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
+    /// See [`RefTarget::grain_identity`].
+    pub(crate) fn grain_identity(&self) -> Option<u64> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => port.grain_identity(),
+        }
+    }
+
+    /// See [`RefTarget::follow_grain`].
+    pub(crate) fn follow_grain(&self) -> Option<BoxFuture<'static, ()>> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => port.follow_grain(),
+        }
+    }
+
+    /// Identifies the target in a topic or a router: whether it is local, and its ID. All references
+    /// to a grain have the same key, whichever activation created them.
+    pub(crate) fn member_key(&self) -> (bool, u64) {
+        match self.grain_identity() {
+            Some(grain) => (false, grain),
+            None => (self.is_local(), self.uid()),
+        }
+    }
+
     /// Returns the message and the options of its handler, translating a protocol message to find
     /// them.
     pub(in crate::actor) fn manner_of(&self, message: P) -> (P, HandlerOptions) {

@@ -27,6 +27,7 @@ trait Tell<M>: Send + Sync {
     fn path(&self) -> ActorPath;
     fn key(&self) -> (bool, u64);
     fn ended(&self) -> Option<Ended>;
+    fn follow_grain(&self) -> Option<Ended>;
 }
 
 fn unwrapped<M, P: Accepts<M>>(message: P) -> M {
@@ -60,13 +61,17 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
     }
 
     fn key(&self) -> (bool, u64) {
-        (self.is_local(), self.uid())
+        self.member_key()
     }
 
     fn ended(&self) -> Option<Ended> {
         // The watch begins at once, so that a subscribed grain is never evicted as unwatched.
         let terminated = self.local()?.terminated();
         Some(Box::pin(async move { drop(terminated.await) }))
+    }
+
+    fn follow_grain(&self) -> Option<Ended> {
+        Self::follow_grain(self)
     }
 }
 
@@ -90,7 +95,7 @@ impl<M: Send + 'static> Recipient<M> {
         self.target.offer(message)
     }
 
-    /// Returns the actor's identity: whether it is local, and its incarnation.
+    /// See [`ActorRef::member_key`].
     pub(crate) fn key(&self) -> (bool, u64) {
         self.target.key()
     }
@@ -98,6 +103,11 @@ impl<M: Send + 'static> Recipient<M> {
     /// Returns a future for the actor's termination, or `None` if it is not local.
     pub(crate) fn ended(&self) -> Option<Ended> {
         self.target.ended()
+    }
+
+    /// Like [`Recipient::ended`], but a grain's `ctx.this()` lasts until the grain leaves this node.
+    pub(crate) fn left(&self) -> Option<Ended> {
+        self.target.follow_grain().or_else(|| self.ended())
     }
 
     /// Returns the actor's path.

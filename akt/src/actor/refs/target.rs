@@ -84,6 +84,19 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
+    /// For a grain's `ctx.this()`, returns the identity of the other references to the grain.
+    #[doc(hidden)]
+    fn grain_identity(&self) -> Option<u64> {
+        None
+    }
+
+    /// For a grain's `ctx.this()`, returns a future that completes when the grain has moved to
+    /// another node, and then activates it there.
+    #[doc(hidden)]
+    fn follow_grain(&self) -> Option<BoxFuture<'static, ()>> {
+        None
+    }
+
     /// Returns the source of handler options.
     #[doc(hidden)]
     fn options_source(&self) -> OptionsSource<'_, P> {

@@ -84,6 +84,8 @@ pub(in crate::grain) struct Coordinator {
     pub(in crate::grain) hosting: Hosting,
     pub(super) state: Mutex<State>,
     pub(super) progress: watch::Sender<Progress>,
+    /// Notifies only of new epochs, for the many tasks that rounds do not concern.
+    epochs: watch::Sender<u64>,
     /// The number of rounds started.
     pub(super) rounds: AtomicU64,
     pub(super) round_wanted: Notify,
@@ -111,6 +113,7 @@ impl Coordinator {
                 retired: Vec::new(),
             }),
             progress: watch::Sender::default(),
+            epochs: watch::Sender::default(),
             rounds: AtomicU64::new(0),
             round_wanted: Notify::new(),
             resolving: Mutex::default(),
@@ -294,6 +297,8 @@ impl Coordinator {
         state.retired.push(Arc::downgrade(&old));
         self.progress
             .send_if_modified(|progress| std::mem::replace(&mut progress.epoch, epoch) != epoch);
+        self.epochs
+            .send_if_modified(|latest| std::mem::replace(latest, epoch) != epoch);
     }
 
     /// Stops coordinating, so that no call waits for a round after the service has shut down.
@@ -336,7 +341,8 @@ impl Coordinator {
     }
 
     pub(in crate::grain) async fn changed(&self, epoch: u64) {
-        self.reached(|progress| progress.epoch != epoch).await;
+        // `self` owns the sender, so this cannot fail.
+        let _ = self.epochs.subscribe().wait_for(|it| *it != epoch).await;
     }
 
     pub(super) async fn reached(&self, condition: impl FnMut(&Progress) -> bool) {
@@ -345,7 +351,11 @@ impl Coordinator {
     }
 
     /// Runs `work`, and cancels it if `epoch` ends first.
-    pub(super) async fn during<F: Future>(&self, epoch: u64, work: F) -> Option<F::Output> {
+    pub(in crate::grain) async fn during<F: Future>(
+        &self,
+        epoch: u64,
+        work: F,
+    ) -> Option<F::Output> {
         tokio::select! {
             biased;
             () = self.reached(|progress| progress.epoch > epoch) => None,

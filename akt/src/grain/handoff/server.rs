@@ -47,13 +47,25 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
         #[cfg(not(feature = "persistence"))]
         Request::Store => respond(call, &Response::Done),
         Request::Stop { kind, key, how } => {
-            match service.entry(kind, &key) {
-                Some(entry) if how == Request::DISCARD => entry.discard(),
-                Some(entry) => entry.stop(StopKind::from_code(how)),
-                None => {}
+            if how != Request::DISCARD {
+                stop(&service, from, kind, &key, StopKind::from_code(how));
+            } else if let Some(entry) = service.entry(kind, &key) {
+                entry.discard();
             }
             respond(call, &Response::Done);
         }
+    }
+}
+
+fn stop(service: &Service, from: NodeId, kind: u64, key: &[u8], how: StopKind) {
+    let Some(host) = service.any_host(kind) else {
+        return;
+    };
+    host.stop_here(key, how);
+    // A host of a stateless worker asks all others itself. Any other node asks only one.
+    let view = service.coordinator().view();
+    if view.layout.local.contains_key(&kind) && !view.layout.hosts_of(kind).any(|it| it == from) {
+        host.router().stop_on_other_hosts(kind, key, how);
     }
 }
 

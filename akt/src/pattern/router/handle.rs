@@ -155,7 +155,7 @@ impl<A: Actor> Router<A, Group> {
             self.core.events.publish(RouterEvent::Added {
                 router: self.core.path.clone(),
                 routee: new.path(),
-                uid: actor.uid(),
+                uid: key.1,
             });
             self.watch(&new);
             return Ok(true);
@@ -181,7 +181,7 @@ impl<A: Actor> Router<A, Group> {
 
     /// Removes a routee when it terminates, and skips it while its node is unreachable.
     fn watch(&self, routee: &Arc<Routee<A::Protocol>>) {
-        if !routee.actor.is_local() && !routee.actor.is_remote_actor() {
+        if routee.local_uid().is_none() && !routee.actor.is_remote_actor() {
             return;
         }
         let actor = routee.actor.clone();

@@ -35,7 +35,8 @@ pub(super) struct Routee<P> {
 
 impl<P: Protocol> Routee<P> {
     pub(super) fn new(actor: ActorRef<P>, seed: u64) -> Self {
-        let local = actor.local();
+        // A grain outlives the activation that added it.
+        let local = actor.local().filter(|_| actor.grain_identity().is_none());
         Self {
             actor,
             local,
@@ -80,6 +81,11 @@ impl<P: Protocol> Routee<P> {
         Ok(())
     }
 
+    /// Returns `true` for a local actor, and for a grain's `ctx.this()`.
+    pub(super) fn is_local(&self) -> bool {
+        self.local.is_some() || self.actor.grain_identity().is_some()
+    }
+
     /// Returns the incarnation if the routee is a local actor.
     pub(super) fn local_uid(&self) -> Option<u64> {
         self.local.as_ref().map(AnyRef::uid)
@@ -99,8 +105,13 @@ impl<P: Protocol> Routee<P> {
 
     /// Returns the load of queued and running messages, if known.
     pub(super) fn load(&self) -> Option<Load> {
-        let local = self.local.as_ref()?;
-        Some(Load::new(local.mailbox_len(), local.is_busy()))
+        let load = |actor: &AnyRef| Load::new(actor.mailbox_len(), actor.is_busy());
+        if let Some(local) = &self.local {
+            return Some(load(local));
+        }
+        self.actor.grain_identity()?;
+        let activation = self.actor.local_recipient();
+        Some(activation.as_ref().map_or(Load::new(0, Some(false)), load))
     }
 
     /// Registers a task to abort when this routee is dropped.
@@ -121,7 +132,7 @@ impl<P> Drop for Routee<P> {
 
 /// Returns an actor's identity.
 pub(super) fn key<P: Protocol>(actor: &ActorRef<P>) -> (bool, u64) {
-    (actor.is_local(), actor.uid())
+    actor.member_key()
 }
 
 /// Several routees.

@@ -276,7 +276,7 @@ impl<P: Protocol + Send> Target<P> {
         // Whether the message can be sent to non-local routees.
         let mut travels = true;
         for routee in places.filter_map(|place| routees.get(place)) {
-            if !travels && routee.local_uid().is_none() {
+            if !travels && !routee.is_local() {
                 continue;
             }
             let unsent = match routee.offer(message) {

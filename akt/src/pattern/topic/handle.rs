@@ -9,7 +9,7 @@ use crate::actor::meter::Measure;
 use crate::actor::{
     Accepts, ActorPath, ActorRef, DeadLetter, DeadLetterReason, Recipient, SendFault,
 };
-use crate::pattern::topic::members::{Key, Ring, Sent, Subject, Subscriber};
+use crate::pattern::topic::members::{Ring, Sent, Subject, Subscriber};
 use crate::pattern::topic::name::Pattern;
 use crate::pattern::topic::registry::{Inner, Registry, TopicError, Topics};
 use crate::pattern::topic::relay::{Audience, Relay};
@@ -48,10 +48,6 @@ impl ActorSystem {
     pub fn topic_names<M: Clone + Send + 'static>(&self) -> Vec<String> {
         Topics::of::<M>(self).names()
     }
-}
-
-fn key<P: Accepts<M>, M>(actor: &ActorRef<P>) -> Key {
-    (actor.is_local(), actor.uid())
 }
 
 /// A named publish-subscribe topic for messages of type `M`.
@@ -226,6 +222,10 @@ impl<M: Clone + Send + 'static> Topic<M> {
 
     /// Subscribes an actor until it unsubscribes or terminates. Subscribing again has no effect.
     ///
+    /// A grain's `ctx.this()` stays subscribed after passivation, and a message reactivates it. If the
+    /// grain moves, the subscription ends and the grain is activated on its new node, so subscribe in
+    /// the start hook.
+    ///
     /// # Errors
     ///
     /// Fails if there are [too many](crate::base::limits::TOPIC_SUBSCRIBERS) subscribers or the
@@ -267,7 +267,8 @@ impl<M: Clone + Send + 'static> Topic<M> {
     ///
     /// Pattern subscriptions and messages already in its mailbox are unaffected.
     pub fn unsubscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> bool {
-        self.registry.remove(&self.subject(), key(actor), |_| true)
+        self.registry
+            .remove(&self.subject(), actor.member_key(), |_| true)
     }
 
     /// Like [`unsubscribe`](Self::unsubscribe), but takes a type-erased recipient.
@@ -397,7 +398,8 @@ impl<M: Clone + Send + 'static> TopicPattern<M> {
 
     /// Unsubscribes an actor from this pattern. Returns `false` if it was not subscribed.
     pub fn unsubscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> bool {
-        self.registry.remove(&self.subject(), key(actor), |_| true)
+        self.registry
+            .remove(&self.subject(), actor.member_key(), |_| true)
     }
 
     /// Like [`unsubscribe`](Self::unsubscribe), but takes a type-erased recipient.

@@ -290,7 +290,8 @@ impl<M: Send + 'static> Registry<M> {
             return Err(TopicError::NameInvalid(group.to_owned()));
         }
         let id = self.next.fetch_add(1, Ordering::Relaxed);
-        let ended = recipient.ended();
+        // A grain that subscribes again on its next node must not get a second copy from this one.
+        let ended = recipient.left();
         let subscriber = Arc::new(Subscriber::new(
             id,
             subject.clone(),

@@ -102,7 +102,7 @@ impl Turn {
 
     /// Returns `true` if the runtime keeps something that the next activation would not have.
     fn has_runtime_state(&mut self) -> bool {
-        // A subscription watches its subscriber, so it counts as a watcher.
+        // An event subscription watches its subscriber, so it counts as a watcher.
         self.extras_if_any()
             .is_some_and(|extras| extras.watchers.has_waiting())
             || self.engine().state != 0

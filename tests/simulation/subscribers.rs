@@ -1,0 +1,130 @@
+//! Grains that put `ctx.this()` in a topic or a group router.
+
+use akt::grain::GrainKind;
+use akt::pattern::router::Router;
+use akt::prelude::*;
+use akt::testkit::sim::Simulation;
+use akt_tests::support::Log;
+
+use crate::{SECOND, seed};
+
+const KEYS: u64 = 40;
+
+#[grain(key = u64, factory, idle = "2s")]
+struct Listener(Log);
+
+#[handlers]
+impl Listener {
+    #[on(start)]
+    fn start(&self, ctx: &Ctx<Self>) {
+        let news = ctx.system().topic::<u64>("news").unwrap();
+        news.subscribe(ctx.this().as_actor_ref()).unwrap();
+    }
+
+    #[handler(message)]
+    pub fn on_news(&self, _number: u64, ctx: &Ctx<Self>) {
+        self.0.add(ctx.key().to_string());
+    }
+
+    #[handler]
+    pub fn unsubscribe(&self, ctx: &Ctx<Self>) -> bool {
+        let news = ctx.system().topic::<u64>("news").unwrap();
+        news.unsubscribe(ctx.this().as_actor_ref())
+    }
+
+    #[handler]
+    pub fn this(&self, ctx: &Ctx<Self>) -> ListenerRef {
+        ctx.this()
+    }
+}
+
+/// Starts the first of two nodes, and activates every listener.
+fn listeners(log: &Log) -> Simulation {
+    let log = log.clone();
+    let mut sim = Simulation::new(seed(), 2, move |_, node| {
+        let log = log.clone();
+        node.seeds(["10.0.0.1:7000"])
+            .grain_kind(GrainKind::new(move |_| Listener(log.clone())))
+    });
+    sim.start(0);
+    sim.run_on(0, |node| async move {
+        for key in 0..KEYS {
+            node.grain::<Listener>(key).this().await.unwrap();
+        }
+    });
+    sim
+}
+
+fn passivate(sim: &mut Simulation) {
+    sim.run_until("all grains are passivated", |sim| {
+        let nodes = (0..2).filter_map(|node| sim.node(node));
+        nodes.map(|node| node.grains().count()).sum::<usize>() == 0
+    });
+}
+
+/// Publishes on a node's local topic, and returns the number of subscribers.
+fn publish(sim: &mut Simulation, node: usize) -> u64 {
+    let published = sim.run_on(node, |node| async move {
+        node.system().topic::<u64>("news").unwrap().publish(1)
+    });
+    sim.run_for(SECOND / 2);
+    published.taken as u64
+}
+
+fn assert_each_got(log: &Log, count: usize) {
+    let all = log.all();
+    for key in (0..KEYS).map(|key| key.to_string()) {
+        let got = all.iter().filter(|entry| **entry == key).count();
+        assert_eq!(got, count, "grain {key}");
+    }
+}
+
+#[test]
+fn subscription_outlives_passivation() {
+    let log = Log::default();
+    let mut sim = listeners(&log);
+    for _ in 0..3 {
+        assert_eq!(publish(&mut sim, 0), KEYS);
+        passivate(&mut sim);
+    }
+    assert_each_got(&log, 3);
+    let unsubscribe = |node: akt::Node| node.grain::<Listener>(0).unsubscribe().into_future();
+    assert_eq!(sim.run_on(0, unsubscribe), Ok(true));
+    assert_eq!(publish(&mut sim, 0), KEYS - 1);
+}
+
+#[test]
+fn passivated_subscriber_moves_without_a_second_copy() {
+    let log = Log::default();
+    let mut sim = listeners(&log);
+    passivate(&mut sim);
+    sim.start_all();
+    sim.run_for(SECOND);
+    let moved = publish(&mut sim, 1);
+    assert!(moved > 0);
+    assert_eq!(publish(&mut sim, 0), KEYS - moved);
+    assert_each_got(&log, 1);
+
+    passivate(&mut sim);
+    sim.shutdown(1);
+    sim.run_for(10 * SECOND);
+    assert_eq!(publish(&mut sim, 0), KEYS);
+    assert_each_got(&log, 2);
+}
+
+#[test]
+fn group_router_keeps_a_passivated_grain() {
+    let mut sim = listeners(&Log::default());
+    let group = sim.run_on(0, |node| async move {
+        let group = Router::<Listener, _>::group(node.system()).build();
+        let this = node.grain::<Listener>(0).this().await.unwrap();
+        assert!(group.add(&this).unwrap());
+        group
+    });
+    passivate(&mut sim);
+    sim.run_on(0, |_| async move {
+        let this = group.this().await.unwrap();
+        assert!(!group.add(&this).unwrap());
+        assert!(group.remove(&this));
+    });
+}
