@@ -7,7 +7,7 @@ use akt::actor::SendFault;
 use akt::datacenter::{DatacenterConfig, InMemory, Record, StaticList};
 use akt::grain::GrainKind;
 use akt::prelude::*;
-use akt::remote::OperationError;
+use akt::remote::{OperationError, Transport};
 use akt_tests::harness::Network;
 
 use crate::fixtures::*;
@@ -229,4 +229,22 @@ async fn member_without_a_datacenter_does_not_take_a_foreign_grain_for_its_own()
     let error = own.echo(foreign).await.unwrap_err().to_string();
     assert!(error.contains("a `Node` with a `datacenter`"), "{error}");
     assert_eq!(own.echo(own.clone()).await.unwrap(), own);
+}
+
+#[tokio::test]
+async fn datacenters_and_clients_connect_over_tcp() {
+    let plane = plane();
+    let node = |name| builder(name, &plane).transport(Transport::Tcp);
+    let (eu, us) = pair(node("eu"), node("us")).await;
+    let foreign = all(&eu).get("us").grain::<Counter>(1);
+    assert_eq!(foreign.add().await.unwrap(), at("us", 1));
+
+    let client = Client::builder("shop")
+        .contacts([us.cluster().local_node().addr])
+        .identity(Identity::development_client(PHRASE, "web").unwrap())
+        .transport(Transport::Tcp);
+    let client = within(client.start()).await.unwrap();
+    assert_eq!(client.grain::<Counter>(1).add().await.unwrap(), at("us", 2));
+    // This grain's home is the other datacenter.
+    assert_eq!(client.grain::<Account>(0).add().await.unwrap(), at("eu", 1));
 }

@@ -1,6 +1,7 @@
 //! Deploys and faults, with each node in its own process.
 //!
-//! `DEPLOY_RESTARTS` and `DEPLOY_JOINS` lengthen the rolling deploy.
+//! `DEPLOY_RESTARTS` and `DEPLOY_JOINS` lengthen the rolling deploy, and `DEPLOY_CALLS` the steady load.
+//! `.ci/network` runs the tests of TCP on faulty networks.
 #![cfg(unix)]
 
 mod node;
@@ -27,17 +28,68 @@ fn run(harness: &mut Harness, nodes: &[usize], command: &str) {
 fn three_nodes(env: &[(&'static str, &'static str)]) -> Harness {
     let mut harness = Harness::new(node::run);
     harness.env = env.to_vec();
+    start_three(harness)
+}
+
+fn three_nodes_over_tcp() -> Harness {
+    let mut harness = Harness::new(node::run);
+    harness.use_tcp(3 + setting("DEPLOY_JOINS", 2));
+    start_three(harness)
+}
+
+fn start_three(mut harness: Harness) -> Harness {
     (0..3).for_each(|node| start_loaded(&mut harness, node));
     run(&mut harness, &[0, 1, 2], "members 3");
     harness
 }
 
+fn setting(name: &str, default: usize) -> usize {
+    std::env::var(name).map_or(default, |value| value.parse().unwrap())
+}
+
 #[test]
 fn rolling_restarts_and_joins_lose_nothing() {
-    let mut harness = three_nodes(&[]);
-    let setting =
-        |name, default| std::env::var(name).map_or(default, |value| value.parse().unwrap());
-    for restart in 0..setting("DEPLOY_RESTARTS", 6) {
+    rolling_deploy(three_nodes(&[]), 6);
+}
+
+#[test]
+fn rolling_restarts_over_tcp_lose_nothing() {
+    rolling_deploy(three_nodes_over_tcp(), 3);
+}
+
+#[test]
+fn steady_load_over_tcp_marks_nobody_down() {
+    let mut harness = three_nodes_over_tcp();
+    for _ in 0..setting("DEPLOY_CALLS", 600) / 600 {
+        harness.wait_for_acks(600);
+    }
+    run(&mut harness, &[0, 1, 2], "idle");
+    let history = &harness.history;
+    let count = |text| [0, 1, 2].map(|node| history.count(node, text));
+    let latency = [50, 99, 100].map(|percent| history.latency(percent, |_| true));
+    println!("p50, p99, max = {latency:?}");
+    println!("suspicions: {:?}", count("event Suspected"));
+    history.assert_nothing_lost();
+    assert_eq!(count("event Up"), [3; 3]);
+    assert_eq!(count("event Down"), [0; 3]);
+}
+
+#[test]
+fn unanswered_join_suggests_tcp() {
+    let mut harness = Harness::new(node::run);
+    harness.use_tcp(2);
+    harness.start(0);
+    harness.env = vec![("AKT_JOIN_TIMEOUT", "500ms")];
+    harness.spawn(1);
+    harness.expect(1, "set AKT_TRANSPORT=tcp");
+    harness.wait_for_exit(1);
+    harness.env = vec![("AKT_TRANSPORT", "tcp")];
+    harness.start(1);
+    run(&mut harness, &[0, 1], "members 2");
+}
+
+fn rolling_deploy(mut harness: Harness, restarts: usize) {
+    for restart in 0..setting("DEPLOY_RESTARTS", restarts) {
         harness.terminate(restart % 3);
         start_loaded(&mut harness, restart % 3);
     }
@@ -153,6 +205,7 @@ fn bad_environment_variable_is_named() {
         ("AKT_DOWN_AFTER", "6"),
         ("AKT_GOSSIP_INTERVAL", "fast"),
         ("AKT_LEASE", "6s"),
+        ("AKT_TRANSPORT", "sctp"),
         ("AKT_JOIN_TIMEOUT", "0s"),
         ("AKT_TLS_CA", "missing.pem"),
     ] {

@@ -93,6 +93,12 @@ pub async fn run(folder: &Path) {
         Err(error) => return println!("{error}"),
     };
     println!("ready");
+    let mut events = node.cluster().events();
+    tokio::spawn(async move {
+        while let Some(event) = events.recv().await {
+            println!("event {event:?}");
+        }
+    });
 
     let (sender, commands) = mpsc::channel(16);
     std::thread::spawn(move || {

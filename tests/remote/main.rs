@@ -20,6 +20,7 @@ mod processes;
 mod protobuf;
 mod room;
 mod security;
+mod tcp;
 mod versions;
 mod watch;
 

@@ -384,6 +384,13 @@ pub const REMOTE_CONTEXT_BYTES: usize = 64 * 1024;
 /// The default limit on concurrent incoming handshakes.
 pub const REMOTE_HANDSHAKES: usize = 1024;
 
+/// The bytes of packets that may wait for one TCP connection. Further packets are dropped, which
+/// makes QUIC slow down and retransmit them.
+pub const REMOTE_TCP_SEND_BYTES: usize = 512 * 1024;
+
+/// The packets from all TCP connections that may wait for QUIC. At the limit, reading pauses.
+pub const REMOTE_TCP_RECEIVE_PACKETS: usize = 512;
+
 /// The default limit on the connections of clients.
 pub const REMOTE_CLIENTS: usize = 4096;
 

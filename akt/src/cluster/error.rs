@@ -11,7 +11,7 @@ use thiserror::Error;
 pub enum JoinError {
     /// No seed responded before the deadline.
     #[error(
-        "no seed responded within {within:?}, tried {tried:?}; check that one of them is running with the same cluster id and identity"
+        "no seed responded within {within:?}, tried {tried:?}; check that one of them is running with the same cluster id, identity and transport. If the network blocks UDP, set AKT_TRANSPORT=tcp on every node"
     )]
     NoSeedAnswered {
         /// The seeds, without this node itself.
@@ -50,7 +50,7 @@ pub enum JoinError {
     },
     /// No cluster was found, and too few nodes were waiting to form one.
     #[error(
-        "no cluster found at {tried:?}, and only {found} of the {needed} nodes needed to form one are running; start more, or set `expected_size`"
+        "no cluster found at {tried:?}, and only {found} of the {needed} nodes needed to form one are running; start more, or set `expected_size`. If they are running and the network blocks UDP, set AKT_TRANSPORT=tcp on every node"
     )]
     NoMajority {
         /// The number of waiting nodes that count toward the majority.

@@ -12,7 +12,9 @@ use crate::grain::{Grain, GrainKind, GrainSpec, Grains, GrainsBuilder};
 use crate::node::Node;
 use crate::node::error::{NodeError, invalid};
 use crate::node::settings::{Address, Settings};
-use crate::remote::{ActorKind, Identity, Remote, RemoteBuilder, RemoteError, Spawnable};
+use crate::remote::{
+    ActorKind, Identity, Remote, RemoteBuilder, RemoteError, Spawnable, Transport,
+};
 use crate::system::{ActorSystem, ActorSystemBuilder};
 
 type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
@@ -25,6 +27,7 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// |---|---|
 /// | `AKT_LISTEN` | [`listen`](Self::listen) |
 /// | `AKT_ADVERTISE` | [`advertise`](Self::advertise) |
+/// | `AKT_TRANSPORT` | [`transport`](Self::transport): `udp`, `tcp`, `udp+tcp` or `tcp+udp` |
 /// | `AKT_SEEDS` | [`seeds`](Self::seeds), separated by commas |
 /// | `AKT_EXPECTED_SIZE` | [`expected_size`](Self::expected_size) |
 /// | `AKT_DATA_DIR` | [`data_dir`](Self::data_dir) |
@@ -82,7 +85,7 @@ impl NodeBuilder {
         }
     }
 
-    /// Sets the UDP address to listen on, as `host:port`.
+    /// Sets the address to listen on, as `host:port`.
     ///
     /// Without it, the node runs its grains in this process and needs no socket or identity.
     pub fn listen(mut self, addr: impl ToString) -> Self {
@@ -94,6 +97,11 @@ impl NodeBuilder {
     pub fn advertise(mut self, addr: impl ToString) -> Self {
         self.settings.advertise = Some(Address::new("advertise", addr));
         self
+    }
+
+    /// Selects UDP, which is the default, or TCP for networks that do not carry UDP.
+    pub fn transport(self, transport: Transport) -> Self {
+        self.remote(|remote| remote.transport(transport))
     }
 
     /// Sets the nodes to join through, as `host:port`. Names are resolved continuously.
@@ -339,6 +347,9 @@ async fn join(
     remote = remote.bind(listen.checked()?);
     if let Some(advertise) = &settings.advertise {
         remote = remote.advertise(advertise.checked()?);
+    }
+    if let Some(transport) = settings.transport {
+        remote = remote.transport(transport);
     }
     if let Some(identity) = &settings.identity {
         remote = remote.identity(identity.clone());

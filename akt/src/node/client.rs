@@ -17,7 +17,7 @@ use crate::node::builder::ShutdownOnDrop;
 use crate::node::error::{NodeError, invalid};
 use crate::remote::{
     Identity, LookupError, NAMED, OperationError, Remote, RemoteBuilder, RemoteSpawn, Spawnable,
-    dns, untyped_reference,
+    Transport, dns, untyped_reference,
 };
 use crate::system::{ActorSystem, ShutdownReport};
 
@@ -68,6 +68,11 @@ impl ClientBuilder {
     /// Sets the certificates for mutual TLS. Required.
     pub fn identity(self, identity: Identity) -> Self {
         self.remote(|remote| remote.identity(identity))
+    }
+
+    /// Selects UDP, which is the default, or TCP. The members must accept it.
+    pub fn transport(self, transport: Transport) -> Self {
+        self.remote(|remote| remote.transport(transport))
     }
 
     /// Sets the balancing strategy. Defaults to round-robin.

@@ -1,13 +1,15 @@
 //! The settings that `AKT_*` environment variables can override.
 
 use std::env::{self, VarError};
+use std::fmt::Display;
+use std::str::FromStr;
 use std::time::Duration;
 
 use crate::base::limits;
 use crate::cluster::check_app_version;
 use crate::cluster::control::LeaseLength;
 use crate::node::error::{NodeError, invalid};
-use crate::remote::Identity;
+use crate::remote::{Identity, Transport};
 
 /// A `host:port` and the setting that it came from.
 #[derive(Debug, Clone)]
@@ -39,6 +41,7 @@ impl Address {
 pub(super) struct Settings {
     pub(super) listen: Option<Address>,
     pub(super) advertise: Option<Address>,
+    pub(super) transport: Option<Transport>,
     pub(super) seeds: Vec<Address>,
     pub(super) identity: Option<Identity>,
     pub(super) node_name: Option<String>,
@@ -95,14 +98,12 @@ impl Settings {
         Ok(Self {
             listen: address("AKT_LISTEN")?.or(self.listen),
             advertise: address("AKT_ADVERTISE")?.or(self.advertise),
+            transport: parsed("AKT_TRANSPORT")?,
             seeds: seeds.unwrap_or(self.seeds),
             app_version,
             roles: var("AKT_ROLES")?,
             data_dir: var("AKT_DATA_DIR")?,
-            expected_size: var("AKT_EXPECTED_SIZE")?
-                .map(|size| size.parse())
-                .transpose()
-                .map_err(|error| invalid("AKT_EXPECTED_SIZE", error))?,
+            expected_size: parsed("AKT_EXPECTED_SIZE")?,
             identity,
             node_name: node_name.or(self.node_name),
             join_timeout: duration("AKT_JOIN_TIMEOUT")?.or(self.join_timeout),
@@ -121,6 +122,11 @@ pub(super) fn var(name: &'static str) -> Result<Option<String>, NodeError> {
         Err(VarError::NotPresent) => Ok(None),
         Err(VarError::NotUnicode(_)) => Err(invalid(name, "not valid UTF-8")),
     }
+}
+
+fn parsed<T: FromStr<Err: Display>>(name: &'static str) -> Result<Option<T>, NodeError> {
+    let value = var(name)?.map(|text| text.parse::<T>()).transpose();
+    value.map_err(|error| invalid(name, error))
 }
 
 fn duration(name: &'static str) -> Result<Option<Duration>, NodeError> {

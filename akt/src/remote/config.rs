@@ -18,9 +18,9 @@ use crate::remote::peer::backlog;
 use crate::remote::proto::association::Bounds;
 use crate::remote::proto::compression::Compression;
 use crate::remote::proto::handshake::{FEATURES, Hello, Terms, VERSIONS, format_id};
-use crate::remote::quic::endpoint::{QuicEndpoint, Transport};
+use crate::remote::quic::endpoint::{QuicEndpoint, Settings};
 use crate::remote::refs::actor::CoreExtension;
-use crate::remote::{Identity, NodeId, Remote, RemoteError, dns};
+use crate::remote::{Identity, NodeId, Remote, RemoteError, Transport, dns};
 use crate::system::{ActorSystem, Phase};
 
 /// Longest cluster id in bytes.
@@ -77,7 +77,7 @@ impl RemoteBuilder {
         }
     }
 
-    /// Sets the UDP address to listen on, as `host:port`. Port 0 selects a free port.
+    /// Sets the address to listen on, as `host:port`. Port 0 selects a free port.
     pub fn bind(mut self, addr: impl ToString) -> Self {
         self.bind = Some(addr.to_string());
         self
@@ -87,6 +87,12 @@ impl RemoteBuilder {
     /// means the bound port.
     pub fn advertise(mut self, addr: impl ToString) -> Self {
         self.advertise = Some(addr.to_string());
+        self
+    }
+
+    /// Selects UDP, which is the default, or TCP.
+    pub fn transport(mut self, transport: Transport) -> Self {
+        self.options.transport = transport;
         self
     }
 
@@ -268,14 +274,9 @@ impl RemoteBuilder {
             Some(host) => Some(parse(host).await?),
             None => None,
         };
-        let transport = Transport {
-            idle_timeout: self.options.idle_timeout,
-            keep_alive: self.options.keep_alive,
-            is_client: self.is_client,
-        };
-        let endpoint = QuicEndpoint::bind(bind, advertise, &identity, transport)?;
+        let settings = self.options.endpoint(self.is_client);
+        let endpoint = QuicEndpoint::bind(bind, advertise, &identity, settings)?;
         let bound = endpoint
-            .endpoint
             .local_addr()
             .map_err(|source| RemoteError::Bind { addr: bind, source })?;
         let mut addr = advertise.unwrap_or(bound);
@@ -367,6 +368,7 @@ async fn parse(addr: &str) -> Result<SocketAddr, RemoteError> {
 /// A node's limits and timeouts.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Options {
+    transport: Transport,
     pub(crate) lanes: usize,
     pub(crate) message_bytes: usize,
     pub(crate) queue_bytes: usize,
@@ -388,6 +390,7 @@ pub(crate) struct Options {
 impl Default for Options {
     fn default() -> Self {
         Self {
+            transport: Transport::default(),
             lanes: limits::REMOTE_LANES,
             message_bytes: limits::REMOTE_MESSAGE_BYTES,
             queue_bytes: limits::REMOTE_QUEUE_BYTES,
@@ -439,6 +442,17 @@ impl Options {
         check("queue_bytes", self.queue_bytes, 1, usize::MAX)?;
         check("queue_frames", self.queue_frames, 1, usize::MAX)?;
         check("pending_asks", self.pending_asks, 1, u32::MAX as usize)
+    }
+
+    fn endpoint(&self, is_client: bool) -> Settings {
+        Settings {
+            transport: self.transport,
+            idle_timeout: self.idle_timeout,
+            keep_alive: self.keep_alive,
+            dial_timeout: self.dial_timeout,
+            max_handshakes: self.max_handshakes,
+            is_client,
+        }
     }
 
     pub(crate) fn bounds(&self) -> Bounds {

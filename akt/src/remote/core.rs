@@ -168,7 +168,7 @@ impl Core {
             system,
         });
         core.system.on_published(&core);
-        task::spawn(Arc::clone(&core).accept(endpoint.endpoint, endpoint.unfinished));
+        core.listen(&endpoint);
         task::spawn(Arc::clone(&core).keep_time());
         task::spawn(Arc::clone(&core).reload_certificates());
         core

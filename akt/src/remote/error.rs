@@ -26,7 +26,7 @@ pub enum RemoteError {
     Unspecified(SocketAddr),
     /// The socket could not be bound.
     #[error(
-        "cannot listen on udp {addr}: port in use or permission denied; choose another port, or 0 for a free one"
+        "cannot listen on {addr}: port in use or permission denied; choose another port, or 0 for a free one"
     )]
     Bind {
         /// The address.

@@ -41,6 +41,7 @@ mod stats;
 mod streams;
 #[cfg(test)]
 mod tests;
+mod transport;
 
 pub(crate) use self::core::InboundGrain;
 pub use authorize::{PeerCertificate, Permissions};
@@ -69,3 +70,4 @@ pub(crate) use refs::actor::{read_address, system as reference_system, write_ref
 pub(crate) use refs::grain::{NAMED, STOP, hash_of, stop_call, unread_path, untyped_reference};
 pub(crate) use refs::qualified::{QUALIFIED, qualify, unqualify};
 pub use stats::RemoteStats;
+pub use transport::{ParseTransportError, Transport};

@@ -1,6 +1,8 @@
-//! akt: an actor, an `available` grain and a `strict` grain on the other node of a cluster.
+//! akt: an actor, an `available` grain and a `strict` grain on the other node of a cluster. The
+//! column `tcp` is the actor over TCP.
 
 use akt::prelude::*;
+use akt::remote::Transport;
 
 use crate::workloads::{Caller, measure, serve_at};
 
@@ -42,7 +44,12 @@ sink!(Available, AvailableRef, grain(key = u64));
 sink!(Strict, StrictRef, grain(key = u64, consistency = strict));
 
 pub async fn run(target: String, server: Option<String>) {
+    let transport = match target.as_str() {
+        "tcp" => Transport::Tcp,
+        _ => Transport::Udp,
+    };
     let builder = akt::Node::builder("bench")
+        .transport(transport)
         .listen("127.0.0.1:0")
         .identity(Identity::development("a phrase for benches").unwrap());
     let Some(server) = server else {

@@ -8,6 +8,7 @@ mod network;
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
+use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -33,6 +34,8 @@ pub struct Harness {
     pub env: Vec<(&'static str, &'static str)>,
     processes: BTreeMap<usize, Child>,
     network: Network,
+    /// If the nodes use TCP, their addresses. The relay carries only UDP, so they bypass it.
+    direct: Vec<SocketAddr>,
     folder: PathBuf,
     sender: Sender<(usize, String)>,
     output: Receiver<(usize, String)>,
@@ -57,10 +60,30 @@ impl Harness {
             env: Vec::new(),
             processes: BTreeMap::new(),
             network: Network::default(),
+            direct: Vec::new(),
             folder,
             sender,
             output,
             _exclusive: exclusive,
+        }
+    }
+
+    /// Makes up to `nodes` nodes use TCP. Network faults then have no effect.
+    pub fn use_tcp(&mut self, nodes: usize) {
+        // Below the ephemeral range, so that no connection takes the port of a restarting node.
+        let first = 20_000 + (std::process::id() % 100) as u16 * 100;
+        let all = (first..32_000).map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
+        let free = all.filter(|addr| TcpListener::bind(addr).is_ok());
+        self.direct = free.take(nodes).collect();
+        self.env.push(("AKT_TRANSPORT", "tcp"));
+    }
+
+    /// Returns the addresses that `node` listens on and advertises.
+    fn addresses(&self, node: usize) -> (SocketAddr, SocketAddr) {
+        if self.direct.is_empty() {
+            self.network.addresses(node)
+        } else {
+            (self.direct[node], self.direct[node])
         }
     }
 
@@ -72,14 +95,14 @@ impl Harness {
 
     /// Starts a node without waiting for it.
     pub fn spawn(&mut self, node: usize) {
-        let (listen, advertise) = self.network.addresses(node);
+        let (listen, advertise) = self.addresses(node);
         let mut child = Command::new(env::current_exe().unwrap())
             .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
             .arg("--include-ignored")
             .env(FOLDER, &self.folder)
             .env("AKT_LISTEN", listen.to_string())
             .env("AKT_ADVERTISE", advertise.to_string())
-            .env("AKT_SEEDS", self.network.addresses(0).1.to_string())
+            .env("AKT_SEEDS", self.addr(0).to_string())
             .env("AKT_DEV_SECRET", "harness")
             .envs(self.env.iter().copied())
             .stdin(Stdio::piped())
@@ -143,8 +166,8 @@ impl Harness {
     }
 
     /// Returns the address that `node` advertises.
-    pub fn addr(&self, node: usize) -> std::net::SocketAddr {
-        self.network.addresses(node).1
+    pub fn addr(&self, node: usize) -> SocketAddr {
+        self.addresses(node).1
     }
 
     pub fn heal(&self) {

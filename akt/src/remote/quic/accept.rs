@@ -7,7 +7,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::base::panic::contain;
 use crate::base::time;
-use crate::dispatch::task;
+use crate::dispatch::task::{self, TaskHandle};
 use crate::remote::authorize::{PeerCertificate, Permissions};
 use crate::remote::config::Options;
 use crate::remote::core::Core;
@@ -18,7 +18,7 @@ use crate::remote::proto::handshake::{Refusal, RefusalReason};
 use crate::remote::proto::link::Ticket;
 use crate::remote::quic::abandoned::{Handshake, Unfinished};
 use crate::remote::quic::connection::Established;
-use crate::remote::quic::endpoint::{CLOSE_CODE, why_of};
+use crate::remote::quic::endpoint::{CLOSE_CODE, Port, QuicEndpoint, why_of};
 use crate::remote::quic::{connection, handshake};
 
 struct Capacity {
@@ -30,11 +30,8 @@ struct Capacity {
 type Admitted = (Arc<Peer>, Ticket, OwnedSemaphorePermit);
 
 impl Core {
-    pub(in crate::remote) async fn accept(
-        self: Arc<Self>,
-        endpoint: quinn::Endpoint,
-        unfinished: Unfinished,
-    ) {
+    /// Starts to accept connections on each of the endpoint's ports, with shared limits.
+    pub(in crate::remote) fn listen(self: &Arc<Self>, endpoint: &QuicEndpoint) {
         let limit = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
         let Options {
             max_handshakes,
@@ -47,7 +44,15 @@ impl Core {
             nodes: limit(max_nodes),
             clients: limit(max_clients),
         });
-        while let Some(incoming) = endpoint.accept().await {
+        for port in endpoint.ports().cloned() {
+            let unfinished = endpoint.unfinished.clone();
+            task::spawn(Arc::clone(self).accept(port, unfinished, Arc::clone(&capacity)));
+        }
+    }
+
+    async fn accept(self: Arc<Self>, port: Port, unfinished: Unfinished, capacity: Arc<Capacity>) {
+        let max_handshakes = self.options.max_handshakes;
+        while let Some(incoming) = port.endpoint.accept().await {
             // Packets with a forged source address can take only half of the handshakes.
             if capacity.handshakes.available_permits() <= max_handshakes / 2
                 && !incoming.remote_address_validated()
@@ -67,12 +72,17 @@ impl Core {
             let core = Arc::clone(&self);
             let capacity = Arc::clone(&capacity);
             let handshake = unfinished.begin();
+            let tcp = port.tcp.clone();
             task::spawn(async move {
                 let addr = incoming.remote_address();
                 let accepted = core.handshake(incoming, handshake, &capacity).await;
                 drop(permit);
                 match accepted {
                     Ok(((peer, ticket, _permit), opened)) => {
+                        let _link = tcp.map(|tcp| {
+                            let link = tcp.keep_open(opened.connection.clone(), peer.addr);
+                            TaskHandle::new(&task::spawn(link))
+                        });
                         connection::run(core, peer, ticket, opened).await
                     }
                     Err(why) => core.log_refusal(addr, &why),

@@ -1,11 +1,12 @@
 //! QUIC endpoint configuration and error mapping.
 
+use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::select;
+use futures_util::future::{join_all, select};
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{
     ClientConfig, ConnectionError, Endpoint, EndpointConfig, IdleTimeout, MtuDiscoveryConfig,
@@ -14,12 +15,13 @@ use quinn::{
 use rustls::AlertDescription;
 
 use crate::base::{limits, time};
-use crate::remote::RemoteError;
 use crate::remote::proto::association::Why;
 use crate::remote::proto::handshake::{Refusal, RefusalReason};
 use crate::remote::quic::abandoned::Unfinished;
 use crate::remote::quic::identity::{Identity, IdentityError};
 use crate::remote::quic::socket::{MAX_UDP_PAYLOAD, Socket, SocketEnd};
+use crate::remote::quic::tcp::{self, Tcp, TcpSocket};
+use crate::remote::{RemoteError, Transport};
 
 /// The ALPN identifier. It changes only if older nodes could not even refuse the handshake
 /// correctly.
@@ -42,25 +44,40 @@ const FIRST_CRYPTO_ERROR: u64 = 0x100;
 pub(crate) const CLOSE_CODE: VarInt = VarInt::from_u32(1);
 /// The close reason sent on shutdown.
 const GOODBYE: &[u8] = b"the node is shutting down";
+/// How often a node on port 0 looks for a port that is free for both TCP and UDP.
+const BIND_ATTEMPTS: usize = 16;
 
-/// Transport settings.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Transport {
+pub(crate) struct Settings {
+    pub(crate) transport: Transport,
     pub(crate) idle_timeout: Duration,
     pub(crate) keep_alive: Duration,
+    pub(crate) dial_timeout: Duration,
+    pub(crate) max_handshakes: usize,
     /// The endpoint accepts no connections.
     pub(crate) is_client: bool,
 }
 
-/// The socket, ready to dial and to be dialed.
+/// One socket and its quinn endpoint.
+#[derive(Debug, Clone)]
+pub(crate) struct Port {
+    pub(super) endpoint: Endpoint,
+    /// `None` for UDP.
+    pub(super) tcp: Option<Tcp>,
+    end: SocketEnd,
+}
+
+/// A node's sockets, ready to dial and to be dialed.
 #[derive(Debug, Clone)]
 pub(crate) struct QuicEndpoint {
-    pub(crate) endpoint: Endpoint,
+    /// The port that makes connections. It accepts them too.
+    outgoing: Port,
+    /// The other transport's port, if the node accepts both.
+    secondary: Option<Port>,
     client: ClientConfig,
     transport: Arc<TransportConfig>,
     pub(super) identity: Identity,
     is_client: bool,
-    end: SocketEnd,
     pub(crate) unfinished: Unfinished,
 }
 
@@ -69,45 +86,49 @@ impl QuicEndpoint {
         addr: SocketAddr,
         advertise: Option<SocketAddr>,
         identity: &Identity,
-        transport: Transport,
+        settings: Settings,
     ) -> Result<Self, RemoteError> {
-        let is_client = transport.is_client;
+        let is_client = settings.is_client;
         identity.check(is_client)?;
-        let transport = Arc::new(transport_config(transport));
+        let transport = Arc::new(transport_config(settings));
         let (server, client) = configs(identity, Arc::clone(&transport))?;
         let bind_error = |source| RemoteError::Bind { addr, source };
         let runtime = quinn::default_runtime().ok_or(RemoteError::NoRuntime)?;
-        let socket = open_socket(addr, &*runtime).map_err(bind_error)?;
-        let config = endpoint_config(
-            identity,
-            socket.local_addr().map_err(bind_error)?,
-            advertise,
-        );
-
-        let (socket, end) = Socket::new(socket);
-        let endpoint = Endpoint::new_with_abstract_socket(
-            config,
-            (!is_client).then_some(server),
-            socket,
-            runtime,
-        )
-        .map_err(bind_error)?;
+        let (outgoing, secondary) = open_sockets(addr, settings, &*runtime).map_err(bind_error)?;
+        let start = |Opened { socket, tcp }| -> io::Result<Port> {
+            let config = endpoint_config(identity, socket.local_addr()?, advertise);
+            let server = (!is_client).then(|| server.clone());
+            let (socket, end) = Socket::new(socket);
+            let endpoint =
+                Endpoint::new_with_abstract_socket(config, server, socket, Arc::clone(&runtime))?;
+            Ok(Port { endpoint, tcp, end })
+        };
         Ok(Self {
-            endpoint,
+            outgoing: start(outgoing).map_err(bind_error)?,
+            secondary: secondary.map(start).transpose().map_err(bind_error)?,
             client,
             transport,
             identity: identity.clone(),
             is_client,
-            end,
             unfinished: Unfinished::default(),
         })
+    }
+
+    pub(crate) fn local_addr(&self) -> io::Result<SocketAddr> {
+        self.outgoing.endpoint.local_addr()
+    }
+
+    pub(crate) fn ports(&self) -> impl Iterator<Item = &Port> {
+        std::iter::once(&self.outgoing).chain(&self.secondary)
     }
 
     pub(super) fn set_identity(&mut self, identity: Identity) -> Result<(), IdentityError> {
         identity.check(self.is_client)?;
         let (server, client) = configs(&identity, Arc::clone(&self.transport))?;
-        self.endpoint
-            .set_server_config((!self.is_client).then_some(server));
+        for port in self.ports() {
+            let server = (!self.is_client).then(|| server.clone());
+            port.endpoint.set_server_config(server);
+        }
         self.client = client;
         self.identity = identity;
         Ok(())
@@ -132,7 +153,11 @@ impl QuicEndpoint {
     }
 
     async fn connect(&self, addr: SocketAddr) -> Result<quinn::Connection, Why> {
+        if let Some(tcp) = &self.outgoing.tcp {
+            tcp.prepare(addr);
+        }
         let connecting = self
+            .outgoing
             .endpoint
             .connect_with(self.client.clone(), addr, &self.identity.expected_name())
             .map_err(|error| Why::from(error.to_string().as_str()))?;
@@ -149,35 +174,89 @@ impl QuicEndpoint {
     /// Closes all connections and waits until peers are notified and the port is released. Waits
     /// only briefly if there are unfinished handshakes.
     pub(crate) async fn close(self) {
-        let Self {
-            endpoint,
-            end,
-            unfinished,
-            ..
-        } = self;
-        endpoint.close(CLOSE_CODE, GOODBYE);
-        let closed = async move {
-            endpoint.wait_idle().await;
-            drop(endpoint);
-            end.wait().await;
-        };
-        let _ = time::within(unfinished.patience(), closed).await;
+        let patience = self.unfinished.patience();
+        let ports = std::iter::once(self.outgoing).chain(self.secondary);
+        let closed = ports.map(|Port { endpoint, end, .. }| {
+            endpoint.close(CLOSE_CODE, GOODBYE);
+            async move {
+                endpoint.wait_idle().await;
+                drop(endpoint);
+                end.wait().await;
+            }
+        });
+        let closed = join_all(closed);
+        let _ = time::within(patience, closed).await;
     }
 
     /// Closes all connections without waiting.
     pub(crate) fn abandon(self) {
-        self.endpoint.close(CLOSE_CODE, GOODBYE);
+        for port in self.ports() {
+            port.endpoint.close(CLOSE_CODE, GOODBYE);
+        }
     }
 }
 
-fn open_socket(
+struct Opened {
+    socket: Arc<dyn quinn::AsyncUdpSocket>,
+    tcp: Option<Tcp>,
+}
+
+/// Returns the socket that makes connections, and the other transport's if the node accepts both.
+fn open_sockets(
     addr: SocketAddr,
+    settings: Settings,
     runtime: &dyn quinn::Runtime,
-) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
+) -> io::Result<(Opened, Option<Opened>)> {
+    let udp = |addr| open_udp(addr, runtime).map(|socket| Opened { socket, tcp: None });
     #[cfg(all(feature = "testkit", feature = "cluster"))]
     if let Some(machine) = crate::base::sim::machine() {
-        return machine.bind(addr);
+        // A simulated network carries only datagrams.
+        let socket = machine.bind(addr)?;
+        return Ok((Opened { socket, tcp: None }, None));
     }
+    let transport = match settings.transport {
+        transport if settings.is_client => transport.outgoing(),
+        transport => transport,
+    };
+    match transport {
+        Transport::Udp => return Ok((udp(addr)?, None)),
+        Transport::Tcp => return Ok((open_tcp(addr, settings)?, None)),
+        Transport::UdpAcceptTcp | Transport::TcpAcceptUdp => {}
+    }
+    let mut attempts = if addr.port() == 0 { BIND_ATTEMPTS } else { 1 };
+    loop {
+        attempts -= 1;
+        let tcp = open_tcp(addr, settings)?;
+        match udp(tcp.socket.local_addr()?) {
+            Ok(udp) if transport.outgoing() == Transport::Udp => return Ok((udp, Some(tcp))),
+            Ok(udp) => return Ok((tcp, Some(udp))),
+            Err(error) if attempts == 0 => return Err(error),
+            Err(_) => {}
+        }
+    }
+}
+
+fn open_tcp(addr: SocketAddr, settings: Settings) -> io::Result<Opened> {
+    let listener = (!settings.is_client).then(|| tcp::listen(addr));
+    let listener = listener.transpose()?;
+    let local = listener.as_ref().map_or(Ok(addr), |it| it.local_addr())?;
+    let timeout = settings.idle_timeout.max(settings.dial_timeout);
+    let limits = tcp::Limits {
+        timeout: timeout.max(limits::REMOTE_IDLE_TIMEOUT),
+        connect_timeout: settings.dial_timeout,
+        handshakes: settings.max_handshakes,
+    };
+    let (socket, tcp) = TcpSocket::new(local, listener, limits);
+    Ok(Opened {
+        socket,
+        tcp: Some(tcp),
+    })
+}
+
+fn open_udp(
+    addr: SocketAddr,
+    runtime: &dyn quinn::Runtime,
+) -> io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
     let socket = UdpSocket::bind(addr)?;
     let options = socket2::SockRef::from(&socket);
     // Smaller buffers only cost throughput.
@@ -215,17 +294,17 @@ fn endpoint_config(
     config
 }
 
-fn transport_config(transport: Transport) -> TransportConfig {
+fn transport_config(settings: Settings) -> TransportConfig {
     let mut config = TransportConfig::default();
     // An out-of-range duration must not disable the timeout.
-    let idle = IdleTimeout::try_from(transport.idle_timeout)
+    let idle = IdleTimeout::try_from(settings.idle_timeout)
         .unwrap_or_else(|_| VarInt::from_u32(u32::MAX).into());
     let mut discovery = MtuDiscoveryConfig::default();
     discovery.upper_bound(MAX_UDP_PAYLOAD);
     config
         .mtu_discovery_config(Some(discovery))
         .max_idle_timeout(Some(idle))
-        .keep_alive_interval(Some(transport.keep_alive))
+        .keep_alive_interval(Some(settings.keep_alive))
         .max_concurrent_bidi_streams(VarInt::from_u32(BIDI_STREAMS))
         .max_concurrent_uni_streams(VarInt::from_u32(
             u32::try_from(limits::REMOTE_PEER_LANES).unwrap_or(u32::MAX),

@@ -11,4 +11,5 @@ mod reader;
 pub(super) mod reload;
 pub(super) mod renewal;
 pub(crate) mod socket;
+mod tcp;
 mod writer;

@@ -1,4 +1,4 @@
-//! A UDP socket that signals when it is dropped, so that shutdown can wait for the port to be
+//! A datagram socket that signals when it is dropped, so that shutdown can wait for the port to be
 //! released.
 
 use std::fmt;

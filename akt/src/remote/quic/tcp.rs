@@ -1,0 +1,420 @@
+//! A datagram socket for quinn that carries QUIC packets over TCP connections, called *links*.
+//!
+//! The side that connects sends [`PREAMBLE`]. After that, each packet in either direction follows
+//! its length, a big-endian `u16`.
+//!
+//! A link is as unreliable as UDP: it drops packets when its queue is full or it breaks, and QUIC
+//! retransmits them. The side that connected does so again for its next packet, which the other
+//! side sees as a migration to a new address. So a reset of the link loses no message.
+//!
+//! If an incoming link breaks, its packets go to the peer's advertised address instead. A peer that
+//! has restarted answers them with a stateless reset, as it would over UDP.
+//!
+//! TCP authenticates nothing. An incoming link counts as a handshake until an admitted QUIC
+//! connection [uses](Tcp::keep_open) it, and is closed if none has for the timeout.
+
+use std::collections::HashMap;
+use std::io::{self, IoSliceMut};
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock, Weak};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use quinn::udp::{RecvMeta, Transmit};
+use quinn::{AsyncUdpSocket, UdpPoller};
+use socket2::{Domain, Type};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc};
+
+use crate::base::{limits, time};
+use crate::dispatch::task::{self, TaskHandle};
+use crate::remote::node_id::is_client;
+use crate::remote::quic::socket::MAX_UDP_PAYLOAD;
+
+const PREAMBLE: [u8; 8] = *b"akt/tcp1";
+const READ_BUFFER: usize = 16 * 1024;
+const LISTEN_BACKLOG: i32 = 1024;
+/// The pause after a failure to accept, such as a lack of file descriptors.
+const ACCEPT_RETRY: Duration = Duration::from_millis(500);
+/// How often a QUIC connection confirms that it uses its link.
+const CONFIRM_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Limits {
+    /// How long a link may be silent or unused. It must be well above [`CONFIRM_INTERVAL`].
+    pub(super) timeout: Duration,
+    pub(super) connect_timeout: Duration,
+    /// The number of incoming links that no QUIC connection has used yet.
+    pub(super) handshakes: usize,
+}
+
+#[derive(Debug)]
+struct Packet {
+    from: SocketAddr,
+    bytes: Vec<u8>,
+}
+
+/// Dropping it closes the listener and ends the tasks of all links.
+#[derive(Debug)]
+pub(super) struct TcpSocket {
+    local: SocketAddr,
+    listener: Option<TcpListener>,
+    limits: Limits,
+    /// By the address at which quinn knows the peer.
+    links: Mutex<HashMap<SocketAddr, Running>>,
+    inbound: mpsc::Sender<Packet>,
+    received: Mutex<mpsc::Receiver<Packet>>,
+    _accepting: TaskHandle,
+}
+
+#[derive(Debug)]
+struct Running {
+    link: Arc<Link>,
+    _task: TaskHandle,
+}
+
+/// A handle that does not keep the socket's port bound.
+#[derive(Debug, Clone)]
+pub(super) struct Tcp(Weak<TcpSocket>);
+
+pub(super) fn listen(addr: SocketAddr) -> io::Result<TcpListener> {
+    let socket = socket2::Socket::new(Domain::for_address(addr), Type::STREAM, None)?;
+    // A restarted node must not wait for its old connections to time out.
+    socket.set_reuse_address(cfg!(unix))?;
+    socket.set_nonblocking(true)?;
+    socket.bind(&addr.into())?;
+    socket.listen(LISTEN_BACKLOG)?;
+    TcpListener::from_std(socket.into())
+}
+
+impl TcpSocket {
+    pub(super) fn new(
+        local: SocketAddr,
+        listener: Option<TcpListener>,
+        limits: Limits,
+    ) -> (Arc<Self>, Tcp) {
+        let (inbound, received) = mpsc::channel(limits::REMOTE_TCP_RECEIVE_PACKETS);
+        // The task must not look at the socket before it exists.
+        let (created, handle) = tokio::sync::oneshot::channel::<Tcp>();
+        let accepting = task::spawn(async move {
+            if let Ok(tcp) = handle.await {
+                tcp.accept(limits.handshakes).await;
+            }
+        });
+        let socket = Arc::new(Self {
+            local,
+            listener,
+            limits,
+            links: Mutex::default(),
+            inbound,
+            received: Mutex::new(received),
+            _accepting: TaskHandle::new(&accepting),
+        });
+        let tcp = Tcp(Arc::downgrade(&socket));
+        drop(created.send(tcp.clone()));
+        (socket, tcp)
+    }
+
+    fn link(&self, peer: SocketAddr) -> Option<Arc<Link>> {
+        Some(Arc::clone(&self.links.lock().get(&peer)?.link))
+    }
+
+    /// Starts the task of a new link, which removes it from the table when `work` ends. The caller
+    /// must lock the table until it has inserted the link.
+    fn start<F: Future<Output = ()> + Send + 'static>(
+        self: &Arc<Self>,
+        peer: SocketAddr,
+        work: impl FnOnce(Arc<Link>) -> F,
+    ) -> Running {
+        let link = Arc::new(Link {
+            peer,
+            limits: self.limits,
+            queue: Mutex::default(),
+            queued: Notify::new(),
+            confirmed: Notify::new(),
+            advertised: OnceLock::new(),
+            inbound: self.inbound.clone(),
+        });
+        let work = work(Arc::clone(&link));
+        let own = Arc::clone(&link);
+        let socket = Arc::downgrade(self);
+        let task = task::spawn(async move {
+            work.await;
+            if let Some(socket) = socket.upgrade() {
+                let mut links = socket.links.lock();
+                if (links.get(&peer)).is_some_and(|running| Arc::ptr_eq(&running.link, &own)) {
+                    links.remove(&peer);
+                }
+            }
+        });
+        Running {
+            link,
+            _task: TaskHandle::new(&task),
+        }
+    }
+}
+
+impl Tcp {
+    /// Makes the packets for `peer` open a link. Without this they are dropped, so a reply never
+    /// connects to the source port of a closed link.
+    pub(super) fn prepare(&self, mut peer: SocketAddr) {
+        let Some(socket) = self.0.upgrade() else {
+            return;
+        };
+        // This is how quinn addresses an IPv4 peer from an IPv6 socket.
+        if let SocketAddr::V4(v4) = peer
+            && socket.local.is_ipv6()
+        {
+            peer.set_ip(v4.ip().to_ipv6_mapped().into());
+        }
+        let mut links = socket.links.lock();
+        links
+            .entry(peer)
+            .or_insert_with(|| socket.start(peer, |link| link.run_outgoing(peer)));
+    }
+
+    /// Keeps open the link that `connection` uses, following it to a new one. Never completes.
+    pub(super) async fn keep_open(self, connection: quinn::Connection, advertised: SocketAddr) {
+        loop {
+            let peer = connection.remote_address();
+            if let Some(link) = self.0.upgrade().and_then(|socket| socket.link(peer)) {
+                link.confirmed.notify_one();
+                if !is_client(advertised) {
+                    link.advertised.get_or_init(|| advertised);
+                }
+            }
+            time::sleep(CONFIRM_INTERVAL).await;
+        }
+    }
+
+    async fn accept(&self, handshakes: usize) {
+        let permits = Arc::new(Semaphore::new(handshakes.min(Semaphore::MAX_PERMITS)));
+        // At the limit, new connections wait in the listener's backlog.
+        while let Ok(permit) = Arc::clone(&permits).acquire_owned().await {
+            let next = std::future::poll_fn(|cx| {
+                let socket = self.0.upgrade();
+                match socket.as_ref().and_then(|socket| socket.listener.as_ref()) {
+                    Some(listener) => listener.poll_accept(cx).map(Some),
+                    None => Poll::Ready(None),
+                }
+            });
+            match next.await {
+                None => return,
+                Some(Ok((stream, peer))) => self.add_incoming(stream, peer, permit),
+                Some(Err(error)) if error.kind() == io::ErrorKind::ConnectionAborted => {}
+                Some(Err(error)) => {
+                    tracing::warn!(%error, "failed to accept a TCP connection");
+                    time::sleep(ACCEPT_RETRY).await;
+                }
+            }
+        }
+    }
+
+    fn add_incoming(&self, stream: TcpStream, peer: SocketAddr, permit: OwnedSemaphorePermit) {
+        if let Some(socket) = self.0.upgrade() {
+            let mut links = socket.links.lock();
+            let running = socket.start(peer, |link| link.run_incoming(stream, permit));
+            links.insert(peer, running);
+        }
+    }
+}
+
+#[derive(Debug)]
+struct Link {
+    peer: SocketAddr,
+    limits: Limits,
+    /// The packets to send, with their lengths.
+    queue: Mutex<Vec<u8>>,
+    queued: Notify,
+    confirmed: Notify,
+    /// Where the authenticated peer of an incoming link listens, unless it is a client.
+    advertised: OnceLock<SocketAddr>,
+    inbound: mpsc::Sender<Packet>,
+}
+
+impl Link {
+    fn send(&self, transmit: &Transmit<'_>) {
+        let mut queue = self.queue.lock();
+        let size = transmit.segment_size.unwrap_or(usize::MAX).max(1);
+        for packet in transmit.contents.chunks(size) {
+            if let Ok(length) = u16::try_from(packet.len())
+                && queue.len() + packet.len() <= limits::REMOTE_TCP_SEND_BYTES
+            {
+                queue.extend_from_slice(&length.to_be_bytes());
+                queue.extend_from_slice(packet);
+            }
+        }
+        drop(queue);
+        self.queued.notify_one();
+    }
+
+    async fn has_packets(&self) {
+        while self.queue.lock().is_empty() {
+            self.queued.notified().await;
+        }
+    }
+
+    /// Connects whenever there is a packet to send, until there has been none for the timeout.
+    async fn run_outgoing(self: Arc<Self>, mut addr: SocketAddr) {
+        addr.set_ip(addr.ip().to_canonical());
+        while time::within(self.limits.timeout, self.has_packets())
+            .await
+            .is_some()
+        {
+            let connected = async {
+                let mut stream =
+                    in_time(self.limits.connect_timeout, TcpStream::connect(addr)).await?;
+                stream.set_nodelay(true)?;
+                stream.write_all(&PREAMBLE).await?;
+                self.exchange(stream).await
+            };
+            self.log_end(connected.await);
+            // Each attempt needs a new packet, so QUIC's backoff also paces the attempts.
+            self.queue.lock().clear();
+        }
+    }
+
+    async fn run_incoming(self: Arc<Self>, mut stream: TcpStream, permit: OwnedSemaphorePermit) {
+        let unused = async {
+            let mut permit = Some(permit);
+            while time::within(self.limits.timeout, self.confirmed.notified())
+                .await
+                .is_some()
+            {
+                drop(permit.take());
+            }
+        };
+        let connected = async {
+            let mut preamble = [0; PREAMBLE.len()];
+            stream.read_exact(&mut preamble).await?;
+            if preamble != PREAMBLE {
+                return Err(invalid("the peer is not an akt node"));
+            }
+            stream.set_nodelay(true)?;
+            self.exchange(stream).await
+        };
+        self.log_end(tokio::select! {
+            ended = connected => ended,
+            () = unused => Err(invalid("no authenticated connection uses it")),
+        });
+        if let Some(advertised) = self.advertised.get().copied() {
+            self.run_outgoing(advertised).await;
+        }
+    }
+
+    fn log_end(&self, ended: io::Result<()>) {
+        if let Err(error) = ended {
+            tracing::debug!(peer = %self.peer, %error, "a TCP connection ended");
+        }
+    }
+
+    async fn exchange(&self, mut stream: TcpStream) -> io::Result<()> {
+        let (reader, writer) = stream.split();
+        tokio::select! {
+            ended = self.read(reader) => ended,
+            ended = self.write(writer) => ended,
+        }
+    }
+
+    async fn read(&self, reader: impl AsyncRead + Unpin) -> io::Result<()> {
+        let mut reader = BufReader::with_capacity(READ_BUFFER, reader);
+        loop {
+            // After a partition, TCP's own retransmission could wait for minutes.
+            let bytes = in_time(self.limits.timeout, read_packet(&mut reader)).await?;
+            let from = self.peer;
+            if self.inbound.send(Packet { from, bytes }).await.is_err() {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn write(&self, mut writer: impl AsyncWrite + Unpin) -> io::Result<()> {
+        loop {
+            self.has_packets().await;
+            let batch = std::mem::take(&mut *self.queue.lock());
+            writer.write_all(&batch).await?;
+        }
+    }
+}
+
+async fn read_packet(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
+    let length = reader.read_u16().await?;
+    if !(1..=MAX_UDP_PAYLOAD).contains(&length) {
+        return Err(invalid("invalid packet length"));
+    }
+    let mut bytes = vec![0; length.into()];
+    reader.read_exact(&mut bytes).await?;
+    Ok(bytes)
+}
+
+async fn in_time<T>(limit: Duration, work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    let done = time::within(limit, work).await;
+    done.unwrap_or_else(|| Err(io::ErrorKind::TimedOut.into()))
+}
+
+fn invalid(reason: &'static str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, reason)
+}
+
+impl AsyncUdpSocket for TcpSocket {
+    fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
+        Box::pin(AlwaysWritable)
+    }
+
+    fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
+        if let Some(link) = self.link(transmit.destination) {
+            link.send(transmit);
+        }
+        Ok(())
+    }
+
+    fn poll_recv(
+        &self,
+        cx: &mut Context<'_>,
+        buffers: &mut [IoSliceMut<'_>],
+        metas: &mut [RecvMeta],
+    ) -> Poll<io::Result<usize>> {
+        let mut received = self.received.lock();
+        let mut next = ready!(received.poll_recv(cx));
+        let mut count = 0;
+        for (buffer, meta) in buffers.iter_mut().zip(metas) {
+            let Some(packet) = next.take().or_else(|| received.try_recv().ok()) else {
+                break;
+            };
+            let len = io::Read::read(&mut packet.bytes.as_slice(), buffer)?;
+            *meta = RecvMeta {
+                addr: packet.from,
+                len,
+                stride: len,
+                ..RecvMeta::default()
+            };
+            count += 1;
+        }
+        Poll::Ready(Ok(count))
+    }
+
+    fn local_addr(&self) -> io::Result<SocketAddr> {
+        Ok(self.local)
+    }
+
+    fn max_transmit_segments(&self) -> usize {
+        usize::MAX
+    }
+
+    fn may_fragment(&self) -> bool {
+        false
+    }
+}
+
+/// A full link drops packets instead of blocking the socket, which all peers share.
+#[derive(Debug)]
+struct AlwaysWritable;
+
+impl UdpPoller for AlwaysWritable {
+    fn poll_writable(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+}
