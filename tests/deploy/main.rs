@@ -205,6 +205,7 @@ fn bad_environment_variable_is_named() {
         ("AKT_DOWN_AFTER", "6"),
         ("AKT_GOSSIP_INTERVAL", "fast"),
         ("AKT_LEASE", "6s"),
+        ("AKT_WEIGHT", "0"),
         ("AKT_TRANSPORT", "sctp"),
         ("AKT_JOIN_TIMEOUT", "0s"),
         ("AKT_TLS_CA", "missing.pem"),

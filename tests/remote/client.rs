@@ -173,3 +173,43 @@ async fn balancing_selects_the_member_for_a_spawn() -> TestResult {
     }
     Ok(())
 }
+
+#[grain(key = (u32, u64), name = "client.Line")]
+#[derive(Default)]
+struct Line;
+
+#[handlers]
+impl Line {
+    #[handler]
+    pub fn touch(&self) {}
+}
+
+#[tokio::test]
+async fn client_routes_by_weight_and_group() -> TestResult {
+    let lines = || GrainKind::<Line>::default().group_by_first_field();
+    let first = member(None).grain_kind(lines()).start().await?;
+    let second = member(Some(&first)).grain_kind(lines()).weight(3);
+    let second = second.start().await?;
+    first.cluster().wait_for_members(2, crate::DEADLINE).await?;
+    first.grains().ready().await;
+    let metrics = [&first, &second].map(|node| akt::telemetry::Metrics::of(node.system()));
+    let client = Client::builder("shop")
+        .contacts([addr(&first)])
+        .identity(Identity::development_client("p", "web")?)
+        .start()
+        .await?;
+    until("both members", || client.members().len() == 2).await;
+    for key in 0..100 {
+        client.grain::<Line>((key % 20, key.into())).touch().await?;
+        client.grain::<Counter>(key.into()).add().await?;
+    }
+    for metrics in metrics {
+        let text = metrics.prometheus();
+        assert!(
+            text.contains("akt_grain_forwarded_calls_total 0\n"),
+            "{text}"
+        );
+    }
+    assert!(second.grains().count_by_kind()["client.Counter"] > 50);
+    Ok(())
+}

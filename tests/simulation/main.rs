@@ -20,6 +20,7 @@ mod register;
 mod seeds;
 mod subscribers;
 mod transactions;
+mod weights;
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -573,6 +573,12 @@ pub const GRAIN_HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
 /// The default number of unused grains per second that a node hands to new members.
 pub const GRAIN_REBALANCE_RATE: u32 = 20_000;
 
+/// The largest placement weight of a node.
+pub const NODE_WEIGHT_MAX: u32 = 10_000;
+
+/// The widest fixed-size key field by which grains can be grouped, in bytes.
+pub const GRAIN_GROUP_FIELD_BYTES: usize = 64;
+
 /// The number of shards of each strict grain kind.
 pub const SHARDS: u64 = 1 << 14;
 

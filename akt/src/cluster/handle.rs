@@ -18,6 +18,7 @@ use crate::cluster::disk::Disk;
 use crate::cluster::driver::Command;
 use crate::cluster::error::TooFewMembers;
 use crate::cluster::event::{MemberEvent, MemberEvents};
+use crate::cluster::hosts::Placements;
 use crate::cluster::launch::Running;
 use crate::cluster::member::{Exclusion, Member, MemberStatus, Metadata};
 use crate::cluster::membership::{Membership, Snapshot};
@@ -68,6 +69,8 @@ struct Shared {
     max_pause: Duration,
     /// The kinds of the members that have announced theirs.
     hosted_kinds: ArcSwap<BTreeMap<NodeId, Vec<u64>>>,
+    /// The grain service's placement, which knows weights and groups.
+    placements: ArcSwap<Placements>,
     before_leave: Mutex<Option<BoxFuture<'static, ()>>>,
     is_leaving: AtomicBool,
     left: OnceCell<()>,
@@ -122,6 +125,7 @@ impl Cluster {
                 commands: None,
                 max_pause: Duration::MAX,
                 hosted_kinds: ArcSwap::default(),
+                placements: ArcSwap::default(),
                 before_leave: Mutex::new(None),
                 is_leaving: AtomicBool::new(false),
                 left: OnceCell::new(),
@@ -155,6 +159,7 @@ impl Cluster {
             commands: Some(running.commands),
             max_pause: running.max_pause,
             hosted_kinds: ArcSwap::default(),
+            placements: ArcSwap::default(),
             before_leave: Mutex::new(None),
             is_leaving: AtomicBool::new(false),
             left: OnceCell::new(),
@@ -233,9 +238,16 @@ impl Cluster {
     ///
     /// A member that has not started its grain service yet counts as a host of every kind. So if
     /// all members register the same kinds, two nodes with equal [`members`](Self::members) agree.
+    /// For a kind with unequal weights or groups, only its known hosts count.
     /// If no member is left, the result is this node. Takes a few nanoseconds per member.
     #[must_use]
     pub fn owner(&self, kind: u64, key: &[u8]) -> NodeId {
+        let placements = self.shared.placements.load();
+        if placements.is_customized(kind)
+            && let Some(owner) = placements.owner(kind, key)
+        {
+            return owner;
+        }
         let hash = hash_of(kind, key);
         let hosted = self.shared.hosted_kinds.load();
         let placement = &self.shared.membership.snapshot().placement;
@@ -390,7 +402,12 @@ impl Cluster {
         self.shared.membership.snapshot()
     }
 
-    pub(crate) fn set_hosted_kinds(&self, kinds: Vec<(NodeId, Vec<u64>)>) {
+    pub(crate) fn set_hosted_kinds(
+        &self,
+        kinds: Vec<(NodeId, Vec<u64>)>,
+        placements: Arc<Placements>,
+    ) {
+        self.shared.placements.store(placements);
         self.shared
             .hosted_kinds
             .store(Arc::new(kinds.into_iter().collect()));

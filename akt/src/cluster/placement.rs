@@ -4,12 +4,17 @@
 //! the grain. Nodes with the same members agree without communicating, and a membership change
 //! moves only the keys that the affected member gains or held.
 //!
+//! With unequal weights, a score is read as a fraction `u`, and the lowest `-log(u) / weight` wins.
+//! That gives each member a share in proportion to its weight, and keeps the order of members with
+//! equal weights. It uses only integers, because floating-point logarithms differ between platforms.
+//!
 //! The seed covers the whole [`NodeId`], including the incarnation. A restart loses in-memory
 //! state, so an owner must be a process rather than an address. Otherwise, views with different
 //! incarnations would appear to agree while referring to different processes. This also keeps a
 //! grain that crashes its host from returning to it after every restart. As a result, a restarted
 //! node owns different keys than before, but it has no active grains to preserve.
 
+use std::cmp::Reverse;
 use std::net::IpAddr;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -27,6 +32,9 @@ const SCAN_MAX: usize = 8;
 /// Cached lookups per placement (512 KiB).
 const CACHE_SLOTS: usize = 1 << 16;
 
+/// The precision of a logarithm.
+const FRACTION_BITS: u32 = 20;
+
 /// Returns the additional kind that a node announces if it hosts `kind` as strict.
 pub(crate) fn strict_kind(kind: u64) -> u64 {
     kind ^ MIX
@@ -37,7 +45,7 @@ pub(crate) fn shard_of(hash: u64) -> u64 {
 }
 
 /// Returns the kind and hash that place a grain. The grains of a strict kind are placed by shard.
-pub(crate) fn placement_key(
+pub(super) fn placement_key(
     kind: u64,
     hash: u64,
     is_hosted: impl FnOnce(u64) -> bool,
@@ -57,22 +65,42 @@ pub(crate) struct Placement {
     cache: OnceLock<Box<[AtomicU64]>>,
     first: NodeId,
     candidates: Box<[Candidate]>,
+    is_weighted: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct Candidate {
     seed: u64,
+    weight: u32,
     node: NodeId,
+}
+
+impl Candidate {
+    /// Returns a value that is greatest for the owner.
+    fn weighted_score(&self, hash: u64) -> (Reverse<u64>, u64) {
+        let score = weigh(hash, self.seed);
+        let cost = (negative_log2(score) << 32) / u64::from(self.weight);
+        (Reverse(cost), score)
+    }
 }
 
 impl Placement {
     /// A placement over `nodes` in the order of their ids; over `fallback` alone when there are
     /// none.
     pub(crate) fn new(nodes: impl IntoIterator<Item = NodeId>, fallback: NodeId) -> Self {
+        Self::weighted(nodes, fallback, |_| 1)
+    }
+
+    pub(super) fn weighted(
+        nodes: impl IntoIterator<Item = NodeId>,
+        fallback: NodeId,
+        weight_of: impl Fn(NodeId) -> u32,
+    ) -> Self {
         let mut candidates: Vec<Candidate> = nodes
             .into_iter()
             .map(|node| Candidate {
                 seed: seed_of(node),
+                weight: weight_of(node).max(1),
                 node,
             })
             .collect();
@@ -80,7 +108,9 @@ impl Placement {
         let first = candidates
             .first()
             .map_or(fallback, |candidate| candidate.node);
+        let weights = candidates.iter().map(|candidate| candidate.weight);
         Self {
+            is_weighted: weights.clone().min() != weights.max(),
             cache: OnceLock::new(),
             first,
             candidates: candidates.into_boxed_slice(),
@@ -117,22 +147,32 @@ impl Placement {
         node
     }
 
-    /// Returns the eligible member with the highest weight, and its position. The lowest ID wins a tie.
+    /// Returns the eligible member with the highest score, and its position. The lowest ID wins a tie.
     pub(super) fn scan(
         &self,
         hash: u64,
         is_eligible: impl Fn(NodeId) -> bool,
     ) -> Option<(usize, NodeId)> {
         let all = self.candidates.iter().enumerate().rev();
-        all.filter(|(_, candidate)| is_eligible(candidate.node))
-            .max_by_key(|(_, candidate)| weigh(hash, candidate.seed))
-            .map(|(position, candidate)| (position, candidate.node))
+        let eligible = all.filter(|(_, candidate)| is_eligible(candidate.node));
+        let best = if self.is_weighted {
+            eligible.max_by_key(|(_, candidate)| candidate.weighted_score(hash))
+        } else {
+            eligible.max_by_key(|(_, candidate)| weigh(hash, candidate.seed))
+        };
+        best.map(|(position, candidate)| (position, candidate.node))
     }
 
-    /// Sorts `nodes` by their weight for `hash`, the owner first.
+    /// Returns the nodes in the order in which they would own `hash`.
     #[cfg(feature = "admin")]
-    pub(crate) fn rank(nodes: &mut [NodeId], hash: u64) {
-        nodes.sort_by_cached_key(|node| (std::cmp::Reverse(weigh(hash, seed_of(*node))), *node));
+    pub(crate) fn ranking(&self, hash: u64) -> Vec<NodeId> {
+        let mut all = self.candidates.to_vec();
+        all.sort_by_cached_key(|candidate| Reverse(candidate.weighted_score(hash)));
+        all.into_iter().map(|candidate| candidate.node).collect()
+    }
+
+    pub(super) fn is_weighted(&self) -> bool {
+        self.is_weighted
     }
 
     pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeId> {
@@ -146,11 +186,27 @@ impl Placement {
 }
 
 /// Computes a member's score for a key by folding the halves of a 128-bit product.
-fn weigh(hash: u64, seed: u64) -> u64 {
+pub(super) fn weigh(hash: u64, seed: u64) -> u64 {
     let product = u128::from(hash ^ seed) * u128::from(seed.rotate_left(32) ^ MIX | 1);
     let folded = (product ^ (product >> 64)) & u128::from(u64::MAX);
     let mixed = u64::try_from(folded).unwrap_or_default().wrapping_mul(MIX);
     mixed ^ (mixed >> 32)
+}
+
+/// Returns `-log2(score / 2^64)` in fixed point. It never increases with `score`.
+fn negative_log2(score: u64) -> u64 {
+    let score = score.max(1);
+    let zeros = score.leading_zeros();
+    // In 1..2, with 31 fractional bits. Each squaring yields one bit of its logarithm.
+    let mut mantissa = (score << zeros) >> 32;
+    let mut fraction = 0;
+    for _ in 0..FRACTION_BITS {
+        mantissa = (mantissa * mantissa) >> 31;
+        let bit = mantissa >> 32;
+        mantissa >>= bit;
+        fraction = (fraction << 1) | bit;
+    }
+    (u64::from(zeros + 1) << FRACTION_BITS) - fraction
 }
 
 fn seed_of(node: NodeId) -> u64 {
@@ -253,6 +309,46 @@ mod tests {
             let new = owner(&after, key);
             assert_eq!(old != new, old == node(2));
         }
+    }
+
+    fn weighted(weights: &[u32]) -> Placement {
+        let nodes = (0..).map(node).take(weights.len());
+        Placement::weighted(nodes, node(0), |node| {
+            weights[usize::from(node.addr.port() - 4000)]
+        })
+    }
+
+    #[test]
+    fn shares_follow_the_weights() {
+        let placement = weighted(&[1, 2, 7]);
+        let mut counts = [0u64; 3];
+        for key in 0..KEYS {
+            counts[usize::from(owner(&placement, key).addr.port() - 4000)] += 1;
+        }
+        for (count, fair) in counts.into_iter().zip([10_000, 20_000, 70_000]) {
+            assert!(count.abs_diff(fair) < 600, "{counts:?}");
+        }
+    }
+
+    #[test]
+    fn weights_move_keys_only_to_the_node_that_differs() {
+        let plain = placement(0..3);
+        let equal = weighted(&[4, 4, 4]);
+        let unequal = weighted(&[4, 4, 4, 6]);
+        for key in 0..KEYS {
+            let old = owner(&plain, key);
+            assert_eq!(owner(&equal, key), old);
+            assert!([old, node(3)].contains(&owner(&unequal, key)));
+        }
+    }
+
+    #[test]
+    fn logarithms_are_the_same_in_every_version() {
+        let scores = [0, 1 << 63, 3 << 62, 0x0123_4567_89AB_CDEF, u64::MAX];
+        assert_eq!(
+            scores.map(super::negative_log2),
+            [67_108_864, 1_048_576, 435_199, 8_193_344, 1]
+        );
     }
 
     #[test]

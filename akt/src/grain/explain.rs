@@ -17,6 +17,8 @@ pub struct Explanation {
     pub hosts: Vec<NodeId>,
     /// The shard of a strict grain.
     pub shard: Option<u64>,
+    /// Whether it is placed with its [group](crate::grain::GrainKind::group_by_first_field).
+    pub is_grouped: bool,
     /// Whether this node runs the kind as a stateless worker.
     pub is_stateless: bool,
     /// Whether this node has an activation of the grain.
@@ -39,6 +41,10 @@ impl fmt::Display for Explanation {
             (Some(owner), Some(shard)) => write!(
                 f,
                 "{path} is on {owner}: first of {hosts} hosts by the hash of strict shard {shard}"
+            ),
+            (Some(owner), None) if self.is_grouped => write!(
+                f,
+                "{path} is on {owner}: first of {hosts} hosts by the hash of its key's first field"
             ),
             (Some(owner), None) => write!(
                 f,

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::grain::host::AnyHost;
 use crate::grain::service::Service;
-use crate::remote::{Remote, Request, hash_of};
+use crate::remote::{Remote, Request};
 use crate::wire::KeyBytes;
 
 /// Activates a grain without calling it. Versions up to 0.1.1 refuse it.
@@ -40,7 +40,7 @@ pub(super) async fn follow(host: Arc<dyn AnyHost>, key: KeyBytes) {
     let key = key.as_slice();
     loop {
         let epoch = coordinator.view().epoch;
-        let owner = router.owner(kind, hash_of(kind, key));
+        let owner = router.owner(kind, key);
         let Some(owner) = owner.filter(|owner| *owner != coordinator.me) else {
             coordinator.changed(epoch).await;
             continue;

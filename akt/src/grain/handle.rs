@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, shard_of, strict_kind};
 use crate::grain::client::{Home, Links};
 use crate::grain::eviction::{self, MemoryThreshold};
 use crate::grain::explain::Explanation;
-use crate::grain::handoff::Hosting;
+use crate::grain::handoff::{Grouping, Hosting};
 use crate::grain::host::Host;
 use crate::grain::kind::GrainKind;
 use crate::grain::named::ActorKinds;
@@ -41,6 +41,7 @@ impl Grains {
             actors: ActorKinds::default(),
             homes: BTreeMap::new(),
             hosting: Hosting {
+                weight: 1,
                 rebalance_rate: limits::GRAIN_REBALANCE_RATE,
                 ..Hosting::default()
             },
@@ -122,7 +123,8 @@ impl Grains {
         let hash = hash_of(kind, bytes.as_slice());
         Explanation {
             path,
-            owner: view.layout.owner(kind, hash),
+            owner: view.layout.owner(kind, bytes.as_slice()),
+            is_grouped: view.layout.placements.is_grouped(kind),
             hosts: view.layout.hosts_of(kind).collect(),
             shard: view
                 .layout
@@ -229,6 +231,10 @@ impl GrainsBuilder {
                 reason: "a singleton's key is too long",
             });
         }
+        let group = kind.group().unwrap_or_else(|reason| {
+            self.invalid = Some(GrainsError::InvalidKind { name, reason });
+            None
+        });
         if let Some(home) = kind.home.take() {
             self.homes.insert(id, home);
             if self.cluster.remote().and_then(Remote::boundary).is_none() {
@@ -244,6 +250,10 @@ impl GrainsBuilder {
             return self;
         }
         self.hosting.kinds.push(id);
+        self.hosting.groups.extend(group.map(|field| Grouping {
+            kind: kind_of::<G>(),
+            field,
+        }));
         self.hosting
             .kinds
             .extend(kind.is_strict().then(|| strict_kind(id)));
@@ -273,6 +283,15 @@ impl GrainsBuilder {
             remote.register(kind.clone());
         }
         self.actors.insert(kind);
+        self
+    }
+
+    /// Sets this node's share of the grains, relative to the other hosts of each kind. It must be
+    /// between 1, the default, and [`NODE_WEIGHT_MAX`](limits::NODE_WEIGHT_MAX).
+    ///
+    /// Weights apply once no host runs version 0.1.1 or earlier.
+    pub fn weight(mut self, weight: u32) -> Self {
+        self.hosting.weight = weight;
         self
     }
 
@@ -329,6 +348,10 @@ impl GrainsBuilder {
     /// type, or if the system already has a grain service.
     pub fn start(mut self) -> Result<Grains, GrainsError> {
         self.invalid.map_or(Ok(()), Err)?;
+        let weight = self.hosting.weight;
+        if !(1..=limits::NODE_WEIGHT_MAX).contains(&weight) {
+            return Err(GrainsError::InvalidWeight { weight });
+        }
         self.hosting.kinds.sort_unstable();
         self.hosting.kinds.dedup();
         let system = self.cluster.system();
@@ -391,6 +414,12 @@ pub enum GrainsError {
     /// The system already has a grain service.
     #[error("the system already has a grain service; register all kinds with that one")]
     AlreadyRunning,
+    /// The node's weight is out of range.
+    #[error("invalid weight {weight}; use 1 to {}", limits::NODE_WEIGHT_MAX)]
+    InvalidWeight {
+        /// The configured weight.
+        weight: u32,
+    },
     /// The options of a kind contradict each other.
     #[error("invalid options for the grain kind `{name}`: {reason}")]
     InvalidKind {

@@ -305,10 +305,7 @@ impl<G: Grain> Host<G> {
         claimed: Option<u64>,
         entrance: Entrance,
     ) -> Result<Live<G::Protocol>, Fault> {
-        let generation = self
-            .router
-            .coordinator
-            .admit(entry.kind(), entry.hash, claimed);
+        let generation = self.router.coordinator.admit(&**entry, claimed);
         let mut generation = generation.ok_or(Fault::Held)?;
         let mut grant = None;
         if self.is_strict() {
@@ -518,7 +515,7 @@ impl<G: Grain> AnyHost for Host<G> {
             if self.find(key).is_none()
                 && self.router.foreign_home(kind, key).is_none()
                 && coordinator.view().is_joined
-                && self.router.owner(kind, hash_of(kind, key.as_slice())) == Some(coordinator.me)
+                && self.router.owner(kind, key.as_slice()) == Some(coordinator.me)
                 && let Ok(entry) = self.entry_for(key.as_slice())
             {
                 drop(self.offer(&entry, Parcel::Activate));

@@ -1,9 +1,7 @@
 //! Read-only access to the grain service for the admin API, which has no Rust types.
 
 use crate::actor::AnyRef;
-use crate::cluster::{Placement, placement_key};
 use crate::grain::{Explanation, Grains};
-use crate::remote::hash_of;
 
 pub(crate) enum Located {
     /// This node does not host the kind.
@@ -24,9 +22,8 @@ impl Grains {
             return Located::InvalidKey;
         };
         let mut found = self.explain_encoded(kind, &bytes, path);
-        let hash = hash_of(kind, bytes.as_slice());
-        let (_, hash) = placement_key(kind, hash, |_| found.shard.is_some());
-        Placement::rank(&mut found.hosts, hash);
+        let view = self.service.coordinator().view();
+        found.hosts = view.layout.ranking(kind, bytes.as_slice());
         let entry = host.entry(bytes.as_slice());
         Located::Found(found, entry.and_then(|entry| entry.activation()))
     }

@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use crate::base::limits;
 use crate::grain::client::Home;
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
-use crate::wire::{AlignedBuffer, CodecError, DecodeError, EncodeError, Wire};
+use crate::wire::{AlignedBuffer, CodecError, DecodeError, EncodeError, KeyField, Wire};
 
 type Factory<G> = dyn Fn(&<G as Grain>::Key) -> G + Send + Sync;
 type Save<G> = dyn Fn(&mut G, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
@@ -22,6 +23,7 @@ pub struct GrainKind<G: Grain> {
     pub(super) singletons: Vec<G::Key>,
     /// The activations per key and node of a stateless worker, and otherwise 0.
     pub(super) workers: usize,
+    is_grouped: bool,
     pub(super) home: Option<Home>,
     pub(super) max_active: Option<usize>,
     /// `None` leaves it to whether a grain has something to lose.
@@ -65,6 +67,7 @@ impl<G: Grain> GrainKind<G> {
             role: None,
             singletons: Vec::new(),
             workers: 0,
+            is_grouped: false,
             home: None,
             max_active: None,
             is_evictable: None,
@@ -93,6 +96,35 @@ impl<G: Grain> GrainKind<G> {
     pub fn stateless(mut self, per_node: usize) -> Self {
         self.workers = per_node.clamp(1, 256);
         self
+    }
+
+    /// Places the grains by the first field of their key, such as the tenant in `(String, u64)`.
+    ///
+    /// Grains with equal first fields have the same owner. That also holds across grouped kinds, if
+    /// the fields have the same type and the kinds have the same hosts. Of a nested key, the first
+    /// integer, string or other simple value counts. A strict or stateless kind cannot be grouped.
+    ///
+    /// It applies once every host of the kind sets it, and no host runs version 0.1.1 or earlier.
+    pub fn group_by_first_field(mut self) -> Self {
+        self.is_grouped = true;
+        self
+    }
+
+    /// Returns the field to group by, or why the kind cannot be grouped.
+    pub(super) fn group(&self) -> Result<Option<KeyField>, &'static str> {
+        if !self.is_grouped {
+            return Ok(None);
+        }
+        if self.is_strict() || self.workers > 0 {
+            return Err("a strict kind, a singleton or a stateless worker cannot be grouped");
+        }
+        match KeyField::first_of::<G::Key>() {
+            None => Err("its key has no field to group by"),
+            Some(KeyField::Fixed(bytes)) if bytes > limits::GRAIN_GROUP_FIELD_BYTES => {
+                Err("the first field of its key is too wide to group by")
+            }
+            field => Ok(field),
+        }
     }
 
     /// Limits the active grains of this kind on each node, by evicting the least recently used.

@@ -20,7 +20,7 @@ use crate::grain::client::Links;
 use crate::grain::handoff::Coordinator;
 use crate::grain::proto::Request;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
-use crate::remote::{NodeId, Remote, Target, hash_of, unread_path};
+use crate::remote::{NodeId, Remote, Target, unread_path};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, MethodId};
 
@@ -51,15 +51,15 @@ impl Router {
         self.links()?.foreign_home(kind, key.as_slice())
     }
 
-    pub(super) fn owner(&self, kind: u64, hash: u64) -> Option<NodeId> {
-        self.coordinator.view().layout.owner(kind, hash)
+    pub(super) fn owner(&self, kind: u64, key: &[u8]) -> Option<NodeId> {
+        self.coordinator.view().layout.owner(kind, key)
     }
 
     /// Deactivates a grain on another node. Like a tell, the request is sent at most once.
     pub(super) fn stop(&self, kind: u64, key: &[u8], how: StopKind) {
         let guess = || self.coordinator.cluster.owner(kind, key);
         let known = self
-            .owner(kind, hash_of(kind, key))
+            .owner(kind, key)
             .filter(|_| self.coordinator.view().is_joined);
         self.stop_on(known.unwrap_or_else(guess), kind, key, how);
     }

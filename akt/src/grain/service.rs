@@ -23,7 +23,7 @@ use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, reject_unknown_kind};
 use crate::grain::spec::{Grain, kind_of};
 use crate::grain::{handoff, named};
-use crate::remote::{InboundGrain, NAMED, NodeId, STOP, hash_of};
+use crate::remote::{InboundGrain, NAMED, NodeId, STOP};
 use crate::system::{ActorSystem, Phase};
 use std::net::SocketAddr;
 
@@ -313,10 +313,7 @@ impl Service {
         }
         // A local call through a protocol reference, or a call for a kind that is not hosted here.
         let view = coordinator.view();
-        let known = view
-            .layout
-            .owner(kind, hash_of(kind, key))
-            .filter(|_| view.is_joined);
+        let known = view.layout.owner(kind, key).filter(|_| view.is_joined);
         let is_elsewhere = known.is_some_and(|owner| owner != coordinator.me);
         if let Some(host) = host.filter(|host| !is_elsewhere || host.entry(key).is_some()) {
             return host.receive(key, call);
@@ -366,7 +363,7 @@ impl InboundGrain for Inbound {
         let node = if kind == NAMED {
             service.directory.remote_host(str::from_utf8(key).ok()?)
         } else {
-            service.router.owner(kind, hash_of(kind, key))
+            service.router.owner(kind, key)
         }?;
         (node != service.coordinator().me).then_some(node.addr)
     }

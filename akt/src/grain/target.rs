@@ -146,7 +146,7 @@ impl<G: Grain> GrainTarget<G> {
             } else {
                 coordinator.sync();
                 let view = coordinator.view();
-                match view.layout.owner(kind, self.hash()) {
+                match view.layout.owner(kind, bytes.as_slice()) {
                     Some(owner) if view.is_joined && owner != coordinator.me => {
                         return host.router.send(owner, grain(kind, bytes), message);
                     }
@@ -179,7 +179,7 @@ impl<G: Grain> GrainTarget<G> {
                 (Err(unsent), Ok((host, bytes))) if unsent.fault.is_full() => (unsent, host, bytes),
                 (sent, _) => return sent,
             };
-            let owner_now = || host.router.owner(kind_of::<G>().id, self.hash());
+            let owner_now = || host.router.owner(kind_of::<G>().id, bytes.as_slice());
             let owner = owner_now();
             let waited = match (host.find(bytes), owner.zip(host.router.remote())) {
                 (Some(entry), _) => match host.wait(&entry, unsent.message).await {
@@ -302,7 +302,7 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
         match host
             .router
             .remote()
-            .zip(host.router.owner(kind, self.hash()))
+            .zip(host.router.owner(kind, bytes.as_slice()))
         {
             Some((remote, owner)) if owner != remote.node() => {
                 remote.pace(owner.addr, grain(kind, bytes))

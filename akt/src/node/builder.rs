@@ -32,6 +32,7 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_EXPECTED_SIZE` | [`expected_size`](Self::expected_size) |
 /// | `AKT_DATA_DIR` | [`data_dir`](Self::data_dir) |
 /// | `AKT_ROLES` | [`roles`](Self::roles), separated by commas |
+/// | `AKT_WEIGHT` | [`weight`](Self::weight) |
 /// | `AKT_NODE_NAME` | [`node_name`](Self::node_name) |
 /// | `AKT_APP_VERSION` | [`app_version`](Self::app_version) |
 /// | `AKT_TLS_CA`, `AKT_TLS_CERT`, `AKT_TLS_KEY` | paths of the files for [`Identity::from_pem`] |
@@ -188,6 +189,11 @@ impl NodeBuilder {
         self.cluster(|cluster| cluster.roles(roles))
     }
 
+    /// Sets the node's share of the grains. See [`GrainsBuilder::weight`].
+    pub fn weight(self, weight: u32) -> Self {
+        self.grains(move |grains| grains.weight(weight))
+    }
+
     /// States the application's version. See [`ClusterBuilder::app_version`].
     pub fn app_version(self, version: impl Into<String>) -> Self {
         self.cluster(|cluster| cluster.app_version(version))
@@ -269,6 +275,9 @@ impl NodeBuilder {
                 if let Some(url) = super::settings::var("AKT_STORE")? {
                     self = self.store(url);
                 }
+            }
+            if let Some(weight) = self.settings.weight {
+                self = self.weight(weight);
             }
             if let Some(timeout) = self.settings.shutdown_timeout {
                 self.system = self.system.shutdown_timeout(timeout);

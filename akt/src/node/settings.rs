@@ -47,6 +47,7 @@ pub(super) struct Settings {
     pub(super) node_name: Option<String>,
     pub(super) app_version: Option<String>,
     pub(super) roles: Option<String>,
+    pub(super) weight: Option<u32>,
     pub(super) data_dir: Option<String>,
     pub(super) expected_size: Option<usize>,
     pub(super) join_timeout: Option<Duration>,
@@ -102,6 +103,7 @@ impl Settings {
             seeds: seeds.unwrap_or(self.seeds),
             app_version,
             roles: var("AKT_ROLES")?,
+            weight: weight()?,
             data_dir: var("AKT_DATA_DIR")?,
             expected_size: parsed("AKT_EXPECTED_SIZE")?,
             identity,
@@ -127,6 +129,16 @@ pub(super) fn var(name: &'static str) -> Result<Option<String>, NodeError> {
 fn parsed<T: FromStr<Err: Display>>(name: &'static str) -> Result<Option<T>, NodeError> {
     let value = var(name)?.map(|text| text.parse::<T>()).transpose();
     value.map_err(|error| invalid(name, error))
+}
+
+fn weight() -> Result<Option<u32>, NodeError> {
+    let limit = limits::NODE_WEIGHT_MAX;
+    match parsed::<u32>("AKT_WEIGHT")? {
+        Some(weight) if !(1..=limit).contains(&weight) => {
+            Err(invalid("AKT_WEIGHT", format!("expected 1 to {limit}")))
+        }
+        weight => Ok(weight),
+    }
 }
 
 fn duration(name: &'static str) -> Result<Option<Duration>, NodeError> {

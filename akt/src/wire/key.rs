@@ -118,7 +118,7 @@ impl KeyBytes {
     ///
     /// Returns a [`KeyError`] unless the input is exactly one `K`.
     pub fn decode<K: GrainKey>(bytes: &[u8]) -> Result<K, KeyError> {
-        let mut input = KeyReader { rest: bytes };
+        let mut input = KeyReader::new(bytes);
         let key = K::decode_key(&mut input)?;
         match input.rest.len() {
             0 => Ok(key),
@@ -180,18 +180,61 @@ impl KeyWriter {
 #[derive(Debug)]
 pub struct KeyReader<'a> {
     rest: &'a [u8],
+    /// The first field for which the input was too short.
+    missing: Option<KeyField>,
+}
+
+/// The shape of a field in an encoded key, which is enough to find it without the key's type.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+pub(crate) enum KeyField {
+    Fixed(usize),
+    Sized,
+}
+
+#[cfg(feature = "cluster")]
+impl KeyField {
+    /// Returns the first field of `K`, which is the one that its decoder misses in empty input.
+    pub(crate) fn first_of<K: GrainKey>() -> Option<Self> {
+        let mut input = KeyReader::new(&[]);
+        drop(K::decode_key(&mut input));
+        input.missing
+    }
+
+    /// Returns the value of this field at the start of `key`, or all of a key that is too short.
+    pub(crate) fn value(self, key: &[u8]) -> &[u8] {
+        match self {
+            Self::Fixed(bytes) => key.get(..bytes),
+            Self::Sized => KeyReader::new(key).sized().ok(),
+        }
+        .unwrap_or(key)
+    }
 }
 
 impl<'a> KeyReader<'a> {
+    fn new(rest: &'a [u8]) -> Self {
+        Self {
+            rest,
+            missing: None,
+        }
+    }
+
+    fn take<const N: usize>(&mut self, field: KeyField) -> Result<[u8; N], KeyError> {
+        let Some((bytes, rest)) = self.rest.split_first_chunk::<N>() else {
+            self.missing = self.missing.or(Some(field));
+            return Err(KeyError::Short);
+        };
+        self.rest = rest;
+        Ok(*bytes)
+    }
+
     /// Reads bytes written by [`KeyWriter::fixed`].
     ///
     /// # Errors
     ///
     /// Returns [`KeyError::Short`] if the input is truncated.
     pub fn fixed<const N: usize>(&mut self) -> Result<[u8; N], KeyError> {
-        let (bytes, rest) = self.rest.split_first_chunk::<N>().ok_or(KeyError::Short)?;
-        self.rest = rest;
-        Ok(*bytes)
+        self.take(KeyField::Fixed(N))
     }
 
     /// Reads bytes written by [`KeyWriter::sized`].
@@ -200,8 +243,8 @@ impl<'a> KeyReader<'a> {
     ///
     /// Returns [`KeyError::Short`] if the input is truncated.
     pub fn sized(&mut self) -> Result<&'a [u8], KeyError> {
-        let len =
-            usize::try_from(u64::from_be_bytes(self.fixed()?)).map_err(|_| KeyError::Short)?;
+        let len = u64::from_be_bytes(self.take(KeyField::Sized)?);
+        let len = usize::try_from(len).map_err(|_| KeyError::Short)?;
         let (bytes, rest) = self.rest.split_at_checked(len).ok_or(KeyError::Short)?;
         self.rest = rest;
         Ok(bytes)

@@ -35,6 +35,8 @@ pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
 pub use fingerprint::{fingerprint, fold_fingerprint};
 pub use id::{Method, MethodId, stable_id};
+#[cfg(feature = "cluster")]
+pub(crate) use key::KeyField;
 #[doc(hidden)]
 pub use key::KeyFields;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};

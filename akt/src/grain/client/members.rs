@@ -13,10 +13,11 @@ use futures_util::future::{join_all, select};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, watch};
 
-use super::routes::{Hosts, Routes};
+use super::routes::{Agreed, Routes};
 use super::{FlushForwarded, Gateway, Leaving, REFRESH, WatchTopology};
 use crate::actor::{InboundCall, SendFault};
 use crate::base::{limits, time};
+use crate::cluster::Hosts;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
 use crate::grain::router::reject_unknown_kind;
@@ -31,6 +32,7 @@ struct Report {
     load: u64,
     members: Vec<NodeId>,
     hosts: Option<Hosts>,
+    uses_markers: bool,
     /// The incarnation that has announced that it is leaving.
     leaving: Option<NodeId>,
 }
@@ -244,9 +246,15 @@ impl Members {
                 .next()
                 .filter(|first| views.all(|view| view == *first))
                 .cloned();
+            // An older member that hosts nothing does not report this.
+            let uses_markers = reports.values().any(|report| report.uses_markers);
+            let agreed = hosts.map(|hosts| Agreed {
+                hosts,
+                uses_markers,
+            });
             drop(reports);
             let mut routes = self.routes.write();
-            let diverts = routes.update(hosts, usable, &reachable);
+            let diverts = routes.update(agreed, usable, &reachable);
             diverts.then(|| self.remote.barrier::<FlushForwarded>(&reachable))
         };
         match barrier {
@@ -365,6 +373,7 @@ impl Members {
         let report = reachable.entry(addr).or_default();
         report.members = topology.members;
         report.hosts = topology.hosts;
+        report.uses_markers = topology.uses_markers;
         if let Ok(info) = info {
             report.load = info.load;
             report.leaving.take_if(|node| *node != info.node);

@@ -5,7 +5,6 @@ mod members;
 mod routes;
 mod target;
 
-use std::collections::BTreeMap;
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::base::time;
+use crate::cluster::Hosts;
 use crate::grain::handoff::{Coordinator, flush_forwarded};
 use crate::grain::service::Service;
 use crate::remote::{NodeId, Permissions, Remote, Request};
@@ -36,7 +36,10 @@ struct Topology {
     version: u64,
     members: Vec<NodeId>,
     /// By grain kind. `None` until the member knows the other hosts.
-    hosts: Option<BTreeMap<u64, Vec<NodeId>>>,
+    hosts: Option<Hosts>,
+    /// Whether the weights and groups among `hosts` apply.
+    #[serde(default)]
+    uses_markers: bool,
 }
 
 impl Request for WatchTopology {
@@ -117,6 +120,7 @@ pub(super) fn serve_topology(remote: &Remote, service: Weak<Service>) {
                     .map(|member| member.node)
                     .collect(),
                 hosts: view.is_joined.then(|| view.layout.hosts()),
+                uses_markers: view.is_joined && view.layout.placements.uses_markers(),
             }
         }
     });

@@ -1,18 +1,22 @@
 //! The table that selects the member for each of a client's grain calls.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use crate::cluster::{Placement, placement_key};
-use crate::remote::{NodeId, hash_of};
+use crate::cluster::{Hosts, Placements};
+use crate::remote::hash_of;
 
-/// The hosts of each grain kind.
-pub(super) type Hosts = BTreeMap<u64, Vec<NodeId>>;
+/// What the members agree on about placement.
+#[derive(Default, PartialEq)]
+pub(super) struct Agreed {
+    pub(super) hosts: Hosts,
+    pub(super) uses_markers: bool,
+}
 
 #[derive(Default)]
 pub(super) struct Routes {
-    hosts: Hosts,
-    placements: BTreeMap<u64, Placement>,
+    agreed: Agreed,
+    placements: Placements,
     /// The members that are reachable and not leaving.
     pub(super) usable: BTreeSet<SocketAddr>,
 }
@@ -21,15 +25,14 @@ impl Routes {
     /// Returns the grain's owner if it is usable, and otherwise a member that forwards to it.
     /// The choice is stable, which keeps calls in order.
     pub(super) fn route(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
-        let is_hosted = |kind| self.placements.contains_key(&kind);
-        let (kind, hash) = placement_key(kind, hash_of(kind, key), is_hosted);
-        let owner = self.placements.get(&kind);
         let any = || {
+            let hash = hash_of(kind, key);
             let members = self.usable.iter().copied();
             members.max_by_key(|addr| hash_of(hash, addr.to_string().as_bytes()))
         };
-        owner
-            .map(|hosts| hosts.owner(hash).addr)
+        self.placements
+            .owner(kind, key)
+            .map(|owner| owner.addr)
             .filter(|owner| self.usable.contains(owner))
             .or_else(any)
     }
@@ -38,18 +41,15 @@ impl Routes {
     /// reachable.
     pub(super) fn update(
         &mut self,
-        hosts: Option<Hosts>,
+        agreed: Option<Agreed>,
         usable: BTreeSet<SocketAddr>,
         reachable: &BTreeSet<SocketAddr>,
     ) -> bool {
-        let hosts = hosts.filter(|hosts| *hosts != self.hosts);
-        let diverts = hosts.is_some() || usable != &self.usable & reachable;
-        if let Some(hosts) = hosts {
-            let placed = hosts.iter().filter_map(|(kind, nodes)| {
-                Some((*kind, Placement::new(nodes.clone(), *nodes.first()?)))
-            });
-            self.placements = placed.collect();
-            self.hosts = hosts;
+        let agreed = agreed.filter(|agreed| *agreed != self.agreed);
+        let diverts = agreed.is_some() || usable != &self.usable & reachable;
+        if let Some(agreed) = agreed {
+            self.placements = Placements::new(&agreed.hosts, agreed.uses_markers);
+            self.agreed = agreed;
         }
         self.usable = usable;
         diverts

@@ -9,14 +9,15 @@ use parking_lot::Mutex;
 use slab::Slab;
 use tokio::sync::{Notify, watch};
 
-use crate::actor::SendFault;
+use crate::actor::{SendFault, WireName};
 use crate::base::time;
 use crate::cluster::control::Sessions;
-use crate::cluster::{Cluster, Member};
-use crate::grain::handoff::Fence;
+use crate::cluster::{Cluster, Member, Placements, group_marker, weight_marker};
 use crate::grain::handoff::resolve::Resolving;
+use crate::grain::handoff::{AnyEntry, Fence};
 use crate::grain::proto::{Layout, Request, Response, Roster, Status};
 use crate::remote::{ControlError, NodeId};
+use crate::wire::KeyField;
 
 /// The number of unsettled layouts that are remembered. Beyond it, every activation needs a claim.
 const HISTORY_MAX: usize = 16;
@@ -58,8 +59,10 @@ pub(super) struct Progress {
 /// What a node hosts, and how.
 #[derive(Default)]
 pub(in crate::grain) struct Hosting {
-    /// The kinds that it announces, sorted.
+    /// Sorted.
     pub(in crate::grain) kinds: Vec<u64>,
+    pub(in crate::grain) weight: u32,
+    pub(in crate::grain) groups: Vec<Grouping>,
     pub(in crate::grain) stateless: Vec<u64>,
     /// The registered actor kinds that need the store.
     pub(in crate::grain) durable_actors: Vec<u64>,
@@ -67,6 +70,40 @@ pub(in crate::grain) struct Hosting {
     pub(in crate::grain) rebalance_rate: u32,
     /// Set if the node is in a datacenter.
     pub(in crate::grain) links: Option<Arc<crate::grain::client::Links>>,
+}
+
+/// A kind that is placed by the first field of its keys.
+pub(in crate::grain) struct Grouping {
+    pub(in crate::grain) kind: WireName,
+    pub(in crate::grain) field: KeyField,
+}
+
+impl Hosting {
+    /// Returns the kinds with their markers. A node without kinds must not look like a host.
+    pub(super) fn announced(&self) -> Vec<u64> {
+        let mut kinds = self.kinds.clone();
+        if !kinds.is_empty() {
+            kinds.push(weight_marker(self.weight));
+        }
+        let groups = self.groups.iter();
+        kinds.extend(groups.map(|group| group_marker(group.kind.id, group.field)));
+        kinds.sort_unstable();
+        kinds
+    }
+
+    fn warn_if_ignored(&self, placements: &Placements) {
+        if self.weight != 1 && !placements.uses_markers() {
+            tracing::warn!("placement weights are ignored while a host runs akt 0.1.1 or earlier");
+        }
+        for Grouping { kind, .. } in &self.groups {
+            if !placements.is_grouped(kind.id) {
+                tracing::warn!(
+                    kind = kind.text,
+                    "grains are not grouped until all hosts run akt 0.1.2 or later, and all hosts of this kind group it"
+                );
+            }
+        }
+    }
 }
 
 pub(super) struct State {
@@ -98,7 +135,7 @@ pub(in crate::grain) struct Coordinator {
 
 impl Coordinator {
     pub(in crate::grain) fn new(cluster: Cluster, hosting: Hosting) -> Self {
-        let kinds = hosting.kinds.clone();
+        let kinds = hosting.announced();
         let me = cluster.local_node();
         let max_pause = cluster.max_pause();
         let coordinator = Self {
@@ -147,12 +184,12 @@ impl Coordinator {
     /// is the epoch in which the grain was claimed.
     pub(in crate::grain) fn admit(
         &self,
-        kind: u64,
-        hash: u64,
+        entry: &dyn AnyEntry,
         claimed: Option<u64>,
     ) -> Option<u32> {
         let view = self.view();
-        let owns = |layout: &Arc<Layout>| layout.owner(kind, hash) == Some(self.me);
+        let kind = entry.kind();
+        let owns = |layout: &Arc<Layout>| entry.owner_in(layout) == Some(self.me);
         let always_owned = || {
             view.history
                 .as_ref()
@@ -252,10 +289,19 @@ impl Coordinator {
             if let Some(history) = &mut view.history {
                 history.push(Arc::clone(&old.layout));
             }
+            let placements = &view.layout.placements;
             self.cluster
-                .set_hosted_kinds(hosted_kinds(roster, &view.layout));
-            let is_sole_host = view.layout.hosts().values().any(|all| *all == [self.me]);
-            self.cluster.set_sole_host(is_sole_host);
+                .set_hosted_kinds(hosted_kinds(roster, &view.layout), Arc::clone(placements));
+            let by_kind = placements.hosts();
+            let mut own = self
+                .hosting
+                .kinds
+                .iter()
+                .filter_map(|kind| by_kind.get(kind));
+            self.cluster.set_sole_host(own.any(|all| *all == [self.me]));
+            if matches!(roster.status, Status::Ready(_)) && hosts.contains(&self.me) {
+                self.hosting.warn_if_ignored(placements);
+            }
         }
         view
     }

@@ -48,7 +48,8 @@ async fn drain_grains(service: &Service) {
             }
         };
         let _ = time::within(limits::GRAIN_DRAIN, settled).await;
-        coordinator.update(|roster, _| roster.status = Status::Draining(kinds.clone()));
+        let announced = coordinator.hosting.announced();
+        coordinator.update(|roster, _| roster.status = Status::Draining(announced));
         time::within(limits::GRAIN_DRAIN, divert_clients(coordinator)).await;
         if kinds.contains(&crate::remote::NAMED) {
             // Afterwards, callers hold their calls instead of sending them here.
@@ -122,7 +123,7 @@ async fn hand_off(coordinator: &Coordinator, kinds: &[u64]) {
 /// Returns `true` if this draining node is the last host of `kind` in a cluster that shuts down.
 fn keeps(coordinator: &Coordinator, kind: u64) -> bool {
     let view = coordinator.view();
-    !view.is_unordered && view.layout.owner(kind, 0) == Some(coordinator.me)
+    !view.is_unordered && view.layout.owner_of_group(kind, 0) == Some(coordinator.me)
 }
 
 /// Returns `true` if another node would take over a kind that this node keeps, were it to leave.
@@ -134,5 +135,5 @@ fn must_outlast_peer(coordinator: &Coordinator) -> bool {
         .values()
         .filter_map(|status| status.kinds())
         .flatten();
-    kinds.any(|kind| keeps(coordinator, *kind))
+    kinds.any(|kind| coordinator.hosting.kinds.contains(kind) && keeps(coordinator, *kind))
 }

@@ -13,7 +13,7 @@ use crate::cluster::shard_of;
 use crate::dispatch::task;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View};
-use crate::grain::proto::{Request, Response};
+use crate::grain::proto::{Layout, Request, Response};
 use crate::remote::{ControlError, NodeId};
 
 /// A grain's directory entry, with its type erased.
@@ -31,6 +31,10 @@ pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
     fn is_running(&self) -> bool;
 
     fn key_bytes(&self) -> Vec<u8>;
+
+    fn owner_in(&self, layout: &Layout) -> Option<NodeId> {
+        layout.owner_with_hash(self.kind(), self.hash(), || self.key_bytes())
+    }
 
     fn grain_path(&self) -> ActorPath;
 
@@ -77,7 +81,7 @@ pub(super) struct Resolving {
 }
 
 fn is_foreign(coordinator: &Coordinator, entry: &dyn AnyEntry) -> bool {
-    coordinator.view().layout.owner(entry.kind(), entry.hash()) != Some(coordinator.me)
+    entry.owner_in(&coordinator.view().layout) != Some(coordinator.me)
 }
 
 /// Starts the task that resolves an entry whose calls are held. Each such entry has exactly one.
@@ -143,7 +147,7 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
     let digest = view.layout.digest;
     let kind = entry.kind();
     let key = entry.key_bytes();
-    let Some(owner) = view.layout.owner(kind, entry.hash()) else {
+    let Some(owner) = entry.owner_in(&view.layout) else {
         entry.reject(&if view.is_withdrawn {
             SendFault::Unreachable("this node has withdrawn, and knows no host of the grain".into())
         } else {

@@ -196,7 +196,7 @@ async fn move_selected(
     let mut moving = Vec::new();
     for entry in service.entries() {
         tokio::task::consume_budget().await;
-        if view.layout.owner(entry.kind(), entry.hash()) != Some(service.coordinator().me) {
+        if entry.owner_in(&view.layout) != Some(service.coordinator().me) {
             stop(&entry);
             moving.push(entry);
         }

@@ -43,7 +43,7 @@ pub(in crate::grain) async fn follow_placement(service: Arc<Service>) {
         coordinator
             .sessions
             .release_moved(has_moved, |(kind, shard)| {
-                view.layout.owner(kind, shard) == Some(coordinator.me)
+                view.layout.owner_of_group(kind, shard) == Some(coordinator.me)
             });
         if matches!(coordinator.state.lock().roster.status, Status::Ready(_)) {
             service

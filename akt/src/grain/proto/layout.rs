@@ -5,16 +5,16 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::cluster::{Exclusion, Placement, placement_key, strict_kind};
+use crate::cluster::{Exclusion, Hosts, Placement, Placements, reads_markers};
 use crate::grain::proto::Status;
-use crate::remote::NodeId;
+use crate::remote::{NodeId, hash_of};
 
 /// Maps each grain to its owner.
 #[derive(Debug, Default)]
 pub(in crate::grain) struct Layout {
     /// Equal on two nodes if they know the same participants in the same states.
     pub(in crate::grain) digest: u64,
-    by_kind: BTreeMap<u64, Arc<Placement>>,
+    pub(in crate::grain) placements: Arc<Placements>,
     /// The placement of every kind while a legacy node is a member.
     legacy: Option<Placement>,
     /// The stateless worker kinds that this node serves itself.
@@ -29,7 +29,7 @@ impl Layout {
     ) -> Self {
         let is_ready = |status: &Status| matches!(status, Status::Ready(_));
         let any_ready = participants.values().any(|status| is_ready(status));
-        let mut hosts: BTreeMap<u64, Vec<NodeId>> = BTreeMap::new();
+        let mut hosts = Hosts::new();
         for (node, status) in participants {
             for kind in status.kinds().unwrap_or_default() {
                 // When the whole cluster shuts down, one node keeps each kind for shutdown hooks.
@@ -47,14 +47,10 @@ impl Layout {
                 nodes.retain(can_serve);
             }
         }
-        let mut shared = BTreeMap::new();
-        let by_kind = hosts.into_iter().filter_map(|(kind, nodes)| {
-            let first = *nodes.first()?;
-            let placement = shared
-                .entry(nodes)
-                .or_insert_with_key(|nodes| Arc::new(Placement::new(nodes.clone(), first)));
-            Some((kind, Arc::clone(placement)))
-        });
+        // Equal digests must mean equal owners on every node that can have an activation. So this
+        // depends only on the participants' kinds, and a host that is draining still counts.
+        let mut kinds = participants.values().filter_map(|status| status.kinds());
+        let placements = Placements::new(&hosts, kinds.all(reads_markers));
         // An incarnation's durable kinds never change either. Without exclusions, this is the digest
         // of version 0.1.1.
         let states = participants.iter().map(|(node, status)| {
@@ -63,7 +59,7 @@ impl Layout {
         });
         Self {
             digest: digest(states),
-            by_kind: by_kind.collect(),
+            placements: Arc::new(placements),
             legacy: None,
             local: BTreeMap::new(),
         }
@@ -73,29 +69,21 @@ impl Layout {
     pub(super) fn legacy(members: &[NodeId], me: NodeId) -> Self {
         Self {
             digest: digest(members.iter().map(|node| (*node, 2))),
-            by_kind: BTreeMap::new(),
+            placements: Arc::default(),
             local: BTreeMap::new(),
             legacy: Some(Placement::new(members.iter().copied(), me)),
         }
     }
 
     /// Lists the hosts of each kind.
-    pub(in crate::grain) fn hosts(&self) -> BTreeMap<u64, Vec<NodeId>> {
-        self.by_kind
-            .iter()
-            .map(|(kind, placement)| (*kind, placement.nodes().collect()))
-            .collect()
+    pub(in crate::grain) fn hosts(&self) -> Hosts {
+        self.placements.hosts()
     }
 
     pub(in crate::grain) fn hosts_of(&self, kind: u64) -> impl Iterator<Item = NodeId> {
-        let placement = self
-            .by_kind
-            .get(&strict_kind(kind))
-            .or(self.by_kind.get(&kind))
-            .map(|placement| &**placement);
         self.legacy
             .as_ref()
-            .or(placement)
+            .or(self.placements.of(kind))
             .into_iter()
             .flat_map(Placement::nodes)
     }
@@ -105,14 +93,41 @@ impl Layout {
     }
 
     /// Returns `None` if no node hosts the kind.
-    pub(in crate::grain) fn owner(&self, kind: u64, hash: u64) -> Option<NodeId> {
+    pub(in crate::grain) fn owner(&self, kind: u64, key: &[u8]) -> Option<NodeId> {
+        self.owner_with_hash(kind, hash_of(kind, key), || key)
+    }
+
+    /// Like [`owner`](Self::owner), but needs the key only if the kind is grouped.
+    pub(in crate::grain) fn owner_with_hash<K: AsRef<[u8]>>(
+        &self,
+        kind: u64,
+        hash: u64,
+        key: impl FnOnce() -> K,
+    ) -> Option<NodeId> {
+        self.owner_of_group(kind, self.placements.group_hash(kind, hash, key))
+    }
+
+    /// Returns the owner of a group's hash or of a shard.
+    pub(in crate::grain) fn owner_of_group(&self, kind: u64, hash: u64) -> Option<NodeId> {
         if let Some(me) = self.local.get(&kind) {
             return Some(*me);
         }
-        let (kind, hash) = placement_key(kind, hash, |kind| self.by_kind.contains_key(&kind));
+        let (placement, hash) = self.candidates(kind, hash)?;
+        Some(placement.owner(hash))
+    }
+
+    /// Returns the hosts in the order in which they would own a grain.
+    #[cfg(feature = "admin")]
+    pub(in crate::grain) fn ranking(&self, kind: u64, key: &[u8]) -> Vec<NodeId> {
+        let hash = self.placements.group_hash(kind, hash_of(kind, key), || key);
+        let candidates = self.candidates(kind, hash);
+        candidates.map_or_else(Vec::new, |(placement, hash)| placement.ranking(hash))
+    }
+
+    fn candidates(&self, kind: u64, hash: u64) -> Option<(&Placement, u64)> {
         match &self.legacy {
-            Some(placement) => Some(placement.owner(hash)),
-            None => Some(self.by_kind.get(&kind)?.owner(hash)),
+            Some(placement) => Some((placement, hash)),
+            None => self.placements.candidates(kind, hash),
         }
     }
 }

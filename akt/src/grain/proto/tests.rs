@@ -6,7 +6,9 @@ use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Request, Response, Roster, Status};
-use crate::remote::NodeId;
+use crate::cluster::{Placement, group_marker, weight_marker};
+use crate::remote::{NodeId, hash_of};
+use crate::wire::KeyField;
 
 const KIND: u64 = 7;
 const NOW: Duration = Duration::ZERO;
@@ -34,7 +36,7 @@ fn roster(me: u16, members: &[u16]) -> Roster {
 
 fn owners(roster: &Roster) -> Vec<u16> {
     let layout = roster.layout();
-    let owners = (0..=255).filter_map(|key| layout.owner(KIND, xxh3_64(&[key])));
+    let owners = (0..=255).filter_map(|key| layout.owner(KIND, &[key]));
     let ports: BTreeSet<_> = owners.map(|owner| owner.addr.port()).collect();
     ports.into_iter().collect()
 }
@@ -49,6 +51,36 @@ fn only_ready_hosts_own_a_kind() {
     assert_eq!(owners(&roster), [1, 2]);
     roster.handle_status(NOW, node(6), Status::Legacy);
     assert_eq!(owners(&roster), [1, 2, 3, 4, 5, 6]);
+}
+
+#[test]
+fn markers_apply_only_without_an_older_host() {
+    let marked = |weight| {
+        vec![
+            KIND,
+            weight_marker(weight),
+            group_marker(KIND, KeyField::Fixed(1)),
+        ]
+    };
+    let mut roster = Roster::new(node(1), marked(1), DOWN_AFTER);
+    roster.handle_members(NOW, nodes(&[1, 2, 3, 4]));
+    roster.handle_status(NOW, node(2), Status::Ready(marked(50)));
+    roster.handle_status(NOW, node(4), Status::Ready(Vec::new()));
+    let is_unmarked = |roster: &Roster| {
+        let layout = roster.layout();
+        let plain = Placement::new(nodes(&[1, 2]), node(1));
+        let expected = |key: &[u8]| Some(plain.owner(hash_of(KIND, key)));
+        (0..=255).all(|key| layout.owner(KIND, &[0, key]) == expected(&[0, key]))
+    };
+    // The older host has another kind, and counts until it is gone.
+    for status in [Status::Ready(vec![8]), Status::Draining(vec![8])] {
+        roster.handle_status(NOW, node(3), status);
+        assert!(is_unmarked(&roster));
+    }
+    let digest = roster.layout().digest;
+    roster.handle_status(NOW, node(3), Status::Gone);
+    assert!(!is_unmarked(&roster));
+    assert_ne!(roster.layout().digest, digest);
 }
 
 #[test]

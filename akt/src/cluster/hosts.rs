@@ -1,0 +1,137 @@
+//! The placement of every grain kind, derived from the lists of its hosts.
+//!
+//! A host announces its weight, and how it groups a kind, as *markers*: additional kinds that no
+//! grain has. Versions up to 0.1.1 pass them on like any other kind, so they reach every member and
+//! client, and cannot change during an incarnation. Every later host announces a weight, even the
+//! default. That tells it from a host that ignores markers.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::base::limits::GRAIN_GROUP_FIELD_BYTES;
+use crate::cluster::placement::{Placement, placement_key, strict_kind, weigh};
+use crate::remote::{NodeId, hash_of};
+use crate::wire::KeyField;
+
+/// A weight's marker is this plus the weight.
+const WEIGHT_BASE: u64 = 0xA7C3_5E19_D46B_0000;
+const WEIGHT_MARKERS: std::ops::RangeInclusive<u64> = WEIGHT_BASE..=WEIGHT_BASE + 0xFFFF;
+
+/// Seeds the hash of a group in place of the kind, so that it is the same for all kinds.
+const GROUP_SEED: u64 = 0x61C8_8646_80B5_83EB;
+
+/// The hosts of each kind and marker.
+pub(crate) type Hosts = BTreeMap<u64, Vec<NodeId>>;
+
+pub(crate) fn weight_marker(weight: u32) -> u64 {
+    WEIGHT_BASE + u64::from(weight)
+}
+
+pub(crate) fn group_marker(kind: u64, field: KeyField) -> u64 {
+    let code = match field {
+        KeyField::Sized => 0,
+        KeyField::Fixed(bytes) => bytes as u64,
+    };
+    weigh(kind, GROUP_SEED ^ code)
+}
+
+/// Returns `true` if a node with these kinds either hosts nothing or places grains by the markers.
+pub(crate) fn reads_markers(kinds: &[u64]) -> bool {
+    kinds.is_empty() || kinds.iter().any(|kind| WEIGHT_MARKERS.contains(kind))
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Placements {
+    by_kind: BTreeMap<u64, Arc<Placement>>,
+    /// The kinds that are placed by the first field of their keys.
+    groups: BTreeMap<u64, KeyField>,
+    uses_markers: bool,
+}
+
+impl Placements {
+    /// Unless `uses_markers` is set, this is the placement of version 0.1.1.
+    pub(crate) fn new(hosts: &Hosts, uses_markers: bool) -> Self {
+        let mut weights = BTreeMap::new();
+        for (marker, nodes) in hosts.range(WEIGHT_MARKERS).filter(|_| uses_markers) {
+            let weight = u32::try_from(marker - WEIGHT_BASE).unwrap_or(1);
+            weights.extend(nodes.iter().map(|node| (*node, weight)));
+        }
+        let weight_of = |node| weights.get(&node).copied().unwrap_or(1);
+        let mut shared = BTreeMap::new();
+        let by_kind = hosts.iter().filter_map(|(kind, nodes)| {
+            let first = *nodes.first()?;
+            let new = || Arc::new(Placement::weighted(nodes.clone(), first, weight_of));
+            Some((*kind, Arc::clone(shared.entry(nodes).or_insert_with(new))))
+        });
+        let kinds = hosts.keys().filter(|_| uses_markers);
+        let groups = kinds.filter_map(|kind| Some((*kind, agreed_group(hosts, *kind)?)));
+        Self {
+            by_kind: by_kind.collect(),
+            groups: groups.collect(),
+            uses_markers,
+        }
+    }
+
+    pub(crate) fn uses_markers(&self) -> bool {
+        self.uses_markers
+    }
+
+    pub(crate) fn is_grouped(&self, kind: u64) -> bool {
+        self.groups.contains_key(&kind)
+    }
+
+    /// Returns `true` if weights or groups affect the kind.
+    pub(super) fn is_customized(&self, kind: u64) -> bool {
+        self.is_grouped(kind) || self.of(kind).is_some_and(Placement::is_weighted)
+    }
+
+    pub(crate) fn hosts(&self) -> Hosts {
+        let all = self.by_kind.iter();
+        all.map(|(kind, placement)| (*kind, placement.nodes().collect()))
+            .collect()
+    }
+
+    pub(crate) fn of(&self, kind: u64) -> Option<&Placement> {
+        let strict = self.by_kind.get(&strict_kind(kind));
+        Some(&**strict.or(self.by_kind.get(&kind))?)
+    }
+
+    /// Returns the hash that stands for a grain: its group's, or else `hash`, which is its own.
+    pub(crate) fn group_hash<K: AsRef<[u8]>>(
+        &self,
+        kind: u64,
+        hash: u64,
+        key: impl FnOnce() -> K,
+    ) -> u64 {
+        match self.groups.get(&kind) {
+            Some(field) => hash_of(GROUP_SEED, field.value(key().as_ref())),
+            None => hash,
+        }
+    }
+
+    /// Returns the candidates for a [`group_hash`](Self::group_hash), and the hash to score them by.
+    pub(crate) fn candidates(&self, kind: u64, hash: u64) -> Option<(&Placement, u64)> {
+        let (kind, hash) = placement_key(kind, hash, |kind| self.by_kind.contains_key(&kind));
+        Some((&**self.by_kind.get(&kind)?, hash))
+    }
+
+    pub(crate) fn owner(&self, kind: u64, key: &[u8]) -> Option<NodeId> {
+        let hash = self.group_hash(kind, hash_of(kind, key), || key);
+        let (placement, hash) = self.candidates(kind, hash)?;
+        Some(placement.owner(hash))
+    }
+}
+
+/// Returns the field by which all hosts of a kind group it.
+fn agreed_group(hosts: &Hosts, kind: u64) -> Option<KeyField> {
+    // The lock of a strict grain is on the shard of its whole key.
+    if hosts.contains_key(&strict_kind(kind)) {
+        return None;
+    }
+    let nodes = hosts.get(&kind)?;
+    let fixed = (1..=GRAIN_GROUP_FIELD_BYTES).map(KeyField::Fixed);
+    fixed.chain([KeyField::Sized]).find(|field| {
+        let grouping = hosts.get(&group_marker(kind, *field));
+        grouping.is_some_and(|grouping| nodes.iter().all(|node| grouping.contains(node)))
+    })
+}
