@@ -298,3 +298,64 @@ fn schedule_fires_once_per_tick_across_restarts() {
     sim.run_for(2 * SECOND);
     assert_eq!(read(&mut sim, 0, 0).0, 15);
 }
+
+#[test]
+fn paused_schedule_survives_a_new_leader_and_resumes() {
+    let mut sim = Simulation::new(seed(), 3, |_, node| {
+        node.data_dir("data").grain::<Counter>()
+    });
+    sim.start_all();
+    let declare = |node: akt::Node| async move {
+        let counter = node.grain::<Counter>(0);
+        node.schedule("tick")
+            .every(SECOND / 10, counter.add())
+            .await
+    };
+    let list = |node: akt::Node| async move { node.grains().schedules().await.unwrap() };
+    sim.run_on(0, declare).unwrap();
+    let nodes = voters(&mut sim, 0, 3);
+    let (leader, other) = (nodes[0], nodes[1]);
+    let events = sim.node(other).unwrap().system().events();
+    let leaders =
+        events.subscribe::<akt::cluster::LeaderChanged>(akt::system::Subscribe::lagging(8));
+    assert_eq!(
+        sim.run_on(other, |node| node.schedule("none").pause()),
+        Ok(false)
+    );
+    // Every round trip takes longer than the schedule's interval.
+    sim.set_delay(SECOND / 20..SECOND / 15);
+    for _ in 0..2 {
+        assert_eq!(
+            sim.run_on(other, |node| node.schedule("tick").pause()),
+            Ok(true)
+        );
+    }
+    sim.set_delay(SECOND / 1000..SECOND / 500);
+    sim.run_for(2 * SECOND);
+    let (paused_at, _) = read(&mut sim, other, 0);
+
+    sim.run_on(other, declare).unwrap();
+    sim.crash(leader);
+    let changed = sim.run_on(other, |_| async move { leaders.recv().await.unwrap() });
+    assert_eq!(changed.previous.unwrap().addr, sim.addr(leader));
+    assert_ne!(changed.leader.addr, sim.addr(leader));
+    sim.run_for(15 * SECOND);
+    assert_eq!(read(&mut sim, other, 0).0, paused_at);
+    let [listed] = &sim.run_on(other, list)[..] else {
+        panic!("expected one schedule");
+    };
+    assert_eq!(
+        (&*listed.name, listed.interval),
+        ("tick", Some(SECOND / 10))
+    );
+    assert_eq!((listed.is_paused, listed.next), (true, None));
+
+    assert_eq!(
+        sim.run_on(other, |node| node.schedule("tick").resume()),
+        Ok(true)
+    );
+    sim.run_for(SECOND);
+    let ticks = read(&mut sim, other, 0).0 - paused_at;
+    assert!((5..=12).contains(&ticks), "{ticks}");
+    assert!(sim.run_on(other, list)[0].next.is_some());
+}

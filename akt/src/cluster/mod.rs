@@ -47,7 +47,7 @@ mod tests;
 
 pub use builder::ClusterBuilder;
 pub(crate) use builder::check_app_version;
-pub use control::{NoQuorum, Quorum, RecoveryError};
+pub use control::{LeaderChanged, NoQuorum, Quorum, RecoveryError};
 pub use error::{JoinError, TooFewMembers};
 pub use event::{MemberEvent, MemberEvents};
 pub use handle::Cluster;

@@ -60,7 +60,7 @@ pub use kind::GrainKind;
 pub use named::{ClusterSpawn, Placement};
 pub use readiness::NotReady;
 pub use reference::GrainReference;
-pub use schedule::ClusterSchedule;
+pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};
 #[cfg(feature = "persistence")]
 pub use transaction::{CallError, Calls, Transaction, TransactionError};

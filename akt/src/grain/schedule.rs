@@ -1,8 +1,13 @@
 //! Cluster-wide schedules. The control log's leader claims each tick in the log, and then calls.
+//!
+//! Pausing claims the next tick without making its call, and sets the one after it to [`PAUSED`].
+//! So it needs no command of its own, and voters of version 0.1.1 apply it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
+
+use futures_util::future::{BoxFuture, try_join_all};
 
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Way;
@@ -19,6 +24,15 @@ use crate::wire::{Encoding, MethodId};
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The next tick of a schedule that has none left.
+pub(super) const NEVER: u64 = u64::MAX;
+/// The next tick of a paused schedule.
+const PAUSED: u64 = NEVER - 1;
+/// The number of upcoming ticks that one attempt to pause covers.
+const PAUSE_LOOKAHEAD: usize = 8;
+
+const NO_CRON: &str = "cannot run a cron schedule; enable akt's `cron` feature on every node";
+
 /// A schedule that belongs to the cluster. Created by [`Grains::schedule`].
 ///
 /// Each tick calls a grain or an actor with a cluster-wide name at most once. Ticks missed during
@@ -31,7 +45,59 @@ pub struct ClusterSchedule {
     name: String,
 }
 
+/// The state of a cluster-wide schedule, returned by [`Grains::schedules`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClusterScheduleInfo {
+    /// The schedule's name.
+    pub name: String,
+    /// The interval, unless it is a cron schedule.
+    pub interval: Option<Duration>,
+    /// The expression of a cron schedule, in the form in which it is stored.
+    pub cron: Option<String>,
+    /// The time zone of a cron schedule.
+    pub zone: Option<String>,
+    /// The next tick, unless the schedule is paused or has none left.
+    pub next: Option<SystemTime>,
+    /// Whether the schedule is paused.
+    pub is_paused: bool,
+}
+
+impl ClusterScheduleInfo {
+    fn new(name: String, timing: Timing, next: u64) -> Self {
+        let mut info = Self {
+            name,
+            interval: None,
+            cron: None,
+            zone: None,
+            next: SystemTime::UNIX_EPOCH
+                .checked_add(Duration::from_millis(next))
+                .filter(|_| next < PAUSED),
+            is_paused: next == PAUSED,
+        };
+        match timing {
+            Timing::Every { millis } => info.interval = Some(Duration::from_millis(millis)),
+            Timing::Cron { expression, zone } => {
+                info.cron = Some(expression);
+                info.zone = Some(zone);
+            }
+        }
+        info
+    }
+}
+
 impl Grains {
+    /// Lists the cluster-wide schedules, sorted by name.
+    ///
+    /// # Errors
+    /// Fails if there is no quorum.
+    pub async fn schedules(&self) -> Result<Vec<ClusterScheduleInfo>, OperationError> {
+        let all = self.cluster().control().schedules().await?.into_iter();
+        Ok(all
+            .map(|(name, (job, next))| ClusterScheduleInfo::new(name, job.timing, next))
+            .collect())
+    }
+
     /// Refers to the cluster-wide schedule with this name.
     pub fn schedule(&self, name: impl Into<String>) -> ClusterSchedule {
         ClusterSchedule {
@@ -92,6 +158,61 @@ impl ClusterSchedule {
         commit(&self.grains.service, Op::Unschedule(self.name)).await
     }
 
+    /// Stops the ticks until [`resume`](Self::resume). Returns `false` if the schedule does not
+    /// exist. A tick that is already being delivered still arrives.
+    ///
+    /// Setting the schedule again leaves it paused, unless that changes its timing.
+    ///
+    /// # Errors
+    /// Fails if there is no quorum.
+    pub async fn pause(self) -> Result<bool, OperationError> {
+        self.set_paused(true).await
+    }
+
+    /// Continues a paused schedule as if it had just been set, without the ticks that it missed.
+    /// Returns `false` if the schedule does not exist.
+    ///
+    /// # Errors
+    /// Fails if there is no quorum, or for a cron schedule if this node lacks the `cron` feature.
+    pub async fn resume(self) -> Result<bool, OperationError> {
+        self.set_paused(false).await
+    }
+
+    fn set_paused(self, is_paused: bool) -> BoxFuture<'static, Result<bool, OperationError>> {
+        Box::pin(async move {
+            let service = &self.grains.service;
+            let control = service.coordinator().cluster.control();
+            let began = time::now();
+            while began.elapsed() < limits::CONTROL_TIMEOUT {
+                let Some((job, due)) = control.schedules().await?.remove(&self.name) else {
+                    return Ok(false);
+                };
+                if (due == PAUSED) == is_paused {
+                    return Ok(true);
+                }
+                let now = now(service);
+                let next = if is_paused {
+                    PAUSED
+                } else {
+                    next_tick(&job.timing, now, now).ok_or_else(|| invalid(NO_CRON))?
+                };
+                // The leader may claim ticks before this is applied, so it also tries later ones.
+                // At most one of them matches.
+                let dues = std::iter::successors(Some(due), |due| {
+                    (*due < PAUSED).then(|| next_tick(&job.timing, *due, *due))?
+                });
+                let attempts = dues.take(PAUSE_LOOKAHEAD).map(|due| {
+                    let name = self.name.clone();
+                    commit(service, Op::Tick { name, due, next })
+                });
+                if try_join_all(attempts).await?.contains(&true) {
+                    return Ok(true);
+                }
+            }
+            Err(OperationError::NoQuorum)
+        })
+    }
+
     async fn set<P: WireProtocol, T, E>(
         self,
         timing: Timing,
@@ -126,7 +247,7 @@ impl ClusterSchedule {
             )));
         }
         let next = next_tick(&job.timing, now, now)
-            .filter(|next| *next < u64::MAX)
+            .filter(|next| *next < PAUSED)
             .ok_or_else(|| invalid("the schedule never fires"))?;
         commit(
             service,
@@ -178,7 +299,7 @@ fn next_tick(timing: &Timing, due: u64, now: u64) -> Option<u64> {
             crate::cron::Cron::from_stored(expression, zone)
                 .ok()?
                 .next(SystemTime::UNIX_EPOCH + Duration::from_millis(now))
-                .map_or(u64::MAX, millis),
+                .map_or(NEVER, millis),
         ),
         #[cfg(not(feature = "cron"))]
         Timing::Cron { .. } => None,
@@ -223,10 +344,7 @@ pub(super) async fn run(service: Arc<Service>) {
 
 async fn fire(service: Arc<Service>, name: String, job: Job, due: u64) {
     let Some(next) = next_tick(&job.timing, due, now(&service).max(due)) else {
-        tracing::error!(
-            name,
-            "cannot run a cron schedule; enable akt's `cron` feature on every node"
-        );
+        tracing::error!(name, "{NO_CRON}");
         return time::sleep(limits::GRAIN_HANDOFF_TIMEOUT).await;
     };
     let _firing = service.firing.subscribe();

@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Catalog, Command};
-use super::{Announcement, Control, KNOWN, Known, LogId, Served, Term};
+use super::{Announcement, Control, KNOWN, Known, LeaderChanged, LogId, Served, Term};
 use crate::base::time;
 use crate::cluster::disk::{Change, DiskError};
 use crate::dispatch::task;
@@ -56,6 +56,13 @@ impl Served for Status {
                 });
                 if local.known.log == Some(term.log) && leader > *control.announced.borrow() {
                     control.announced.send_replace(leader);
+                    let previous = local.leader.replace(from);
+                    if previous != Some(from) {
+                        control.system.events().publish(LeaderChanged {
+                            leader: from,
+                            previous,
+                        });
+                    }
                 }
             }
             Report {

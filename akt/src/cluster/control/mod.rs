@@ -17,6 +17,7 @@ mod recovery;
 mod repair;
 mod responses;
 mod runtime;
+mod schedules;
 mod session;
 mod shards;
 pub(crate) mod state;
@@ -84,6 +85,20 @@ pub struct Quorum {
     pub missing: usize,
 }
 
+/// An event on each member's [event stream](ActorSystem::events): the control log has a new leader.
+///
+/// It includes the first leader that a node learns of, which may be before its `start` returns. Read
+/// the current one with [`Cluster::quorum`](crate::cluster::Cluster::quorum). The event can be late,
+/// so it must not be used as a lock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LeaderChanged {
+    /// The new leader.
+    pub leader: NodeId,
+    /// The last leader that this node knew of.
+    pub previous: Option<NodeId>,
+}
+
 /// Identifies a log. Of two logs with leaders, the greater remains: a recovered one, or else the older.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct LogId {
@@ -109,6 +124,8 @@ struct Local {
     is_unsaved: bool,
     replica: Option<Running>,
     is_open: bool,
+    /// The leader in the last [`LeaderChanged`] event.
+    leader: Option<NodeId>,
 }
 
 impl Local {

@@ -37,11 +37,12 @@ pub(super) struct Export {}
 
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Exported {
-    log: Option<LogId>,
+    pub(super) log: Option<LogId>,
     has_leader: bool,
-    term: u64,
+    /// 0 if the member has no replica.
+    pub(super) term: u64,
     epoch: u64,
-    catalog: Catalog,
+    pub(super) catalog: Catalog,
 }
 
 impl Request for Export {
