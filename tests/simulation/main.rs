@@ -10,6 +10,7 @@ mod control;
 mod disk;
 mod durable;
 mod handoff;
+mod keep_alive;
 mod lease;
 mod liveness;
 mod names;

@@ -573,6 +573,9 @@ pub const GRAIN_HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
 /// The default number of unused grains per second that a node hands to new members.
 pub const GRAIN_REBALANCE_RATE: u32 = 20_000;
 
+/// The default number of grains per second that a node activates to keep them alive.
+pub const GRAIN_REACTIVATION_RATE: u32 = 200;
+
 /// The largest placement weight of a node.
 pub const NODE_WEIGHT_MAX: u32 = 10_000;
 

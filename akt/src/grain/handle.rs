@@ -42,6 +42,7 @@ impl Grains {
             homes: BTreeMap::new(),
             hosting: Hosting {
                 weight: 1,
+                reactivation_rate: limits::GRAIN_REACTIVATION_RATE,
                 rebalance_rate: limits::GRAIN_REBALANCE_RATE,
                 ..Hosting::default()
             },
@@ -218,11 +219,14 @@ impl GrainsBuilder {
         let id = kind_of::<G>().id;
         let name = kind_of::<G>().text;
         if kind.workers > 0
-            && (kind.is_strict() || kind.migration.is_some() || G::DURABILITY.is_some())
+            && (kind.is_strict()
+                || kind.migration.is_some()
+                || kind.kept.is_some()
+                || G::DURABILITY.is_some())
         {
             self.invalid = Some(GrainsError::InvalidKind {
                 name,
-                reason: "a stateless worker cannot be strict, durable or migrated",
+                reason: "a stateless worker cannot be strict, durable, migrated or kept alive",
             });
         }
         if kind.singletons.iter().any(|key| KeyBytes::of(key).is_err()) {
@@ -301,6 +305,13 @@ impl GrainsBuilder {
     /// Grains that are called, strict grains and the grains of a leaving node move without delay.
     pub fn rebalance_rate(mut self, per_second: u32) -> Self {
         self.hosting.rebalance_rate = per_second.max(1);
+        self
+    }
+
+    /// Sets how many grains per second this node activates to [keep them alive](Ctx::keep_alive).
+    /// Defaults to [`GRAIN_REACTIVATION_RATE`](limits::GRAIN_REACTIVATION_RATE).
+    pub fn reactivation_rate(mut self, per_second: u32) -> Self {
+        self.hosting.reactivation_rate = per_second.max(1);
         self
     }
 

@@ -31,6 +31,7 @@ use crate::grain::backlog::{FeedMarker, migration_failed};
 use crate::grain::entry::Entry;
 use crate::grain::eviction::{Rules, Tracker};
 use crate::grain::handoff::{AnyEntry, resolve};
+use crate::grain::keep_alive::KeptKeys;
 use crate::grain::kind::GrainKind;
 use crate::grain::router::Router;
 use crate::grain::slot::{Activation, Aftermath, Slot, Taken};
@@ -53,6 +54,9 @@ pub(super) trait AnyHost: Any + Send + Sync {
     fn kind_id(&self) -> u64;
 
     fn router(&self) -> &Router;
+
+    /// Returns `None` unless grains of this kind can be kept alive.
+    fn kept(&self) -> Option<&KeptKeys>;
 
     #[cfg(feature = "persistence")]
     fn is_durable(&self) -> bool;
@@ -136,6 +140,10 @@ impl<G: Grain> Host<G> {
 
     pub(super) fn is_strict(&self) -> bool {
         self.kind.as_ref().is_some_and(|kind| kind.is_strict())
+    }
+
+    pub(super) fn is_kept(&self, entry: &Entry<G>) -> bool {
+        (self.kept()).is_some_and(|kept| kept.contains(entry.bytes().as_slice()))
     }
 
     pub(super) fn is_stateless(&self) -> bool {
@@ -575,6 +583,10 @@ impl<G: Grain> AnyHost for Host<G> {
         &self.router
     }
 
+    fn kept(&self) -> Option<&KeptKeys> {
+        self.kind.as_ref()?.kept.as_ref()
+    }
+
     fn active(&self) -> usize {
         self.active.load(Ordering::Relaxed)
             + self.workers.iter().map(|host| host.active()).sum::<usize>()
@@ -597,7 +609,9 @@ impl<G: Grain> AnyHost for Host<G> {
         Box::pin(async move {
             for entry in self.all() {
                 tokio::task::consume_budget().await;
-                if self.singletons.is_empty() || !self.singletons.contains(&entry.bytes()) {
+                let is_singleton =
+                    !self.singletons.is_empty() && self.singletons.contains(&entry.bytes());
+                if !is_singleton && !self.is_kept(&entry) {
                     sweep_one(&entry.slot);
                 }
             }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::base::limits;
 use crate::grain::client::Home;
+use crate::grain::keep_alive::KeptKeys;
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
 use crate::wire::{AlignedBuffer, CodecError, DecodeError, EncodeError, KeyField, Wire};
 
@@ -24,6 +25,8 @@ pub struct GrainKind<G: Grain> {
     /// The activations per key and node of a stateless worker, and otherwise 0.
     pub(super) workers: usize,
     is_grouped: bool,
+    /// Set if grains of this kind can be kept alive.
+    pub(super) kept: Option<KeptKeys>,
     pub(super) home: Option<Home>,
     pub(super) max_active: Option<usize>,
     /// `None` leaves it to whether a grain has something to lose.
@@ -68,6 +71,7 @@ impl<G: Grain> GrainKind<G> {
             singletons: Vec::new(),
             workers: 0,
             is_grouped: false,
+            kept: None,
             home: None,
             max_active: None,
             is_evictable: None,
@@ -88,6 +92,13 @@ impl<G: Grain> GrainKind<G> {
     /// strict. It is activated again within a second of stopping, and is never passivated.
     pub fn singleton(mut self, key: G::Key) -> Self {
         self.singletons.push(key);
+        self
+    }
+
+    /// Lets grains of this kind [stay active](crate::actor::Ctx::keep_alive) without being called.
+    /// Set it on every host of the kind.
+    pub fn allow_keep_alive(mut self) -> Self {
+        self.kept = Some(KeptKeys::default());
         self
     }
 
@@ -133,7 +144,7 @@ impl<G: Grain> GrainKind<G> {
     /// is not durable, timers and watches end with the activation.
     ///
     /// The limit never delays or refuses a call. It is exceeded while the other grains are
-    /// singletons, are busy, have children, have paused passivation, or were
+    /// singletons or kept alive, are busy, have children, have paused passivation, or were
     /// [used within the last second](crate::grain::GrainsBuilder::eviction_min_idle).
     pub fn max_active(mut self, limit: usize) -> Self {
         self.max_active = Some(limit);

@@ -37,6 +37,7 @@ mod handoff;
 mod host;
 #[cfg(feature = "admin")]
 pub(crate) mod inspect;
+mod keep_alive;
 mod kind;
 pub(crate) mod named;
 mod proto;

@@ -16,6 +16,7 @@ use crate::base::{limits, time};
 use crate::cluster::control::state::{Job, Op, Rejection, Timing};
 use crate::dispatch::task;
 use crate::grain::handle::Grains;
+use crate::grain::keep_alive;
 use crate::grain::named::raw_ask;
 use crate::grain::service::Service;
 use crate::remote::OperationError;
@@ -94,6 +95,7 @@ impl Grains {
     pub async fn schedules(&self) -> Result<Vec<ClusterScheduleInfo>, OperationError> {
         let all = self.cluster().control().schedules().await?.into_iter();
         Ok(all
+            .filter(|(_, (job, _))| job.method != keep_alive::METHOD.0)
             .map(|(name, (job, next))| ClusterScheduleInfo::new(name, job.timing, next))
             .collect())
     }
@@ -262,11 +264,11 @@ impl ClusterSchedule {
     }
 }
 
-fn invalid(reason: impl ToString) -> OperationError {
+pub(super) fn invalid(reason: impl ToString) -> OperationError {
     OperationError::Arguments(reason.to_string())
 }
 
-async fn commit(service: &Service, op: Op) -> Result<bool, OperationError> {
+pub(super) async fn commit(service: &Service, op: Op) -> Result<bool, OperationError> {
     match service.coordinator().sessions.get().await?.run(op).await {
         Ok(_) => Ok(true),
         Err(Rejection::Conflict | Rejection::Split) => Ok(false),

@@ -22,7 +22,7 @@ use crate::grain::host::{AnyHost, Host};
 use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, reject_unknown_kind};
 use crate::grain::spec::{Grain, kind_of};
-use crate::grain::{handoff, named};
+use crate::grain::{handoff, keep_alive, named};
 use crate::remote::{InboundGrain, NAMED, NodeId, STOP};
 use crate::system::{ActorSystem, Phase};
 use std::net::SocketAddr;
@@ -173,6 +173,10 @@ impl Service {
             named::relocate(Arc::clone(&self.directory)).boxed(),
             super::schedule::run(service()).boxed(),
         ];
+        if self.hosts.values().any(|host| host.kept().is_some()) {
+            tasks.push(keep_alive::read_list(service()).boxed());
+            tasks.push(keep_alive::reactivate(service()).boxed());
+        }
         if coordinator.hosting.has_strict {
             tasks.push(handoff::follow_placement(service()).boxed());
         }

@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::raft::Replica;
+use super::schedules::Targets;
 use super::state::{Command, Outcome};
 use super::voters::Voters;
 use super::{Control, LogId, Quorum, RETRY, Served};
@@ -46,6 +47,10 @@ pub(super) enum Query {
     Locate(String),
     Quorum,
     Retire,
+    Targets {
+        method: u32,
+        known: Option<u64>,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
@@ -55,6 +60,7 @@ pub(super) enum Answer {
     NotFound,
     Host(Option<NodeId>),
     Quorum(Quorum),
+    Targets(Targets),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -218,6 +224,11 @@ impl Leader {
             Query::Quorum => {
                 confirm().await?;
                 Answer::Quorum(self.quorum(control))
+            }
+            Query::Targets { method, known } => {
+                confirm().await?;
+                let schedules = &machine.applied.borrow().state.catalog.schedules;
+                Answer::Targets(Targets::of(schedules, method, known))
             }
             Query::Retire => {
                 self.voters.retire(from).await?;

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_core::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::leader::{Answer, Query};
 use super::recovery::Export;
@@ -14,7 +17,45 @@ use crate::base::{limits, time};
 /// By name, each with the Unix time of its next tick in milliseconds.
 pub(crate) type Schedules = BTreeMap<String, (Job, u64)>;
 
+/// The grains that the schedules with one method call.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Targets {
+    /// Changes with the list.
+    pub(crate) digest: u64,
+    /// Kinds and keys. `None` if the caller has this list already.
+    pub(crate) grains: Option<Vec<(u64, Bytes)>>,
+}
+
+impl Targets {
+    pub(super) fn of(schedules: &Schedules, method: u32, known: Option<u64>) -> Self {
+        let jobs = schedules.values().map(|(job, _)| job);
+        let jobs = jobs.filter(|job| job.method == method);
+        let digest = (jobs.clone()).fold(0, |digest, job| {
+            xxh3_64_with_seed(&job.key, digest ^ job.kind)
+        });
+        let grains = jobs.map(|job| (job.kind, job.key.clone()));
+        Self {
+            digest,
+            grains: (known != Some(digest)).then(|| grains.collect()),
+        }
+    }
+}
+
 impl Control {
+    /// Returns `None` if no leader responds. Unlike other reads, this does not found a log.
+    pub(crate) async fn targets(
+        self: &Arc<Self>,
+        method: u32,
+        known: Option<u64>,
+    ) -> Option<Targets> {
+        let log = self.announced.borrow().as_ref()?.term.log;
+        match self.try_ask(log, Query::Targets { method, known }).await {
+            Some(Answer::Targets(targets)) => Some(targets),
+            // A leader of version 0.1.1 refuses that query.
+            _ => Some(Targets::of(&self.schedules().await.ok()?, method, known)),
+        }
+    }
+
     /// Returns the schedules, with every change that was committed before this call. It copies the
     /// leader's whole catalog, which a leader of version 0.1.1 can provide too.
     pub(crate) fn schedules(self: &Arc<Self>) -> BoxFuture<'_, Result<Schedules, NoQuorum>> {

@@ -45,7 +45,7 @@ impl LastUse {
 pub(super) trait Candidate: Send + Sync {
     fn last_use(&self) -> &LastUse;
 
-    /// Returns the activation, unless it is stopping or has a backlog.
+    /// Returns the activation, unless it is stopping, has a backlog or is kept alive.
     fn running(&self) -> Option<AnyRef>;
 
     fn is_removed(&self) -> bool;
@@ -57,6 +57,9 @@ impl<G: Grain> Candidate for Entry<G> {
     }
 
     fn running(&self) -> Option<AnyRef> {
+        if self.host.upgrade()?.is_kept(self) {
+            return None;
+        }
         self.slot.active()?.actor.local()
     }
 

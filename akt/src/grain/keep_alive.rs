@@ -1,0 +1,232 @@
+//! Grains that stay active without being called.
+//!
+//! The control log records each as a schedule that is never due, which voters of version 0.1.1
+//! store like any other. Every host keeps a copy of the list, and activates the grains on it that it
+//! owns. So once a host has the list, it needs no quorum to replace a lost node.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use parking_lot::RwLock;
+use xxhash_rust::xxh3::xxh3_128_with_seed;
+
+use crate::actor::{Actor, Ctx};
+use crate::base::time;
+use crate::cluster::control::state::{Job, Op, Timing};
+use crate::grain::handle::Grains;
+use crate::grain::host::AnyHost;
+use crate::grain::schedule::{NEVER, commit, invalid};
+use crate::grain::service::Service;
+use crate::grain::spec::{Grain, kind_of};
+use crate::remote::OperationError;
+use crate::system::SystemExt;
+use crate::wire::{KeyBytes, MethodId};
+
+/// Marks a schedule as the record of a grain that is kept alive. It is part of the stored format.
+pub(super) const METHOD: MethodId = MethodId::of("akt.keep_alive");
+
+/// How often a host reads the list, and looks for grains on it that have stopped.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// A host's copy of the encoded keys of one kind that are kept alive.
+#[derive(Default)]
+pub(super) struct KeptKeys(RwLock<Keys>);
+
+#[derive(Default)]
+struct Keys {
+    listed: BTreeSet<Bytes>,
+    /// What this node has set since the last read began. It takes precedence.
+    recent: BTreeMap<Bytes, bool>,
+}
+
+impl Keys {
+    /// Returns `true` if there were recent changes.
+    fn merge_recent(&mut self) -> bool {
+        let has_changed = !self.recent.is_empty();
+        for (key, is_kept) in std::mem::take(&mut self.recent) {
+            if is_kept {
+                self.listed.insert(key);
+            } else {
+                self.listed.remove(&key);
+            }
+        }
+        has_changed
+    }
+}
+
+impl KeptKeys {
+    pub(super) fn contains(&self, key: &[u8]) -> bool {
+        let keys = self.0.read();
+        let recent = keys.recent.get(key).copied();
+        recent.unwrap_or_else(|| keys.listed.contains(key))
+    }
+}
+
+impl Grains {
+    /// Sets whether a grain stays active without being called. See [`Ctx::keep_alive`].
+    ///
+    /// # Errors
+    /// Fails if there is no quorum, the control log is full, the key is too long, or this node hosts
+    /// the kind without [`allow_keep_alive`](crate::grain::GrainKind::allow_keep_alive).
+    pub async fn keep_alive<G: Grain>(
+        &self,
+        key: &G::Key,
+        is_kept: bool,
+    ) -> Result<(), OperationError> {
+        let key = KeyBytes::of(key).map_err(invalid)?;
+        set(Arc::clone(&self.service), kind_of::<G>().id, key, is_kept).await
+    }
+}
+
+impl<A: Actor> Ctx<A> {
+    /// Sets whether this grain stays active without being called.
+    ///
+    /// Such a grain is not passivated or evicted. It is activated again after it stops or moves,
+    /// after its node is lost, and after the cluster restarts with its data directories. The setting
+    /// is written to the control log at once, and is not part of a durable grain's transaction.
+    ///
+    /// # Errors
+    /// Fails if there is no quorum, the control log is full, or the kind was registered without
+    /// [`allow_keep_alive`](crate::grain::GrainKind::allow_keep_alive).
+    pub fn keep_alive(&self, is_kept: bool) -> BoxFuture<'static, Result<(), OperationError>>
+    where
+        A: Grain,
+    {
+        let key = self.identity::<<A as Grain>::Key>().map(KeyBytes::of);
+        let (Some(service), Some(Ok(key))) = (Service::of(&self.system()), key) else {
+            let error = invalid("only a grain that a node has activated can be kept alive");
+            return Box::pin(std::future::ready(Err(error)));
+        };
+        set(service, kind_of::<A>().id, key, is_kept)
+    }
+}
+
+fn set(
+    service: Arc<Service>,
+    kind: u64,
+    key: KeyBytes,
+    is_kept: bool,
+) -> BoxFuture<'static, Result<(), OperationError>> {
+    Box::pin(async move {
+        let host = service.any_host(kind);
+        if is_kept && host.as_ref().is_some_and(|host| host.kept().is_none()) {
+            return Err(invalid(
+                "the kind cannot be kept alive; register it with `allow_keep_alive`",
+            ));
+        }
+        let key = Bytes::copy_from_slice(key.as_slice());
+        let name = format!("akt.keep_alive/{:032x}", xxh3_128_with_seed(&key, kind));
+        let op = if is_kept {
+            let job = Job {
+                kind,
+                key: key.clone(),
+                method: METHOD.0,
+                body: Bytes::new(),
+                timing: Timing::Every { millis: NEVER },
+            };
+            let next = NEVER;
+            Op::Schedule { name, job, next }
+        } else {
+            Op::Unschedule(name)
+        };
+        commit(&service, op).await?;
+        // The copy is changed at once, because the grain may stop or be idle before the next read.
+        if let Some(kept) = host.as_ref().and_then(|host| host.kept()) {
+            kept.0.write().recent.insert(key, is_kept);
+        }
+        Ok(())
+    })
+}
+
+/// Keeps the hosts' copies of the list up to date.
+pub(super) async fn read_list(service: Arc<Service>) {
+    let control = service.coordinator().cluster.control();
+    let copies = || {
+        let hosts = service.hosts.iter();
+        hosts.filter_map(|(kind, host)| Some((*kind, &host.kept()?.0)))
+    };
+    let mut known = None;
+    loop {
+        // The read includes the changes so far. Those that are made during it stay in `recent`.
+        for (_, copy) in copies() {
+            if copy.write().merge_recent() {
+                known = None;
+            }
+        }
+        if let Some(targets) = control.targets(METHOD.0, known).await
+            && let Some(grains) = targets.grains
+        {
+            known = Some(targets.digest);
+            for (kind, copy) in copies() {
+                let own = grains.iter().filter(|(of, _)| *of == kind);
+                copy.write().listed = own.map(|(_, key)| key.clone()).collect();
+            }
+        }
+        time::sleep(INTERVAL).await;
+    }
+}
+
+/// Activates the listed grains that this node owns and that are not active.
+pub(super) async fn reactivate(service: Arc<Service>) {
+    let coordinator = service.coordinator();
+    let mut pace = Pace::new(coordinator.hosting.reactivation_rate);
+    loop {
+        let epoch = coordinator.view().epoch;
+        for host in service.hosts.values() {
+            let Some(kept) = host.kept() else { continue };
+            let keys: Vec<_> = kept.0.read().listed.iter().cloned().collect();
+            for key in keys {
+                tokio::task::consume_budget().await;
+                if kept.contains(&key) && is_missing(&**host, &key) {
+                    Arc::clone(host).start(&key);
+                    pace.wait().await;
+                }
+            }
+        }
+        time::within(INTERVAL, coordinator.changed(epoch)).await;
+    }
+}
+
+fn is_missing(host: &dyn AnyHost, key: &[u8]) -> bool {
+    let router = host.router();
+    let coordinator = &router.coordinator;
+    let kind = host.kind_id();
+    let is_foreign =
+        || (router.links()).is_some_and(|links| links.foreign_home(kind, key).is_some());
+    router.owner(kind, key) == Some(coordinator.me)
+        && host.entry(key).is_none()
+        && coordinator.view().is_joined
+        && !coordinator.cluster.is_leaving()
+        && !router.system().is_shutting_down()
+        && !is_foreign()
+}
+
+/// Spaces activations evenly.
+struct Pace {
+    gap: Duration,
+    next: time::Instant,
+}
+
+impl Pace {
+    /// How far it catches up after a late timer. Without this, timers would cap the rate.
+    const SLACK: Duration = Duration::from_millis(10);
+
+    fn new(per_second: u32) -> Self {
+        Self {
+            gap: Duration::from_secs(1) / per_second.max(1),
+            next: time::now(),
+        }
+    }
+
+    async fn wait(&mut self) {
+        let now = time::now();
+        let earliest = now.checked_sub(Self::SLACK).unwrap_or(now);
+        self.next = time::later(self.next.max(earliest), self.gap);
+        if self.next > now {
+            time::sleep(self.next - now).await;
+        }
+    }
+}
