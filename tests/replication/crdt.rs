@@ -170,6 +170,27 @@ async fn failed_updates_change_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn deleted_keys_free_their_place() -> Result<(), CrdtError> {
+    let builder = Replicator::builder(&single_node()).max_keys(200);
+    let data = builder.start().await.unwrap();
+    let key = |number: u32| Key::<GCounter>::new(number.to_string());
+    let mut first = data.subscribe(&key(0))?;
+    for number in 0..1000 {
+        data.update(&key(number), Local, |count| count.increment(1))
+            .await?;
+        data.delete(&key(number), Local).await?;
+    }
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    assert_eq!((data.stats().keys, data.stats().tombstones), (0, 200));
+    assert_eq!(data.get(&key(800), Local).await, Err(CrdtError::Deleted));
+    assert!(matches!(
+        first.recv().await,
+        Some(Ok(Change::Deleted { .. }))
+    ));
+    Ok(())
+}
+
+#[tokio::test(start_paused = true)]
 async fn invalid_settings_and_second_start_fail() {
     let cluster = single_node();
     let builder = || Replicator::builder(&cluster);

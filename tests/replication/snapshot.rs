@@ -1,6 +1,6 @@
 //! Snapshots of replicated data.
 //!
-//! `snapshot-v1.bin` is never regenerated. For a new format, add a file: `reads_what_it_wrote`
+//! The `.bin` files are never regenerated. For a new format, add a file: `reads_what_it_wrote`
 //! copies one to the path in `AKT_GOLDEN_CRDT`.
 
 use std::fs;
@@ -13,11 +13,14 @@ use akt::crdt::{
     SnapshotError,
 };
 use akt::prelude::*;
-use akt_tests::nodes::until;
+use akt_tests::nodes::{PATIENCE, until};
 
 use crate::pubsub::{Order, OrderV2};
 
 const GOLDEN: &[u8] = include_bytes!("snapshot-v1.bin");
+
+/// Version 1 with the tags that release 0.1.2 added, and a discarded tombstone.
+const GOLDEN_WITH_ORIGINS: &[u8] = include_bytes!("snapshot-v1-origins.bin");
 
 type Cart = ORMap<String, PNCounter>;
 
@@ -25,6 +28,8 @@ async fn open(path: &Path) -> Result<(ActorSystem, Replicator), SnapshotError> {
     let system = ActorSystem::new("test").unwrap();
     match Replicator::builder(&Cluster::single_node(&system))
         .snapshot_file(path)
+        .max_keys(4)
+        .anti_entropy_interval(Duration::from_millis(10))
         .start()
         .await
     {
@@ -79,7 +84,16 @@ async fn reads_what_it_wrote() -> Result<(), CrdtError> {
         order.set(&Order { id: 7 })
     })
     .await?;
-    data.delete(&Key::<Flag>::new("gone"), Local).await?;
+    for name in ["a", "b", "c", "d", "e", "gone"] {
+        data.delete(&Key::<Flag>::new(name), Local).await?;
+    }
+    let mut ticks = tokio::time::interval(Duration::from_millis(10));
+    let discarded = async {
+        while data.stats().tombstones > 4 {
+            ticks.tick().await;
+        }
+    };
+    tokio::time::timeout(PATIENCE, discarded).await.unwrap();
     system.shutdown().await;
     if let Some(golden) = std::env::var_os("AKT_GOLDEN_CRDT") {
         fs::copy(&path, golden).unwrap();
@@ -92,6 +106,14 @@ async fn reads_version_1() -> Result<(), CrdtError> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("data");
     fs::write(&path, GOLDEN).unwrap();
+    check(&path).await
+}
+
+#[tokio::test]
+async fn reads_version_1_with_origins() -> Result<(), CrdtError> {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("data");
+    fs::write(&path, GOLDEN_WITH_ORIGINS).unwrap();
     check(&path).await
 }
 

@@ -246,8 +246,8 @@ pub const CRDT_RECENT_WRITERS: usize = 16;
 /// Maximum number of keys that a replica prunes at a time.
 pub const CRDT_CONCURRENT_PRUNES: usize = 64;
 
-/// Number of keys, including deleted ones, at which a replica stops creating more. Set by
-/// `ReplicatorBuilder::max_keys`.
+/// Number of keys at which a replica stops creating more, and of deleted keys that it remembers by
+/// name. Set by `ReplicatorBuilder::max_keys`.
 pub const CRDT_KEYS: usize = 1 << 20;
 
 /// Maximum length of a replicated key's name, in bytes.

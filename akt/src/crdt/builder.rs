@@ -103,7 +103,8 @@ impl ReplicatorBuilder {
         self
     }
 
-    /// Sets the number of keys at which this node stops creating more. See [`limits::CRDT_KEYS`].
+    /// Sets the number of keys at which this node stops creating more, and the number of deleted
+    /// keys that it remembers by name. See [`limits::CRDT_KEYS`].
     pub fn max_keys(mut self, count: usize) -> Self {
         self.config.max_keys = count;
         self

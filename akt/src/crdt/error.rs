@@ -49,8 +49,8 @@ pub enum CrdtError {
     /// The key's name is empty or too long.
     #[error("invalid key: use a name of 1 to {CRDT_KEY_BYTES} bytes")]
     InvalidKey,
-    /// The limit on keys, including deleted ones, was reached.
-    #[error("too many keys (limit {0}); raise `max_keys`")]
+    /// The limit on keys that are not deleted was reached.
+    #[error("too many keys (limit {0}); delete some or raise `max_keys`")]
     TooManyKeys(usize),
     /// The update would grow the value beyond the limit.
     #[error("value too large ({bytes} bytes, limit {limit}); split it over several keys")]

@@ -112,8 +112,8 @@ impl Replicator {
             core.admit(level)?;
             let writer = core.replica.writer(key.name(), now);
             let base = core.replica.store.typed(key.name(), &key.type_name)?;
-            let (result, delta) = system.enter(|| transact(key, base, writer, now, update))?;
-            core.replica.commit(key.name(), &delta)?;
+            let (result, mut delta) = system.enter(|| transact(key, base, writer, now, update))?;
+            core.replica.commit(key.name(), &mut delta)?;
             self.driver
                 .bridges
                 .update(&core.replica, key.name(), &delta);
@@ -126,18 +126,23 @@ impl Replicator {
 
     /// Deletes a key permanently, overriding concurrent updates. Deleting it again succeeds.
     ///
+    /// Do not use the name again. That fails with [`CrdtError::Deleted`] only while the key is among
+    /// the latest [`max_keys`](ReplicatorBuilder::max_keys) that were deleted.
+    ///
     /// # Errors
     ///
     /// See [`update`](Self::update).
     pub async fn delete<T: Crdt>(&self, key: &Key<T>, level: Consistency) -> Result<(), CrdtError> {
         let level = self.effective(level);
         let _cached = self.prepare_write(key.name(), &key.type_name).await?;
+        let now = self.driver.now();
         self.driver.with(|core| {
             core.admit(level)?;
             match core.replica.store.typed(key.name(), &key.type_name) {
                 Ok(_) | Err(CrdtError::Deleted) => {
-                    let tombstone = State::tombstone();
-                    core.replica.commit(key.name(), &tombstone)?;
+                    let mut tombstone = State::tombstone();
+                    tombstone.deleted_at = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
+                    core.replica.commit(key.name(), &mut tombstone)?;
                     self.driver
                         .bridges
                         .update(&core.replica, key.name(), &tombstone);
@@ -296,7 +301,7 @@ impl fmt::Debug for Replicator {
 pub struct ReplicatorStats {
     /// The number of keys that are not deleted.
     pub keys: usize,
-    /// The number of deleted keys.
+    /// The number of deleted keys that are still stored.
     pub tombstones: usize,
     /// A hash of all data. It is equal on replicas that have converged.
     pub digest: u64,

@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 use crate::cluster::service::framing::{Reader, put_bytes};
 use crate::crdt::error::SnapshotError;
 use crate::crdt::proto::state::State;
-use crate::crdt::proto::store::{LEAVES, Store};
+use crate::crdt::proto::store::{DISCARDED, LEAVES, Store, leaf_of};
 
 const MAGIC: &[u8] = b"akt-crdt";
 const VERSION: u8 = 1;
@@ -66,9 +66,12 @@ impl SnapshotFile {
         let temporary = self.path.with_added_extension("tmp");
         let mut file = BufWriter::new(File::create(&temporary)?);
         let mut checksum = Xxh3::new();
+        // The discarded set goes last, so that it covers each tombstone that is dropped meanwhile.
+        let last = leaf_of(DISCARDED);
+        let leaves = LEAVES.filter(|leaf| *leaf != last).chain([last]);
         for bytes in [MAGIC.to_vec(), vec![VERSION]]
             .into_iter()
-            .chain(LEAVES.map(leaf))
+            .chain(leaves.map(leaf))
         {
             checksum.update(&bytes);
             file.write_all(&bytes)?;

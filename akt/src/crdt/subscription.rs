@@ -79,7 +79,11 @@ impl<T: Crdt> Subscription<T> {
     pub async fn recv(&mut self) -> Option<Result<Change<T>, CrdtError>> {
         self.changes.as_mut()?.changed().await.ok()?;
         let key = self.key.clone();
-        match self.replicator.read_local(&key, |value| value.value()) {
+        let read = self
+            .replicator
+            .read_local(&key, |value| (!value.is_absent()).then(|| value.value()));
+        // A key that has changed and is absent was deleted, and its tombstone discarded.
+        match read.and_then(|value| value.ok_or(CrdtError::Deleted)) {
             Err(CrdtError::ShutDown) => None,
             Err(CrdtError::Deleted) => {
                 self.changes = None;

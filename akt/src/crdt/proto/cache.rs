@@ -62,7 +62,7 @@ impl Cache {
             }
             Message::Pull { purpose, .. } => matches!(purpose, Purpose::Write(_)),
             Message::Ack(_) | Message::Barrier { .. } | Message::Full(_) => true,
-            Message::Offer { .. } | Message::Digests { .. } => false,
+            Message::Offer { .. } | Message::Digests { .. } | Message::Discarded(_) => false,
         }
     }
 

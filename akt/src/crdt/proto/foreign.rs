@@ -103,6 +103,15 @@ impl Foreign {
         completed
     }
 
+    /// Makes the other datacenter first delete a discarded key, and then discard it too.
+    fn report_if_discarded(&mut self, replica: &Replica, name: &str, delta: &State) {
+        if let Some(deletion) = replica.deletion_for(name, delta) {
+            self.send(&deletion);
+        } else if replica.store.is_discarded(&delta.origins) {
+            self.send(&Message::Discarded(name));
+        }
+    }
+
     fn handle(&mut self, replica: &mut Replica, message: Message<'_>) -> Option<u64> {
         match message {
             Message::Delta { name, .. }
@@ -116,12 +125,16 @@ impl Foreign {
                 name,
                 purpose: Purpose::Replicate,
                 delta,
-            } => replica.broadcast(name, &delta),
+            } => {
+                self.report_if_discarded(replica, name, &delta);
+                replica.broadcast(name, &delta);
+            }
             Message::Delta {
                 name,
                 purpose,
                 delta,
             } => {
+                self.report_if_discarded(replica, name, &delta);
                 // A difference is complete only for the replica that pulled it, so each peer pulls its own.
                 if replica.merge(name, &delta) && replica.cache.is_none() {
                     let message = offer(name, replica.store.get(name), Purpose::Replicate);
@@ -138,8 +151,16 @@ impl Foreign {
                 purpose,
                 digest,
                 seen,
+                origins,
             } => {
-                self.send(&difference(&replica.store, name, purpose, digest, &seen));
+                self.send(&difference(
+                    &replica.store,
+                    name,
+                    purpose,
+                    digest,
+                    &seen,
+                    &origins,
+                ));
             }
             Message::Offer {
                 name,
@@ -154,6 +175,11 @@ impl Foreign {
             }
             Message::Ack(request) => return Some(request),
             Message::Digests { first, digests } => self.compare(&replica.store, first, digests),
+            Message::Discarded(name) => {
+                if replica.store.is_shared(name) && replica.store.get(name).is_discardable() {
+                    replica.discarded_elsewhere.insert(name.to_owned());
+                }
+            }
             Message::Barrier { .. } | Message::Full(_) => {}
         }
         None

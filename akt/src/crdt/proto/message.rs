@@ -6,7 +6,7 @@ use bytes::BufMut;
 
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
 use crate::crdt::proto::dots::Context;
-use crate::crdt::proto::state::State;
+use crate::crdt::proto::state::{Origin, State};
 
 /// The request that a `Pull` and its `Delta` belong to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,6 +31,8 @@ pub(super) enum Message<'a> {
         purpose: Purpose,
         digest: u64,
         seen: Cow<'a, Context>,
+        /// Version 0.1.1 neither sends nor reads them.
+        origins: Cow<'a, [Origin]>,
     },
     /// Announces a key's digest. The receiver pulls the key if its own differs.
     Offer {
@@ -51,6 +53,8 @@ pub(super) enum Message<'a> {
     },
     /// Precedes the reply to a client's read of a key that the replica has no capacity to create.
     Full(&'a str),
+    /// Tells another datacenter that the tombstone that it sent has been discarded here.
+    Discarded(&'a str),
 }
 
 fn put_header(out: &mut Vec<u8>, tag: u8, name: &str, purpose: Purpose) {
@@ -74,6 +78,10 @@ fn purpose(input: &mut Reader<'_>) -> Option<Purpose> {
     }
 }
 
+fn origin(input: &mut Reader<'_>) -> Option<Origin> {
+    input.u128().map(Origin)
+}
+
 impl<'a> Message<'a> {
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(256);
@@ -91,10 +99,13 @@ impl<'a> Message<'a> {
                 purpose,
                 digest,
                 seen,
+                origins,
             } => {
                 put_header(&mut out, 1, name, *purpose);
                 out.put_u64_le(*digest);
                 seen.encode(&mut out);
+                put_len(&mut out, origins.len());
+                origins.iter().for_each(|origin| out.put_u128_le(origin.0));
             }
             Self::Offer {
                 name,
@@ -123,6 +134,10 @@ impl<'a> Message<'a> {
                 out.put_u8(6);
                 put_bytes(&mut out, name);
             }
+            Self::Discarded(name) => {
+                out.put_u8(7);
+                put_bytes(&mut out, name);
+            }
         }
         out
     }
@@ -140,6 +155,7 @@ impl<'a> Message<'a> {
                 purpose: purpose(input)?,
                 digest: input.u64()?,
                 seen: Cow::Owned(Context::decode(input)?),
+                origins: input.list(origin).unwrap_or_default().into(),
             },
             2 => Self::Offer {
                 name: input.str()?,
@@ -156,6 +172,7 @@ impl<'a> Message<'a> {
                 hops: input.u8()?,
             },
             6 => Self::Full(input.str()?),
+            7 => Self::Discarded(input.str()?),
             _ => return None,
         })
     }

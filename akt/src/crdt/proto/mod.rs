@@ -2,6 +2,7 @@
 
 mod cache;
 mod channel;
+mod discard;
 mod dots;
 pub(super) mod foreign;
 mod message;

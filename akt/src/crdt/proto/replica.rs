@@ -29,8 +29,8 @@ use crate::crdt::proto::channel::Channel;
 use crate::crdt::proto::dots::{self, Context, Dot};
 use crate::crdt::proto::message::{Message, Purpose};
 use crate::crdt::proto::roster::{Consistency, Roster};
-use crate::crdt::proto::state::{EMPTY, State};
-use crate::crdt::proto::store::{LEAVES, Store, children};
+use crate::crdt::proto::state::{EMPTY, Origin, State};
+use crate::crdt::proto::store::{DISCARDED, LEAVES, Store, children};
 use crate::remote::NodeId;
 
 /// The number of messages that follow the first one in an anti-entropy round.
@@ -74,7 +74,10 @@ pub(crate) struct Replica {
     pub(crate) cache: Option<Cache>,
     /// The driver drains it.
     pub(crate) events: Vec<Event>,
-    config: Config,
+    pub(super) config: Config,
+    pub(super) next_origin: Origin,
+    /// The tombstones that another datacenter has discarded since the last pass.
+    pub(super) discarded_elsewhere: BTreeSet<String>,
     rng: Rng,
     writer: Dot,
     writer_expires: Duration,
@@ -87,20 +90,25 @@ pub(crate) struct Replica {
 
 impl Replica {
     /// `rng` must have a different seed at every start.
-    pub(crate) fn new(config: Config, store: Store, rng: Rng) -> Self {
-        Self {
+    pub(crate) fn new(config: Config, store: Store, mut rng: Rng) -> Self {
+        let mut replica = Self {
             store,
             roster: Roster::default(),
             cache: None,
             events: Vec::new(),
             config,
+            next_origin: Origin::first(&mut rng),
+            discarded_elsewhere: BTreeSet::new(),
             rng,
             writer: 0,
             writer_expires: Duration::ZERO,
             requests: BTreeMap::new(),
             prunable: BTreeSet::new(),
             departed: VecDeque::new(),
-        }
+        };
+        // A snapshot is not taken at one instant, and may come from version 0.1.1.
+        replica.drop_discarded();
+        replica
     }
 
     /// Creates a client, which evicts the keys that it has not used for `keep_for`.
@@ -138,18 +146,22 @@ impl Replica {
         }
     }
 
-    /// Applies a local update and sends it to the peers.
-    pub(crate) fn commit(&mut self, name: &str, delta: &State) -> Result<(), CrdtError> {
+    /// Adds the key's origins to a local update, applies it and sends it to the peers.
+    pub(crate) fn commit(&mut self, name: &str, delta: &mut State) -> Result<(), CrdtError> {
         if self.cannot_create(name) {
             return Err(CrdtError::TooManyKeys(self.config.max_keys));
         }
-        self.broadcast(name, delta);
+        if *delta != EMPTY {
+            self.add_origins(name, delta);
+            self.broadcast(name, delta);
+        }
         Ok(())
     }
 
     fn cannot_create(&self, name: &str) -> bool {
         let usage = self.cache.as_ref().and_then(|cache| cache.keys.get(name));
-        (self.store.keys >= self.config.max_keys || usage.is_some_and(|usage| usage.is_refused))
+        let live = self.store.keys - self.store.tombstones;
+        (live >= self.config.max_keys || usage.is_some_and(|usage| usage.is_refused))
             && *self.store.get(name) == EMPTY
     }
 
@@ -188,8 +200,10 @@ impl Replica {
     }
 
     pub(super) fn merge(&mut self, name: &str, delta: &State) -> bool {
-        let is_changed = self.store.merge(name, delta);
-        if is_changed {
+        let is_changed = !self.store.is_discarded(&delta.origins) && self.store.merge(name, delta);
+        if is_changed && name == DISCARDED {
+            self.drop_discarded();
+        } else if is_changed {
             self.events.push(Event::Changed(name.to_owned()));
             if self.cache.is_none() && self.prune_floor(name).is_some() {
                 self.prunable.insert(name.to_owned());
@@ -396,6 +410,7 @@ impl Replica {
             }
             return;
         }
+        self.discard_tombstones();
         while prunes < CRDT_CONCURRENT_PRUNES
             && let Some(name) = self.prunable.pop_first()
         {
@@ -482,6 +497,9 @@ impl Replica {
                 delta,
             } => {
                 self.merge(name, &delta);
+                if let Some(deletion) = self.deletion_for(name, &delta) {
+                    self.roster.send(&[from], &deletion);
+                }
                 match purpose {
                     Purpose::Replicate => return,
                     Purpose::Read(id) => return self.acknowledge(from, id),
@@ -493,9 +511,10 @@ impl Replica {
                 purpose,
                 digest,
                 seen,
+                origins,
             } => {
                 self.report_if_full(from, name);
-                difference(&self.store, name, purpose, digest, &seen)
+                difference(&self.store, name, purpose, digest, &seen, &origins)
             }
             Message::Offer {
                 name,
@@ -520,6 +539,7 @@ impl Replica {
             },
             Message::Digests { first, digests } => return self.compare(from, first, digests),
             Message::Full(name) => return self.refuse(name),
+            Message::Discarded(_) => return,
         };
         self.roster.send(&[from], &reply);
     }
@@ -549,6 +569,7 @@ pub(super) fn pull<'a>(store: &'a Store, name: &'a str, purpose: Purpose) -> Mes
         purpose,
         digest: state.digest(),
         seen: Cow::Borrowed(&state.context),
+        origins: Cow::Borrowed(&state.origins),
     }
 }
 
@@ -559,10 +580,16 @@ pub(super) fn difference<'a>(
     purpose: Purpose,
     digest: u64,
     seen: &Context,
+    origins: &[Origin],
 ) -> Message<'a> {
     let state = store.get(name);
-    let delta = (state.digest() != digest).then(|| state.diff(seen));
-    let delta = Cow::Owned(delta.unwrap_or_default());
+    let delta = Cow::Owned(if store.is_discarded(origins) {
+        State::tombstone_of(origins)
+    } else if state.digest() == digest {
+        State::default()
+    } else {
+        state.diff(seen)
+    });
     Message::Delta {
         name,
         purpose,

@@ -8,6 +8,9 @@
 //! entry   = path:bytes dot:u128 (0 bytes | 1 count:i128 | 2 total:i128)
 //! list(x) = count:u32 x…        bytes = list(u8)        integers are little-endian
 //! ```
+//!
+//! The list of types ends with tags, which version 0.1.1 merges as if they were types: `~` and 32
+//! hexadecimal digits for each origin, and `~@` and a decimal number for the time of a deletion.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,8 +18,22 @@ use std::sync::Arc;
 use bytes::BufMut;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::base::rng::Rng;
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
 use crate::crdt::proto::dots::{Context, Dot, writer_of};
+
+/// Identifies one creation of a key. See `discard`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Origin(pub(crate) Dot);
+
+impl Origin {
+    /// Returns the first origin of a process. As a dot, it lies in the far future, which keeps
+    /// version 0.1.1 from pruning the discarded set.
+    pub(crate) fn first(rng: &mut Rng) -> Self {
+        let random = Dot::from(rng.next_u64()) << 64 | Dot::from(rng.next_u64());
+        Self(writer_of(1 << 127 | random >> 2))
+    }
+}
 
 /// If two replicas have different payloads for a dot, the greater one wins.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,8 +120,13 @@ pub(crate) fn sum(entries: &[&Entry]) -> i128 {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct State {
-    /// A deleted state is otherwise empty, and wins every merge.
+    /// A deleted state has no types, context or entries, and wins every merge.
     pub(crate) is_deleted: bool,
+    /// In milliseconds since the Unix epoch, or 0. It only orders tombstones for discarding.
+    pub(crate) deleted_at: u64,
+    /// Sorted. There are several if nodes created the key concurrently, and none if they all ran
+    /// version 0.1.1.
+    pub(crate) origins: Vec<Origin>,
     /// Sorted. There are several only if nodes created the key concurrently with different types.
     pub(crate) types: Vec<Arc<str>>,
     pub(crate) context: Context,
@@ -118,6 +140,8 @@ pub(crate) struct State {
 /// The state of a key that was never written.
 pub(crate) static EMPTY: State = State {
     is_deleted: false,
+    deleted_at: 0,
+    origins: Vec::new(),
     types: Vec::new(),
     context: Context::EMPTY,
     by_dot: BTreeMap::new(),
@@ -132,6 +156,37 @@ impl State {
             is_deleted: true,
             ..Self::default()
         }
+    }
+
+    pub(crate) fn tombstone_of(origins: &[Origin]) -> Self {
+        let mut tombstone = Self::tombstone();
+        tombstone.add_origins(origins);
+        tombstone
+    }
+
+    pub(crate) fn is_discardable(&self) -> bool {
+        self.is_deleted && !self.origins.is_empty()
+    }
+
+    fn add_origins(&mut self, origins: &[Origin]) {
+        for origin in origins {
+            if let Err(index) = self.origins.binary_search(origin) {
+                self.origins.insert(index, *origin);
+            }
+        }
+    }
+
+    /// Returns the join of two states of which at least one is deleted.
+    fn join_deleted(&self, other: &Self) -> Self {
+        // Only a tombstone can override a copy that has no origin, so that one must stay.
+        let lacks_origin = |state: &Self| state.origins.is_empty() && *state != EMPTY;
+        if lacks_origin(self) || lacks_origin(other) {
+            return Self::tombstone();
+        }
+        let mut tombstone = Self::tombstone_of(&self.origins);
+        tombstone.add_origins(&other.origins);
+        tombstone.deleted_at = self.deleted_at.max(other.deleted_at);
+        tombstone
     }
 
     pub(crate) fn size(&self) -> usize {
@@ -169,9 +224,10 @@ impl State {
     /// Joins `other` into this state. Visits only the entries that `other` adds or has seen.
     pub(crate) fn merge(&mut self, other: &Self) {
         if self.is_deleted || other.is_deleted {
-            *self = Self::tombstone();
+            *self = self.join_deleted(other);
             return;
         }
+        self.add_origins(&other.origins);
         for name in &other.types {
             if let Err(index) = self.types.binary_search(name) {
                 self.types.insert(index, Arc::clone(name));
@@ -195,6 +251,8 @@ impl State {
     pub(crate) fn diff(&self, seen: &Context) -> Self {
         let mut delta = Self {
             is_deleted: self.is_deleted,
+            deleted_at: self.deleted_at,
+            origins: self.origins.clone(),
             types: self.types.clone(),
             ..Self::default()
         };
@@ -239,17 +297,32 @@ impl State {
     /// Returns a hash of the content, without visiting the entries.
     pub(crate) fn digest(&self) -> u64 {
         let mut bytes = Vec::with_capacity(256);
-        self.encode_header(&mut bytes);
+        if self.is_deleted {
+            // Version 0.1.1 keeps no tags on a tombstone, and must get the same digest.
+            Self::tombstone().encode_header(&mut bytes);
+        } else {
+            self.encode_header(&mut bytes);
+        }
         bytes.put_u64_le(self.entries_digest);
         xxh3_64(&bytes)
     }
 
     fn encode_header(&self, out: &mut Vec<u8>) {
         out.put_u8(self.is_deleted.into());
-        put_len(out, self.types.len());
+        let has_time = self.deleted_at > 0;
+        put_len(
+            out,
+            self.types.len() + self.origins.len() + usize::from(has_time),
+        );
         self.types
             .iter()
             .for_each(|name| put_bytes(out, name.as_bytes()));
+        for Origin(dot) in &self.origins {
+            put_bytes(out, format!("~{dot:032x}").as_bytes());
+        }
+        if has_time {
+            put_bytes(out, format!("~@{}", self.deleted_at).as_bytes());
+        }
         self.context.encode(out);
     }
 
@@ -262,10 +335,19 @@ impl State {
     pub(crate) fn decode(input: &mut Reader<'_>) -> Option<Self> {
         let mut state = Self {
             is_deleted: input.u8()? != 0,
-            types: input.list(|input| input.str().map(Arc::from))?,
-            context: Context::decode(input)?,
             ..Self::default()
         };
+        for _ in 0..input.len()? {
+            let name = input.str()?;
+            if let Some(time) = name.strip_prefix("~@") {
+                state.deleted_at = time.parse().ok()?;
+            } else if let Some(origin) = name.strip_prefix('~') {
+                state.add_origins(&[Origin(Dot::from_str_radix(origin, 16).ok()?)]);
+            } else {
+                state.types.push(name.into());
+            }
+        }
+        state.context = Context::decode(input)?;
         for _ in 0..input.len()? {
             let entry = Entry::decode(input).filter(|entry| state.context.contains(entry.dot))?;
             state.insert(Arc::new(entry));

@@ -12,7 +12,10 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 use crate::base::limits::CRDT_KEY_BYTES;
 use crate::cluster::service::bridge::has_prefix;
 use crate::crdt::error::CrdtError;
-use crate::crdt::proto::state::{EMPTY, State};
+use crate::crdt::proto::state::{EMPTY, Origin, State};
+
+/// The key whose context holds the discarded origins. No user can choose this name.
+pub(crate) const DISCARDED: &str = "";
 
 const FANOUT: usize = 64;
 pub(crate) const LEAVES: Range<usize> = 1 + FANOUT..1 + FANOUT + FANOUT * FANOUT;
@@ -21,7 +24,7 @@ pub(crate) fn children(node: usize) -> Range<usize> {
     node * FANOUT + 1..(node + 1) * FANOUT + 1
 }
 
-fn leaf_of(name: &str) -> usize {
+pub(crate) fn leaf_of(name: &str) -> usize {
     let index = xxh3_64(name.as_bytes()) % LEAVES.len() as u64;
     LEAVES.start + usize::try_from(index).unwrap_or_default()
 }
@@ -43,9 +46,11 @@ pub(crate) struct Store {
     /// The prefixes of the keys that cross datacenters, and a second tree over only those keys.
     shared: Vec<String>,
     shared_digests: BTreeMap<usize, u64>,
-    /// The number of keys, including tombstones.
+    /// The number of users' keys, including tombstones.
     pub(crate) keys: usize,
     pub(crate) tombstones: usize,
+    /// The number of tombstones that have an origin.
+    pub(crate) discardable: usize,
 }
 
 impl Store {
@@ -84,9 +89,11 @@ impl Store {
             .or_default();
         let is_new = *state == EMPTY;
         let before = if is_new { 0 } else { key_digest(name, state) };
-        self.keys += usize::from(is_new);
+        self.keys += usize::from(is_new && name != DISCARDED);
         self.tombstones += usize::from(delta.is_deleted && !state.is_deleted);
+        self.discardable -= usize::from(state.is_discardable());
         state.merge(delta);
+        self.discardable += usize::from(state.is_discardable());
         let change = before ^ key_digest(name, state);
         self.update_digests(name, leaf, change);
         change != 0
@@ -102,7 +109,12 @@ impl Store {
         else {
             return State::default();
         };
-        self.keys -= 1;
+        // An empty map keeps its node, which has room for several states.
+        if self.leaves.get(&leaf).is_some_and(BTreeMap::is_empty) {
+            self.leaves.remove(&leaf);
+        }
+        self.keys -= usize::from(name != DISCARDED);
+        self.discardable -= usize::from(state.is_discardable());
         self.tombstones -= usize::from(state.is_deleted);
         self.update_digests(name, leaf, key_digest(name, &state));
         state
@@ -117,17 +129,27 @@ impl Store {
 
     /// Selects the keys that cross datacenters.
     pub(crate) fn share(&mut self, prefixes: Vec<String>) {
-        self.shared_digests.clear();
-        for (leaf, keys) in &self.leaves {
-            for (name, state) in keys.iter().filter(|(name, _)| has_prefix(&prefixes, name)) {
-                toggle(&mut self.shared_digests, *leaf, key_digest(name, state));
-            }
-        }
         self.shared = prefixes;
+        let mut digests = BTreeMap::new();
+        for (name, state) in self.all().filter(|(name, _)| self.is_shared(name)) {
+            toggle(&mut digests, leaf_of(name), key_digest(name, state));
+        }
+        self.shared_digests = digests;
     }
 
     pub(crate) fn is_shared(&self, name: &str) -> bool {
-        has_prefix(&self.shared, name)
+        name != DISCARDED && has_prefix(&self.shared, name)
+    }
+
+    /// Returns `true` if a key with these origins was deleted, and its tombstone discarded.
+    pub(crate) fn is_discarded(&self, origins: &[Origin]) -> bool {
+        let discarded = &self.get(DISCARDED).context;
+        origins.iter().any(|origin| discarded.contains(origin.0))
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&str, &State)> {
+        let keys = self.leaves.values().flatten();
+        keys.map(|(name, state)| (&**name, state))
     }
 
     pub(crate) fn shared_digest(&self, node: usize) -> u64 {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::cluster::service::framing::put_bytes;
 use crate::crdt::error::CrdtError;
 use crate::crdt::key::Key;
-use crate::crdt::proto::state::{Entry, Payload, State};
+use crate::crdt::proto::state::{EMPTY, Entry, Payload, State};
 use crate::crdt::proto::transaction::Transaction;
 use crate::wire::{AlignedBuffer, DecodeError, Wire, stable_id};
 
@@ -75,6 +75,11 @@ impl<T: Crdt> Replicated<'_, T> {
     #[must_use]
     pub fn value(&self) -> T::Value {
         self.value_at::<T>(&self.path)
+    }
+
+    /// Returns `true` if this replica has no state of the key.
+    pub(super) fn is_absent(&self) -> bool {
+        *self.base == EMPTY
     }
 
     fn value_at<V: Crdt>(&self, path: &[u8]) -> V::Value {

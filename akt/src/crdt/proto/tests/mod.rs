@@ -1,6 +1,8 @@
 //! Tests of the data types and the protocol. `AKT_SEED` sets the first seed, and `AKT_RUNS` the
 //! number of seeds.
 
+mod datacenters;
+mod deletion;
 mod laws;
 mod protocol;
 mod sim;

@@ -158,7 +158,9 @@ fn absent_node_cannot_undo_a_deletion() {
     sim.update(0, &set, |set| set.insert(&1)).unwrap();
     sim.converge();
     sim.partition(1);
-    sim.replicas[1].commit("set", &State::tombstone()).unwrap();
+    sim.replicas[1]
+        .commit("set", &mut State::tombstone())
+        .unwrap();
     sim.now += 10_000 * HOUR;
     sim.tick();
     sim.update(0, &set, |set| set.insert(&2)).unwrap();

@@ -9,8 +9,9 @@ use crate::base::rng::Rng;
 use crate::crdt::error::CrdtError;
 use crate::crdt::key::Key;
 use crate::crdt::proto::replica::{Config, Event, Replica};
+use crate::crdt::proto::state::State;
 use crate::crdt::proto::store::Store;
-use crate::crdt::types::{Crdt, Replicated, transact};
+use crate::crdt::types::{Crdt, Flag, Replicated, transact};
 use crate::remote::NodeId;
 
 pub(super) struct Sim {
@@ -86,8 +87,31 @@ impl Sim {
         let replica = &mut self.replicas[node];
         let writer = replica.writer(key.name(), self.now);
         let base = replica.store.typed(key.name(), &key.type_name)?;
-        let (result, delta) = transact(key, base, writer, self.now, update)?;
-        replica.commit(key.name(), &delta).map(|()| result)
+        let (result, mut delta) = transact(key, base, writer, self.now, update)?;
+        replica.commit(key.name(), &mut delta).map(|()| result)
+    }
+
+    pub(super) fn delete(&mut self, node: usize, name: &str) {
+        let mut tombstone = State::tombstone();
+        tombstone.deleted_at = self.now.as_millis().try_into().unwrap();
+        self.replicas[node].commit(name, &mut tombstone).unwrap();
+    }
+
+    /// Restarts all nodes with another `max_keys` and no data.
+    pub(super) fn limit_keys(&mut self, max_keys: usize) {
+        self.config.max_keys = max_keys;
+        (0..self.ids.len()).for_each(|node| self.restart(node, Store::default()));
+    }
+
+    /// Creates and deletes `count` keys, one per second.
+    pub(super) fn churn(&mut self, node: usize, count: usize) {
+        for _ in 0..count {
+            let key = Key::<Flag>::new(format!("churn-{}", self.now.as_secs()));
+            self.update(node, &key, |flag| flag.enable()).unwrap();
+            self.delete(node, key.name());
+            self.tick();
+            self.run();
+        }
     }
 
     pub(super) fn value<T: Crdt>(&self, node: usize, key: &Key<T>) -> T::Value {
@@ -161,11 +185,9 @@ impl Sim {
         for _ in 0..50 {
             self.tick();
             self.run();
-            if self
-                .replicas
-                .iter()
-                .all(|replica| replica.store == self.replicas[0].store)
-            {
+            let first = &self.replicas[0].store;
+            let mut stores = self.replicas.iter().map(|replica| &replica.store);
+            if stores.all(|store| store.all().eq(first.all())) {
                 return;
             }
         }
