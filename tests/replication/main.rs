@@ -2,5 +2,6 @@
 
 mod client;
 mod crdt;
+mod evolution;
 mod pubsub;
 mod snapshot;

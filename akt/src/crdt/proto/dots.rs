@@ -72,6 +72,21 @@ impl Context {
         self.0.iter().map(|(start, end)| *start..*end)
     }
 
+    /// Returns the ranges of the dots that `other` lacks.
+    pub(crate) fn without(&self, other: &Self) -> Vec<Range<Dot>> {
+        let mut missing = Vec::new();
+        for range in self.ranges() {
+            let before = other.last_from(range.start);
+            let mut next = before.map_or(range.start, |before| before.end.max(range.start));
+            for (start, end) in other.0.range(range.clone()) {
+                missing.extend((next < *start).then_some(next..*start));
+                next = *end;
+            }
+            missing.extend((next < range.end).then_some(next..range.end));
+        }
+        missing
+    }
+
     /// Returns the writer's first unused dot.
     pub(crate) fn next(&self, writer: Dot) -> Dot {
         let last = self.last_from(writer | ((1 << SEQUENCE_BITS) - 1));

@@ -1,5 +1,6 @@
 //! The replicated state and its sans-I/O protocol. Times are durations since the Unix epoch.
 
+pub(super) mod aliases;
 mod cache;
 mod channel;
 mod discard;

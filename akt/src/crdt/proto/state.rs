@@ -13,6 +13,7 @@
 //! hexadecimal digits for each origin, and `~@` and a decimal number for the time of a deletion.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::BufMut;
@@ -20,6 +21,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::base::rng::Rng;
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
+use crate::crdt::proto::aliases::AliasCache;
 use crate::crdt::proto::dots::{Context, Dot, writer_of};
 
 /// Identifies one creation of a key. See `discard`.
@@ -135,6 +137,7 @@ pub(crate) struct State {
     /// The XOR of the entries' digests.
     entries_digest: u64,
     size: usize,
+    pub(super) alias_cache: AliasCache,
 }
 
 /// The state of a key that was never written.
@@ -148,6 +151,7 @@ pub(crate) static EMPTY: State = State {
     by_path: BTreeSet::new(),
     entries_digest: 0,
     size: 0,
+    alias_cache: AliasCache::new(),
 };
 
 impl State {
@@ -204,9 +208,18 @@ impl State {
         entries.take_while(move |entry| entry.path.starts_with(prefix))
     }
 
+    pub(crate) fn entry(&self, dot: Dot) -> Option<&Entry> {
+        self.by_dot.get(&dot).map(Arc::as_ref)
+    }
+
+    pub(crate) fn between(&self, dots: Range<Dot>) -> impl Iterator<Item = &Entry> {
+        self.by_dot.range(dots).map(|(_, entry)| entry.as_ref())
+    }
+
     /// Adds or replaces an entry. The caller adds its dot to the context.
     pub(crate) fn insert(&mut self, entry: Arc<Entry>) {
         self.remove(entry.dot);
+        self.alias_cache.inserted(entry.dot);
         self.entries_digest ^= entry.digest();
         self.size += entry.size();
         self.by_path.insert(Arc::clone(&entry));
@@ -218,6 +231,7 @@ impl State {
             self.entries_digest ^= entry.digest();
             self.size -= entry.size();
             self.by_path.remove(&entry);
+            self.alias_cache.removed(dot);
         }
     }
 

@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use crate::base::limits::CRDT_VALUE_BYTES;
 use crate::crdt::error::CrdtError;
+use crate::crdt::proto::aliases::Aliases;
 use crate::crdt::proto::dots::{Dot, writer_of};
-use crate::crdt::proto::state::{Entry, Payload, State};
+use crate::crdt::proto::state::{EMPTY, Entry, Payload, State};
 
 /// The changes of an update so far. Methods take the state that the update started from.
 pub(crate) struct Transaction {
     pub(crate) now: Duration,
+    pub(crate) aliases: Option<Arc<Aliases>>,
     delta: State,
     next: Dot,
     /// The size of the value with the changes.
@@ -22,6 +24,7 @@ impl Transaction {
     pub(crate) fn new(base: &State, writer: Dot, now: Duration) -> Self {
         Self {
             now,
+            aliases: None,
             delta: State::default(),
             next: base.context.next(writer),
             size: base.size(),
@@ -29,14 +32,22 @@ impl Transaction {
         }
     }
 
-    /// Returns the current entries under `path`, in no particular order.
+    /// Returns the current entries under `path`, in no particular order. An alias under that path
+    /// takes the place of its entry.
     pub(crate) fn under<'a>(
         &'a self,
         base: &'a State,
         path: &'a [u8],
     ) -> impl Iterator<Item = &'a Entry> {
+        let aliases = self.aliases.as_ref().map_or(&EMPTY, |all| &all.entries);
+        let is_replaced = move |entry: &Entry| {
+            let alias = aliases.entry(entry.dot);
+            alias.is_some_and(|alias| alias.path.starts_with(path))
+        };
         let kept = base
             .under(path)
+            .filter(move |entry| !is_replaced(entry))
+            .chain(aliases.under(path))
             .filter(|entry| !self.delta.context.contains(entry.dot));
         kept.chain(self.delta.under(path))
     }
@@ -55,8 +66,21 @@ impl Transaction {
 
     /// Removes the entries under `path`. Returns `true` if there were any.
     pub(crate) fn clear(&mut self, base: &State, path: &[u8]) -> bool {
+        self.clear_if(base, path, |_| true)
+    }
+
+    /// Like [`clear`](Self::clear), for the entries that `select` accepts.
+    pub(crate) fn clear_if(
+        &mut self,
+        base: &State,
+        path: &[u8],
+        select: impl Fn(&Entry) -> bool,
+    ) -> bool {
         let found: Vec<_> = self
             .under(base, path)
+            .filter(|entry| select(entry))
+            // An alias has another size than the stored entry.
+            .map(|entry| base.entry(entry.dot).unwrap_or(entry))
             .map(|entry| (entry.dot, entry.size()))
             .collect();
         found
@@ -69,7 +93,7 @@ impl Transaction {
     pub(crate) fn add(&mut self, base: &State, path: &[u8], mut amount: i128) {
         let own = self
             .under(base, path)
-            .find(|entry| writer_of(entry.dot) == writer_of(self.next));
+            .find(|entry| *entry.path == *path && writer_of(entry.dot) == writer_of(self.next));
         if let Some(entry) = own
             && let Payload::Count(count) = entry.payload
         {

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 
-use crate::cluster::service::framing::Reader;
+use crate::cluster::service::framing::{Reader, put_bytes};
 use crate::cluster::service::full_wire_name;
-use crate::crdt::proto::state::Entry;
+use crate::crdt::proto::state::{Entry, Payload};
 use crate::crdt::types::{Crdt, Entries, Flag, Replicated};
-use crate::wire::{DecodeError, Wire};
+use crate::wire::{AlignedBuffer, DecodeError, Wire};
 
 fn segment(entry: &Entry, depth: usize) -> Option<&[u8]> {
     Reader(entry.path.get(depth..)?).bytes()
@@ -23,7 +23,28 @@ fn children(Entries { all, depth }: Entries<'_>) -> impl Iterator<Item = (&[u8],
     })
 }
 
-/// A set that only grows. Elements are compared by their serialized form.
+/// Implements [`Crdt::reencode`] for a map from `K` to `V`.
+fn reencode<K: Wire, V: Crdt>(segments: &[u8], path: &mut Vec<u8>) -> Option<()> {
+    let mut input = Reader(segments);
+    let key = K::decode_named(input.bytes()?, None).ok()?;
+    let mut encoded = AlignedBuffer::new();
+    key.encode_named(None, &mut encoded).ok()?;
+    put_bytes(path, encoded.as_slice());
+    V::reencode(input.0, path)
+}
+
+/// Adds a set element, and returns `true` if it is new. Equal elements that another version of the
+/// type wrote stay, because they may differ in fields that this version lacks.
+fn insert(element: &mut Replicated<'_, Flag>) -> bool {
+    let path = element.path.as_slice();
+    let is_new = !element.exists(path);
+    let transaction = &mut *element.transaction;
+    transaction.clear_if(element.base, path, |entry| *entry.path == *path);
+    transaction.insert(path, Payload::Bytes(Box::default()));
+    is_new
+}
+
+/// A set that only grows. Elements are equal if this version of `T` serializes them alike.
 #[derive(Debug, Clone)]
 pub struct GSet<T>(PhantomData<fn() -> T>);
 
@@ -37,12 +58,18 @@ impl<T: Wire + Ord> Crdt for GSet<T> {
     fn read(entries: Entries<'_>) -> Result<Self::Value, DecodeError> {
         ORSet::<T>::read(entries)
     }
+
+    const HAS_SEGMENTS: bool = true;
+
+    fn reencode(segments: &[u8], path: &mut Vec<u8>) -> Option<()> {
+        reencode::<T, Flag>(segments, path)
+    }
 }
 
 impl<T: Wire + Ord> Replicated<'_, GSet<T>> {
     /// Adds an element. Returns `true` if it is new to this replica.
     pub fn insert(&mut self, element: &T) -> bool {
-        !self.nested::<Flag>(element).replace(&[])
+        insert(&mut self.nested(element))
     }
 
     /// Returns `true` if the set contains the element.
@@ -51,8 +78,8 @@ impl<T: Wire + Ord> Replicated<'_, GSet<T>> {
     }
 }
 
-/// An observed-remove set: an insertion wins over a concurrent removal. Elements are compared by
-/// their serialized form.
+/// An observed-remove set: an insertion wins over a concurrent removal. Elements are equal if
+/// this version of `T` serializes them alike.
 #[derive(Debug, Clone)]
 pub struct ORSet<T>(PhantomData<fn() -> T>);
 
@@ -68,12 +95,18 @@ impl<T: Wire + Ord> Crdt for ORSet<T> {
             .map(|(element, _)| T::decode_named(element, None))
             .collect()
     }
+
+    const HAS_SEGMENTS: bool = true;
+
+    fn reencode(segments: &[u8], path: &mut Vec<u8>) -> Option<()> {
+        reencode::<T, Flag>(segments, path)
+    }
 }
 
 impl<T: Wire + Ord> Replicated<'_, ORSet<T>> {
     /// Adds an element. Returns `true` if it is new to this replica.
     pub fn insert(&mut self, element: &T) -> bool {
-        !self.nested::<Flag>(element).replace(&[])
+        insert(&mut self.nested(element))
     }
 
     /// Removes an element. Returns `true` if this replica had it.
@@ -92,7 +125,8 @@ impl<T: Wire + Ord> Replicated<'_, ORSet<T>> {
     }
 }
 
-/// An observed-remove map whose values are CRDTs. Keys are compared by their serialized form.
+/// An observed-remove map whose values are CRDTs. Keys are equal if this version of `K` serializes
+/// them alike.
 ///
 /// Removing a key undoes the updates that the replica has seen, and concurrent updates survive. A
 /// counter that survives may also keep the earlier updates of the node that changed it
@@ -111,6 +145,12 @@ impl<K: Wire + Ord, V: Crdt> Crdt for ORMap<K, V> {
         children(entries)
             .map(|(key, value)| Ok((K::decode_named(key, None)?, V::read(value)?)))
             .collect()
+    }
+
+    const HAS_SEGMENTS: bool = true;
+
+    fn reencode(segments: &[u8], path: &mut Vec<u8>) -> Option<()> {
+        reencode::<K, V>(segments, path)
     }
 }
 

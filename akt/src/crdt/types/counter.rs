@@ -5,6 +5,12 @@ use crate::crdt::proto::state::sum;
 use crate::crdt::types::{Crdt, Entries, Replicated};
 use crate::wire::DecodeError;
 
+/// A counter in a map has entries under several paths if the type of the map's keys has changed.
+fn total(entries: Entries<'_>) -> i128 {
+    let paths = entries.all.chunk_by(|a, b| a.path == b.path);
+    paths.map(sum).fold(0, i128::saturating_add)
+}
+
 /// A counter that only grows. If concurrent updates overflow it, reads saturate.
 #[derive(Debug, Clone)]
 pub struct GCounter(());
@@ -17,7 +23,7 @@ impl Crdt for GCounter {
     }
 
     fn read(entries: Entries<'_>) -> Result<u64, DecodeError> {
-        Ok(sum(entries.all).try_into().unwrap_or(u64::MAX))
+        Ok(total(entries).try_into().unwrap_or(u64::MAX))
     }
 }
 
@@ -40,7 +46,7 @@ impl Crdt for PNCounter {
     }
 
     fn read(entries: Entries<'_>) -> Result<i64, DecodeError> {
-        let sum = sum(entries.all);
+        let sum = total(entries);
         Ok(sum
             .try_into()
             .unwrap_or(if sum < 0 { i64::MIN } else { i64::MAX }))

@@ -4,6 +4,7 @@ mod collection;
 mod counter;
 mod register;
 
+use std::any::TypeId;
 use std::fmt;
 use std::marker::PhantomData;
 use std::time::Duration;
@@ -30,6 +31,17 @@ pub trait Crdt: Send + Sync + 'static {
 
     #[doc(hidden)]
     fn read(entries: Entries<'_>) -> Result<Self::Value, DecodeError>;
+
+    /// Whether the paths under a value have set elements or map keys.
+    #[doc(hidden)]
+    const HAS_SEGMENTS: bool = false;
+
+    /// Appends the segments as this version of their types serializes them. Returns `None` if it
+    /// cannot read them.
+    #[doc(hidden)]
+    fn reencode(_segments: &[u8], _path: &mut Vec<u8>) -> Option<()> {
+        Some(())
+    }
 }
 
 /// The entries of a value, sorted by path and dot. Not exported, which seals [`Crdt`].
@@ -53,7 +65,7 @@ pub struct Replicated<'a, T> {
 }
 
 /// Runs `access` on a key's state, and returns its result and the delta of its changes.
-pub(super) fn transact<T, R>(
+pub(super) fn transact<T: Crdt, R>(
     key: &Key<T>,
     base: &State,
     writer: u128,
@@ -61,10 +73,18 @@ pub(super) fn transact<T, R>(
     access: impl FnOnce(&mut Replicated<'_, T>) -> R,
 ) -> Result<(R, State), CrdtError> {
     let mut transaction = Transaction::new(base, writer, now);
+    let root = stable_id(&key.type_name).to_le_bytes();
+    if T::HAS_SEGMENTS {
+        transaction.aliases = base.aliases(TypeId::of::<T>(), &|stored| {
+            let mut path = root.to_vec();
+            T::reencode(stored.strip_prefix(&root)?, &mut path)?;
+            Some(path)
+        });
+    }
     let result = access(&mut Replicated {
         base,
         transaction: &mut transaction,
-        path: stable_id(&key.type_name).to_le_bytes().into(),
+        path: root.into(),
         marker: PhantomData,
     });
     Ok((result, transaction.finish(base, &key.type_name)?))

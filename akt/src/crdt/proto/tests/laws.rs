@@ -206,3 +206,46 @@ fn concurrent_pruning_neither_double_counts_nor_revives() {
     let removal = delta::<Map>(&base, 10, |v| v.clear());
     assert_eq!(value::<Map>(&join([&pruned, &removal])), [].into());
 }
+
+#[crate::message(name = "test.Item")]
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct OldItem {
+    id: u8,
+}
+
+#[crate::message(name = "test.Item")]
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct NewItem {
+    id: u8,
+    color: Option<u8>,
+}
+
+#[test]
+fn aliases_follow_merges_and_pruning() {
+    let total = |state: &State| {
+        value::<ORMap<NewItem, GCounter>>(state)
+            .into_values()
+            .collect::<Vec<_>>()
+    };
+    let mut state = State::default();
+    for round in 1..=4 {
+        state.merge(&delta::<ORMap<NewItem, GCounter>>(
+            &state,
+            2 * round,
+            |map| {
+                map.entry(&NewItem { id: 1, color: None }).increment(1);
+            },
+        ));
+        // Another node writes this, so the cache stays in use.
+        state.merge(&delta::<ORMap<OldItem, GCounter>>(
+            &state.clone(),
+            2 * round + 1,
+            |map| {
+                map.entry(&OldItem { id: 1 }).increment(10);
+            },
+        ));
+        assert_eq!(total(&state), [11 * round]);
+        state.merge(&state.prune(dots::writer(2 * round, 0)));
+        assert_eq!(total(&state), [11 * round]);
+    }
+}
