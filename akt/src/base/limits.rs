@@ -250,6 +250,10 @@ pub const CRDT_CONCURRENT_PRUNES: usize = 64;
 /// name. Set by `ReplicatorBuilder::max_keys`.
 pub const CRDT_KEYS: usize = 1 << 20;
 
+/// How long a key counts as diverged after a replica last refused to exchange it with another
+/// datacenter.
+pub const CRDT_DIVERGED_FOR: Duration = Duration::from_mins(5);
+
 /// Maximum length of a replicated key's name, in bytes.
 pub const CRDT_KEY_BYTES: usize = 1024;
 

@@ -193,7 +193,7 @@ impl Driver {
             let new = || (Foreign::new(system.random()), time::now());
             let (foreign, called) = callers.entry(from).or_insert_with(new);
             *called = time::now();
-            foreign.receive(&mut core.replica, chunk);
+            foreign.receive(&mut core.replica, chunk, self.now());
             let chunk = foreign.poll_chunk().unwrap_or_default();
             core.replica.roster.bytes_sent += chunk.len() as u64;
             Exchanged {
@@ -262,7 +262,10 @@ impl Driver {
             core.replica.roster.bytes_sent += sent as u64;
             outgoing.with(|session| {
                 session.has_more = reply.has_more;
-                for request in session.foreign.receive(&mut core.replica, &reply.chunk) {
+                for request in session
+                    .foreign
+                    .receive(&mut core.replica, &reply.chunk, self.now())
+                {
                     // The caller may have stopped waiting.
                     let _ = session
                         .waiters

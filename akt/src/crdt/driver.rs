@@ -87,6 +87,11 @@ impl Core {
                     }
                 }
                 Event::Completed(id) => drop(self.waiters.remove(&id)),
+                Event::Diverged(key) => tracing::error!(
+                    key,
+                    "replicated key was written separately in another datacenter and cannot be \
+                     merged; both copies are kept; move their values to a new key"
+                ),
             }
         }
         for node in self.replica.roster.ready.drain(..) {

@@ -177,6 +177,12 @@ impl Replicator {
                 state => state.map(drop),
             }
         })?;
+        if self.driver.is_client && level.crosses_datacenters() {
+            // Another datacenter can tell that its copy has diverged only if this node has one.
+            let read = Operation::Read(name.to_owned(), Consistency::AtLeast(1));
+            self.host.refresh();
+            self.driver.request(read, self.driver.timeout).await?;
+        }
         self.reach(Measure::CrdtRead, Operation::Read, name, level)
             .await
     }
@@ -285,6 +291,7 @@ impl Driver {
             digest: replica.store.digest(0),
             bytes_sent: replica.roster.bytes_sent,
             dropped: replica.roster.dropped,
+            diverged: replica.diverged.len(),
         }
     }
 }
@@ -309,4 +316,7 @@ pub struct ReplicatorStats {
     pub bytes_sent: u64,
     /// The protocol messages that were malformed or did not fit a queue.
     pub dropped: u64,
+    /// The number of shared keys that this node has lately refused to merge with another
+    /// datacenter's copy, because that would lose data. The log names them.
+    pub diverged: usize,
 }

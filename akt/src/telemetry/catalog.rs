@@ -326,6 +326,8 @@ const CRDT: &[Definition] = metrics! {
         => |s| s.exposed(|stats: ReplicatorStats| stats.keys as u64);
     Gauge akt_crdt_tombstones() "Deleted keys that are still stored."
         => |s| s.exposed(|stats: ReplicatorStats| stats.tombstones as u64);
+    Gauge akt_crdt_diverged_keys() "Shared keys that cannot be merged with another datacenter's copy."
+        => |s| s.exposed(|stats: ReplicatorStats| stats.diverged as u64);
     Counter akt_crdt_reads_total(scope) "Reads, local or coordinated with other replicas."
         => |s| s.counts(Measure::CrdtRead, ["local", "coordinated"]);
     Counter akt_crdt_writes_total(scope)

@@ -4,12 +4,15 @@
 //! is passed on to a third datacenter, which runs anti-entropy with both.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::ops::Range;
+use std::time::Duration;
 
 use crate::cluster::service::framing::Reader;
 use crate::crdt::proto::channel::Channel;
+use crate::crdt::proto::divergence::{has_diverged, is_suspect};
 use crate::crdt::proto::message::{Message, Purpose};
-use crate::crdt::proto::replica::{Replica, difference, offer, pull};
+use crate::crdt::proto::replica::{Event, Replica, difference, offer, pull};
 use crate::crdt::proto::state::State;
 use crate::crdt::proto::store::{LEAVES, Store, children};
 
@@ -87,18 +90,50 @@ impl Foreign {
     }
 
     /// Handles a chunk, and returns the requests that it completes.
-    pub(crate) fn receive(&mut self, replica: &mut Replica, chunk: &[u8]) -> Vec<u64> {
+    pub(crate) fn receive(
+        &mut self,
+        replica: &mut Replica,
+        chunk: &[u8],
+        now: Duration,
+    ) -> Vec<u64> {
         let batch = self.0.receive(chunk).unwrap_or_default();
         let mut completed = Vec::new();
+        let mut suspects = BTreeSet::new();
         let mut input = Reader(&batch);
+        let prune_after = replica.config.prune_after;
         while let Some(bytes) = input.bytes() {
             match Message::decode(bytes) {
-                Some(message) if replica.admits(&message) => {
-                    completed.extend(self.handle(replica, message))
+                Some(message) if !replica.admits(&message) => {}
+                Some(
+                    Message::Delta { name, .. }
+                    | Message::Pull { name, .. }
+                    | Message::Offer { name, .. },
+                ) if !replica.store.is_shared(name) => replica.roster.dropped += 1,
+                Some(Message::Delta {
+                    name,
+                    purpose: Purpose::Replicate,
+                    delta,
+                }) if is_suspect(replica.store.get(name), &delta, now, prune_after) => {
+                    suspects.insert(name);
                 }
-                Some(_) => {}
+                // Only here are both whole contexts known. Without a reply, both copies stay.
+                Some(Message::Pull {
+                    name,
+                    seen,
+                    origins,
+                    ..
+                }) if has_diverged(replica.store.get(name), &seen, &origins, prune_after) => {
+                    if replica.diverged.insert(name.to_owned(), now).is_none() {
+                        replica.events.push(Event::Diverged(name.to_owned()));
+                    }
+                }
+                Some(message) => completed.extend(self.handle(replica, message)),
                 None => replica.roster.dropped += 1,
             }
+        }
+        // The reply has the updates that were left out, unless the copies have diverged.
+        for name in suspects {
+            self.send(&pull(&replica.store, name, REPAIR));
         }
         completed
     }
@@ -114,13 +149,6 @@ impl Foreign {
 
     fn handle(&mut self, replica: &mut Replica, message: Message<'_>) -> Option<u64> {
         match message {
-            Message::Delta { name, .. }
-            | Message::Pull { name, .. }
-            | Message::Offer { name, .. }
-                if !replica.store.is_shared(name) =>
-            {
-                replica.roster.dropped += 1
-            }
             Message::Delta {
                 name,
                 purpose: Purpose::Replicate,

@@ -4,6 +4,7 @@ pub(super) mod aliases;
 mod cache;
 mod channel;
 mod discard;
+mod divergence;
 mod dots;
 pub(super) mod foreign;
 mod message;

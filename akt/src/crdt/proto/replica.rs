@@ -20,7 +20,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use crate::base::limits::{CRDT_CLIENT_WRITTEN_KEYS, CRDT_CONCURRENT_PRUNES, CRDT_RECENT_WRITERS};
+use crate::base::limits::{
+    CRDT_CLIENT_WRITTEN_KEYS, CRDT_CONCURRENT_PRUNES, CRDT_DIVERGED_FOR, CRDT_RECENT_WRITERS,
+};
 use crate::base::rng::Rng;
 use crate::cluster::service::framing::Reader;
 use crate::crdt::error::CrdtError;
@@ -65,6 +67,8 @@ struct Request {
 pub(crate) enum Event {
     Changed(String),
     Completed(u64),
+    /// Another datacenter has a copy of this key that cannot be merged.
+    Diverged(String),
 }
 
 pub(crate) struct Replica {
@@ -74,6 +78,8 @@ pub(crate) struct Replica {
     pub(crate) cache: Option<Cache>,
     /// The driver drains it.
     pub(crate) events: Vec<Event>,
+    /// The keys that this replica refuses to exchange with another datacenter, and when it last did.
+    pub(crate) diverged: BTreeMap<String, Duration>,
     pub(super) config: Config,
     pub(super) next_origin: Origin,
     /// The tombstones that another datacenter has discarded since the last pass.
@@ -96,6 +102,7 @@ impl Replica {
             roster: Roster::default(),
             cache: None,
             events: Vec::new(),
+            diverged: BTreeMap::new(),
             config,
             next_origin: Origin::first(&mut rng),
             discarded_elsewhere: BTreeSet::new(),
@@ -390,6 +397,8 @@ impl Replica {
         {
             self.roster_changed();
         }
+        self.diverged
+            .retain(|_, refused| now.saturating_sub(*refused) < CRDT_DIVERGED_FOR);
         let peers = self.available();
         let mut prunes = 0;
         for id in self.pending() {

@@ -1,11 +1,15 @@
 //! The exchange between two datacenters, each with one replica.
 
+use std::time::Duration;
+
 use super::sim::Sim;
 use crate::base::rng::Rng;
 use crate::crdt::key::Key;
 use crate::crdt::proto::foreign::Foreign;
 use crate::crdt::proto::state::EMPTY;
-use crate::crdt::types::GCounter;
+use crate::crdt::types::{GCounter, ORMap, transact};
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
 
 fn datacenters(max_keys: usize) -> [Sim; 2] {
     [1, 2].map(|seed| {
@@ -21,7 +25,8 @@ fn exchange(sims: &mut [Sim; 2], mut ends: [Foreign; 2]) {
     while !ends.iter().all(Foreign::is_empty) {
         for (from, to) in [(0, 1), (1, 0)] {
             if let Some(chunk) = ends[from].poll_chunk() {
-                ends[to].receive(&mut sims[to].replicas[0], &chunk);
+                let sim = &mut sims[to];
+                ends[to].receive(&mut sim.replicas[0], &chunk, sim.now);
             }
         }
     }
@@ -50,4 +55,91 @@ fn absent_datacenter_discards_a_deleted_key() {
     for sim in &sims {
         assert_eq!(*sim.replicas[0].store.get(key.name()), EMPTY);
     }
+}
+
+/// A counter under the key 0, and an entry for each write.
+fn visits() -> Key<ORMap<u64, GCounter>> {
+    Key::new("global.visits")
+}
+
+/// Writes every other day, each time as a new writer. A link passes the updates on.
+fn write(sims: &mut [Sim; 2], sides: &[usize], times: usize, is_linked: bool) {
+    let key = visits();
+    for _ in 0..times {
+        sims.iter_mut().for_each(|sim| sim.now += 2 * DAY);
+        for side in sides {
+            let sim = &mut sims[*side];
+            let id = sim.rng.next_u64();
+            let replica = &mut sim.replicas[0];
+            let writer = replica.writer(key.name(), sim.now);
+            let base = replica.store.get(key.name());
+            let ((), mut delta) = transact(&key, base, writer, sim.now, |map| {
+                map.entry(&0).increment(1);
+                map.entry(&id).increment(1);
+            })
+            .unwrap();
+            replica.commit(key.name(), &mut delta).unwrap();
+            sim.tick();
+            if is_linked {
+                let mut ends = [1, 2].map(Foreign::new);
+                ends[*side].update(key.name(), &delta);
+                exchange(sims, ends);
+            }
+        }
+    }
+}
+
+/// Checks each side's counter and its number of entries, and whether a divergence was reported.
+#[track_caller]
+fn check(sims: &[Sim; 2], counts: [u64; 2], is_diverged: bool) {
+    for (sim, count) in sims.iter().zip(counts) {
+        let map = sim.value(0, &visits());
+        assert_eq!([map[&0], map.len() as u64 - 1], [count; 2]);
+        assert_eq!(!sim.replicas[0].diverged.is_empty(), is_diverged);
+    }
+}
+
+#[test]
+fn separately_pruned_copies_are_both_kept() {
+    // In the second case, only one side has pruned.
+    for other in [40, 3] {
+        let mut sims = datacenters(4);
+        write(&mut sims, &[1], other, false);
+        write(&mut sims, &[0], 50, false);
+        write(&mut sims, &[0, 1], 1, true);
+        repair(&mut sims);
+        check(&sims, [51, other as u64 + 1], true);
+    }
+}
+
+#[test]
+fn copies_are_kept_after_a_long_outage() {
+    let mut sims = datacenters(4);
+    write(&mut sims, &[0, 1], 5, true);
+    write(&mut sims, &[0, 1], 40, false);
+    repair(&mut sims);
+    check(&sims, [50, 50], true);
+}
+
+#[test]
+fn recent_copy_merges_with_a_pruned_one() {
+    let mut sims = datacenters(4);
+    write(&mut sims, &[0], 40, false);
+    write(&mut sims, &[1], 1, false);
+    repair(&mut sims);
+    check(&sims, [41, 41], false);
+}
+
+#[test]
+fn linked_datacenters_prune_and_catch_up() {
+    let mut sims = datacenters(4);
+    write(&mut sims, &[0, 1], 40, true);
+    check(&sims, [80, 80], false);
+    write(&mut sims, &[0, 1], 1, false);
+    repair(&mut sims);
+    check(&sims, [82, 82], false);
+    // A side that only falls behind loses nothing, however long that lasts.
+    write(&mut sims, &[0], 40, false);
+    repair(&mut sims);
+    check(&sims, [122, 122], false);
 }
