@@ -229,3 +229,32 @@ async fn read_finds_another_gateway() {
     first.shutdown().await;
     assert_eq!(reader.get(&key, Consistency::EachMajority).await, Ok(0));
 }
+
+#[tokio::test]
+async fn datacenter_without_data_loads_the_shared_keys_at_start() -> Result<(), CrdtError> {
+    let plane = plane();
+    let node = |local| bare(config(local, &plane).trust(["eu", "us"]));
+    let replicator = async |node: &Node| {
+        let builder = Replicator::builder(node.cluster()).across_datacenters("global.");
+        let builder = builder.anti_entropy_interval(Duration::from_secs(3600));
+        within(builder.start()).await.unwrap()
+    };
+    let (eu, us) = pair(node("eu"), node("us")).await;
+    // The other datacenter is reachable but runs no replicator, so this does not wait for it.
+    let first = replicator(&eu).await;
+    let key = |number: u64| Key::<GCounter>::new(format!("global.{number}"));
+    for number in 0..300 {
+        first
+            .update(&key(number), Consistency::Local, |count| {
+                count.increment(number)
+            })
+            .await?;
+    }
+    us.shutdown().await;
+
+    let us = start(node("us")).await;
+    let second = replicator(&us).await;
+    assert_eq!(second.stats().digest, first.stats().digest);
+    assert_eq!(second.get(&key(299), Consistency::Local).await, Ok(299));
+    Ok(())
+}

@@ -178,7 +178,8 @@ pub const SERVICE_BATCH_BYTES: usize = 256 << 10;
 /// How long pub/sub and the replicator wait after a failed request to a member.
 pub const SERVICE_RETRY: Duration = Duration::from_millis(100);
 
-/// How long pub/sub and the replicator wait at startup for the state of the other members.
+/// How long pub/sub and the replicator wait at startup for the state of the other members. The
+/// replicator waits as long again for other datacenters.
 pub const SERVICE_START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long pub/sub and the replicator each wait at shutdown for their queues to drain.

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +25,7 @@ use crate::crdt::proto::foreign::Foreign;
 use crate::crdt::proto::replica::{Operation, Replica};
 use crate::crdt::proto::roster::Consistency;
 use crate::crdt::proto::state::{EMPTY, State};
+use crate::crdt::proto::store::Store;
 use crate::remote::{NodeId, Permissions, Remote, Request};
 use crate::wire::stable_id;
 
@@ -31,6 +33,9 @@ const LANE: u64 = stable_id(Exchange::NAME);
 
 /// How long a gateway keeps the channel of a node that sends nothing.
 const CALLER_IDLE: Duration = Duration::from_secs(60);
+
+/// How often the initial load checks whether its round has ended.
+const LOAD_POLL: Duration = Duration::from_millis(5);
 
 #[derive(Default, Serialize, Deserialize)]
 struct Exchange {
@@ -81,6 +86,8 @@ struct Outgoing {
     bridge: Bridge,
     session: Mutex<Option<Session>>,
     ready: Notify,
+    /// Set after the initial load. Periodic rounds wait for it, so that its end can be detected.
+    is_loaded: AtomicBool,
 }
 
 struct Session {
@@ -90,6 +97,33 @@ struct Session {
     is_in_flight: bool,
     /// Whether the gateway has more chunks queued.
     has_more: bool,
+    /// The bytes exchanged in the current round of the initial load, once one has begun.
+    round_bytes: Option<usize>,
+}
+
+impl Session {
+    fn is_idle(&self) -> bool {
+        self.foreign.is_empty() && !self.is_in_flight
+    }
+
+    /// Starts the next round of the initial load if one is needed. Returns `true` once it is done.
+    ///
+    /// The gateway only replies, and nothing can be updated yet, so an idle session has finished
+    /// its round. A round that may have filled a queue has lost messages, and is repeated.
+    fn load(&mut self, store: &Store) -> bool {
+        if !self.is_idle() || self.has_more {
+            return false;
+        }
+        if self
+            .round_bytes
+            .is_some_and(|bytes| bytes < limits::CRDT_QUEUE_BYTES)
+        {
+            return true;
+        }
+        self.round_bytes = Some(0);
+        self.foreign.repair(store);
+        false
+    }
 }
 
 impl Outgoing {
@@ -119,6 +153,7 @@ impl Bridges {
             bridge,
             session: Mutex::default(),
             ready: Notify::new(),
+            is_loaded: AtomicBool::new(false),
         });
         Self {
             outgoing: outgoing.collect(),
@@ -127,10 +162,13 @@ impl Bridges {
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        let is_idle = |session: &Session| session.foreign.is_empty() && !session.is_in_flight;
-        self.outgoing
-            .iter()
-            .all(|outgoing| outgoing.session.lock().as_ref().is_none_or(is_idle))
+        self.outgoing.iter().all(|outgoing| {
+            outgoing
+                .session
+                .lock()
+                .as_ref()
+                .is_none_or(Session::is_idle)
+        })
     }
 
     /// Sends an update that was made on this node.
@@ -151,7 +189,10 @@ impl Bridges {
         for outgoing in &self.outgoing {
             outgoing.with(|session| {
                 session.waiters.retain(|_, waiter| !waiter.is_closed());
-                if replica.cache.is_none() && !session.has_more && random().is_multiple_of(replicas)
+                if replica.cache.is_none()
+                    && outgoing.is_loaded.load(Ordering::Relaxed)
+                    && !session.has_more
+                    && random().is_multiple_of(replicas)
                 {
                     session.foreign.repair(&replica.store);
                 }
@@ -183,6 +224,45 @@ impl Driver {
             join_all(sessions).await;
         }
         std::future::pending().await
+    }
+
+    /// Loads the shared keys of the datacenters that are reachable and run a replicator.
+    pub(super) async fn load_from_datacenters(&self) {
+        let Some(remote) = self.cluster.remote().filter(|_| !self.is_client) else {
+            return;
+        };
+        let mut loads = Vec::new();
+        for outgoing in &self.bridges.outgoing {
+            loads.push(async move {
+                let load = self.load_from(remote, outgoing);
+                if time::within(limits::SERVICE_START_TIMEOUT, load)
+                    .await
+                    .is_none()
+                {
+                    let datacenter = &*outgoing.bridge.datacenter;
+                    tracing::warn!(
+                        datacenter,
+                        "initial replication timed out; continuing in the background"
+                    );
+                }
+                outgoing.is_loaded.store(true, Ordering::Relaxed);
+            });
+        }
+        join_all(loads).await;
+    }
+
+    async fn load_from(&self, remote: &Remote, outgoing: &Outgoing) {
+        let probe = Exchange::default();
+        loop {
+            match self.with(|core| outgoing.with(|session| session.load(&core.replica.store))) {
+                Some(true) => return,
+                Some(false) => {}
+                // No round is running, so the probe's reply cannot take a chunk from the session.
+                None if outgoing.bridge.try_connect(remote, &probe).await.is_none() => return,
+                None => {}
+            }
+            time::sleep(LOAD_POLL).await;
+        }
     }
 
     fn serve_exchange(&self, from: NodeId, chunk: &[u8]) -> Exchanged {
@@ -233,6 +313,7 @@ impl Driver {
                 waiters: BTreeMap::new(),
                 is_in_flight: false,
                 has_more: false,
+                round_bytes: None,
             });
             while self.exchange(remote, outgoing, gateway).await.is_some() {}
             *outgoing.session.lock() = None;
@@ -262,6 +343,9 @@ impl Driver {
             core.replica.roster.bytes_sent += sent as u64;
             outgoing.with(|session| {
                 session.has_more = reply.has_more;
+                if let Some(bytes) = &mut session.round_bytes {
+                    *bytes = bytes.saturating_add(sent + reply.chunk.len());
+                }
                 for request in session
                     .foreign
                     .receive(&mut core.replica, &reply.chunk, self.now())

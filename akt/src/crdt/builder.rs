@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 use parking_lot::Mutex;
+use tokio::sync::oneshot;
 
 use crate::base::limits;
 use crate::base::rng::Rng;
@@ -170,7 +171,7 @@ impl ReplicatorBuilder {
     /// Starts the replicator, which runs until the system shuts down.
     ///
     /// Loads the snapshot, then waits up to [`limits::SERVICE_START_TIMEOUT`] for the data of the
-    /// reachable replicas.
+    /// reachable replicas, and as long again for the shared keys of the reachable datacenters.
     ///
     /// # Errors
     ///
@@ -223,16 +224,18 @@ impl ReplicatorBuilder {
                     saving.save_or_log(true).await;
                 }));
             }
+            // The sender is dropped once the data is loaded, and on shutdown.
+            let (loaded, loading) = oneshot::channel();
             task::spawn_on(system.runtime(), async move {
                 tokio::select! {
                     biased;
                     () = running.tick_every(self.anti_entropy_interval) => {}
                     () = running.save_every(self.snapshot_interval), if has_file => {}
-                    () = running.run_bridges() => {}
+                    () = running.load_and_bridge(loaded) => {}
                     _ = running.cluster.system().terminated() => {}
                 }
             });
-            driver.load_from_peers().await;
+            let _ = loading.await;
             Ok(Replicator { driver, host })
         })
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::{BoxFuture, join, join_all};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot, watch};
 
@@ -166,8 +166,19 @@ impl Driver {
         self.with(|core| core.replica.cancel(id))
     }
 
+    /// Loads the data of the other replicas and datacenters, reports that, and keeps running the
+    /// bridges. A node becomes a gateway only once it has its own datacenter's data.
+    pub(super) async fn load_and_bridge(self: &Arc<Self>, loaded: oneshot::Sender<()>) {
+        self.load_from_peers().await;
+        let load = async {
+            self.load_from_datacenters().await;
+            drop(loaded);
+        };
+        join(self.run_bridges(), load).await;
+    }
+
     /// Loads the data of the reachable replicas, one after another so that it is sent only once.
-    pub(super) async fn load_from_peers(&self) {
+    async fn load_from_peers(&self) {
         let deadline = time::later(time::now(), limits::SERVICE_START_TIMEOUT);
         for node in self.with(|core| core.replica.roster.connected()) {
             let remaining = deadline.saturating_duration_since(time::now());

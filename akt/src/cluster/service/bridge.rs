@@ -44,17 +44,29 @@ impl Bridge {
         probe: &R,
     ) -> (SocketAddr, R::Response) {
         loop {
-            let mut members = (self.members)();
-            let me = remote.local_addr();
-            members.sort_by_cached_key(|addr| hash_of(0, format!("{me} {addr}").as_bytes()));
-            for addr in members {
-                let reply = time::within(limits::DATACENTER_TIMEOUT, remote.request(addr, probe));
-                if let Some(Ok(reply)) = reply.await {
-                    return (addr, reply);
-                }
+            if let Some(connected) = self.try_connect(remote, probe).await {
+                return connected;
             }
             time::sleep(limits::SERVICE_RETRY).await;
         }
+    }
+
+    /// Like [`connect`](Self::connect), but tries each member once.
+    pub(crate) async fn try_connect<R: Request + Sync>(
+        &self,
+        remote: &Remote,
+        probe: &R,
+    ) -> Option<(SocketAddr, R::Response)> {
+        let mut members = (self.members)();
+        let me = remote.local_addr();
+        members.sort_by_cached_key(|addr| hash_of(0, format!("{me} {addr}").as_bytes()));
+        for addr in members {
+            let reply = time::within(limits::DATACENTER_TIMEOUT, remote.request(addr, probe));
+            if let Some(Ok(reply)) = reply.await {
+                return Some((addr, reply));
+            }
+        }
+        None
     }
 }
 
