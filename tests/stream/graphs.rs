@@ -132,16 +132,59 @@ fn an_invalid_partition_fails_every_output() {
 }
 
 #[test]
-fn group_by_limits_keys_and_discards_for_ended_substreams() {
+fn group_by_limits_open_substreams() {
     check(async |kit| {
-        let firsts = |limit| of(0..3000).group_by(limit, |n| n % 3, |_, group| group.take(1));
-        let mut seen = all(&kit, firsts(3)).await;
+        let open = of(0..3000).group_by(2, |n| n % 3, |_, group| group);
+        let reopening = of(0..3000).group_by_reopening(2, |n| n % 3, |_, group| group);
+        for groups in [open, reopening] {
+            assert!(matches!(
+                error(&kit, groups).await.kind(),
+                ErrorKind::TooManySubstreams(2)
+            ));
+        }
+    });
+}
+
+#[test]
+fn group_by_drops_and_counts_the_elements_of_ended_substreams() {
+    check(async |kit| {
+        let firsts = of(0..3000).named("firsts", |numbers| {
+            numbers.group_by(2, |n| n % 3, |_, group| group.take(1))
+        });
+        let mut seen = all(&kit, firsts).await;
         seen.sort_unstable();
         assert_eq!(seen, [0, 1, 2]);
-        assert!(matches!(
-            error(&kit, firsts(2)).await.kind(),
-            ErrorKind::TooManySubstreams(2)
-        ));
+        assert_eq!(kit.system().stream_metrics()["firsts"].dropped, 2997);
+    });
+}
+
+#[test]
+fn ended_substreams_free_their_place() {
+    check(async |kit| {
+        for limit in [1, 16] {
+            let slow = |_, session: Source<u64>| session.take(3).throttle(1, SECOND);
+            let sessions = of(0..120).group_by(limit, |n| n / 3, slow);
+            assert_eq!(all(&kit, sessions).await.len(), 120);
+        }
+    });
+}
+
+#[test]
+fn returning_key_reopens_its_substream() {
+    check(async |kit| {
+        // A key returns at once, or after other keys have taken its place.
+        for keys in [1, 40] {
+            let sums = |_, session: Source<u64>| session.take(3).fold(0, |sum, n| sum + n);
+            let sessions = of(0..3000).group_by_reopening(16, move |n| n / 3 % keys, sums);
+            let mut seen = all(&kit, sessions).await;
+            seen.sort_unstable();
+            assert_eq!(
+                seen,
+                Vec::from_iter((0..1000).map(|session| 9 * session + 3))
+            );
+        }
+        let unread = of(0..1000).group_by_reopening(1, |_| (), |(), _| of([7]));
+        assert_eq!(all(&kit, unread).await, [7; 1000]);
     });
 }
 

@@ -97,6 +97,9 @@ pub const STREAM_CREDIT: usize = 65_536;
 /// stream reference.
 pub const STREAM_BUFFER: usize = 512;
 
+/// Number of keys whose substream has ended that `group_by` remembers, unless its limit is higher.
+pub const STREAM_ENDED_KEYS: usize = 65_536;
+
 /// Maximum size, count or concurrency that a stream operator accepts.
 pub const STREAM_SIZE_MAX: usize = 1 << 20;
 

@@ -43,7 +43,7 @@ pub enum ErrorKind {
     #[error("stream buffer overflow (capacity {0}); increase it or use backpressure")]
     BufferOverflow(usize),
     /// There are more distinct keys than this limit allows.
-    #[error("too many substreams (limit {0}); raise the limit or use fewer keys")]
+    #[error("too many substreams (limit {0}); raise the limit or end idle substreams")]
     TooManySubstreams(usize),
     /// A partition function returned this index, which is out of range.
     #[error("partition has no output {0}; return an index below the number of outputs")]

@@ -179,6 +179,21 @@ impl<T> Sender<T> {
         poll_fn(move |cx| self.poll_send(&mut element, cx))
     }
 
+    /// Waits until the receiver has read everything and wants more. Returns `false` if it was
+    /// dropped. The waker stays registered after `true`, so that a later drop is noticed.
+    pub(crate) fn poll_drained(&self, cx: &Context<'_>) -> Poll<bool> {
+        let mut state = self.0.lock();
+        if state.canceled {
+            return Poll::Ready(false);
+        }
+        state.sender = Some(cx.waker().clone());
+        if state.receiver.is_some() {
+            Poll::Ready(true)
+        } else {
+            Poll::Pending
+        }
+    }
+
     pub(crate) fn is_full(&self) -> bool {
         self.0.lock().is_full()
     }
@@ -220,19 +235,51 @@ impl<T: Send + 'static> Receiver<T> {
         on_empty: impl Fn() + Send + 'static,
     ) -> Source<T> {
         let upstream = UpstreamStops(links.stops.clone());
-        let elements = stream::poll_fn(move |cx| match self.batch.pop_front() {
-            Some(element) => Poll::Ready(Some(Ok(element))),
-            None => {
+        let elements = stream::poll_fn(move |cx| {
+            if self.batch.is_empty() {
                 on_empty();
-                match self.poll_shared(cx) {
-                    Poll::Ready(None) => Poll::Ready(upstream.unreported_error().map(Err)),
-                    next => next,
-                }
             }
+            self.poll_next(&upstream, cx)
         });
         Source::new(elements, links)
             .apply(Cooperative::default())
             .boxed()
+    }
+
+    #[inline]
+    pub(crate) fn poll_next(&mut self, upstream: &UpstreamStops, cx: &Context<'_>) -> Next<T> {
+        if let Some(element) = self.batch.pop_front() {
+            return Poll::Ready(Some(Ok(element)));
+        }
+        match self.poll_shared(cx) {
+            Poll::Ready(None) => Poll::Ready(upstream.unreported_error().map(Err)),
+            next => next,
+        }
+    }
+
+    /// Drops the next element, if there is one, and counts it.
+    pub(crate) fn skip(&mut self) {
+        let element = self.batch.pop_front().or_else(|| {
+            let mut state = self.state.lock();
+            let element = state.elements.pop_front();
+            unlock_and_wake(state.sender.take(), state);
+            element
+        });
+        if element.is_some() {
+            self.recorder.dropped();
+        }
+    }
+
+    /// Refuses further elements if none is queued, and returns whether it did. The sender then
+    /// keeps its element, so none is lost.
+    pub(crate) fn close_if_empty(&mut self) -> bool {
+        let mut state = self.state.lock();
+        let is_empty = self.batch.is_empty() && state.elements.is_empty();
+        if is_empty {
+            state.canceled = true;
+            unlock_and_wake(state.sender.take(), state);
+        }
+        is_empty
     }
 
     fn poll_shared(&mut self, cx: &Context<'_>) -> Next<T> {

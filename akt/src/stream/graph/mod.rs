@@ -3,4 +3,5 @@
 
 mod fan_in;
 mod fan_out;
+mod groups;
 mod substreams;

@@ -1,11 +1,8 @@
-//! Substreams by key or by position.
+//! Substreams by position. `groups` has those by key.
 //!
 //! Each operator takes the substream's flow and joins the results itself. A caller therefore cannot
 //! deadlock the stream by leaving a substream unread.
 
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
-use std::hash::Hash;
 use std::sync::Arc;
 
 use futures_util::TryStreamExt;
@@ -13,35 +10,10 @@ use futures_util::TryStreamExt;
 use crate::stream::engine::producer::with_output;
 use crate::stream::engine::queue::{Capacity, Routed, Sender, queue};
 use crate::stream::engine::task::catch_panic;
-use crate::stream::error::{Error, ErrorKind};
+use crate::stream::error::Error;
 use crate::stream::source::{Elements, Links, Source};
 
 impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
-    /// Runs the elements of each key through their own `flow`, and merges the results.
-    ///
-    /// More than `max_keys` distinct keys fail the stream with [`ErrorKind::TooManySubstreams`]. A
-    /// substream with a full [queue](crate::base::limits::STREAM_BUFFER) holds up the others. If a
-    /// flow ends early, the remaining elements of its key are dropped.
-    pub fn group_by<K, U, R>(
-        mut self,
-        max_keys: usize,
-        mut key: impl FnMut(&T) -> K + Send + 'static,
-        mut flow: impl FnMut(K, Source<T>) -> Source<U, R> + Send + 'static,
-    ) -> Source<U>
-    where
-        K: Clone + Eq + Hash + Send + 'static,
-        U: Send + 'static,
-        R: Elements<U>,
-    {
-        let max_keys = self.checked("substream limit", max_keys);
-        let keyed = self.map(move |element| (key(&element), element)).boxed();
-        with_output(keyed, Capacity::Exact(1), |keyed, output| {
-            group(keyed, output, max_keys)
-        })
-        .flat_map_merge(max_keys, move |(key, substream)| flow(key, substream))
-        .boxed()
-    }
-
     /// Starts a new substream at each element that matches a predicate. Runs the substreams through
     /// `flow`, one at a time, and concatenates the results.
     ///
@@ -80,46 +52,6 @@ enum Cut {
 fn open<T: Send + 'static>(links: &Links) -> (Sender<T>, Source<T>) {
     let (sender, receiver) = queue(Capacity::Batched, links.recorder.clone());
     (sender, receiver.into_source(links.clone(), || ()))
-}
-
-async fn group<K, T>(
-    mut source: Source<(K, T)>,
-    output: Arc<Sender<(K, Source<T>)>>,
-    max_keys: usize,
-) -> Result<(), Error>
-where
-    K: Clone + Eq + Hash + Send + 'static,
-    T: Send + 'static,
-{
-    // The senders are in a list so that substreams end in a reproducible order.
-    let mut senders = Vec::new();
-    let outcome = catch_panic(async {
-        let mut indices = HashMap::new();
-        while let Some((key, element)) = source.try_next().await? {
-            let element = Routed::new(element, &source.links.recorder);
-            let index = match indices.entry(key) {
-                Entry::Occupied(entry) => *entry.get(),
-                Entry::Vacant(_) if senders.len() == max_keys => {
-                    return Err(ErrorKind::TooManySubstreams(max_keys).into());
-                }
-                Entry::Vacant(entry) => {
-                    let (sender, substream) = open(&source.links);
-                    senders.push(sender);
-                    output.send((entry.key().clone(), substream)).await;
-                    *entry.insert(senders.len() - 1)
-                }
-            };
-            if let Some(sender) = senders.get(index) {
-                element.send(sender).await;
-            }
-        }
-        Ok(())
-    })
-    .await;
-    for sender in senders {
-        sender.finish(&outcome);
-    }
-    outcome
 }
 
 async fn split<T: Send + 'static>(
