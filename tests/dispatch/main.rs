@@ -1,6 +1,7 @@
 //! Mailboxes, dispatchers and fairness.
 
 mod bounded;
+mod custom;
 mod dispatcher;
 mod fairness;
 mod inline;

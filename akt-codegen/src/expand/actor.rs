@@ -119,6 +119,7 @@ fn mailbox(model: &Actor) -> TokenStream {
             let capacity = optional(capacity);
             quote!(Fair { capacity: #capacity })
         }
+        Mailbox::Custom(create) => quote!(custom(|| ::std::boxed::Box::new(#create))),
         Mailbox::Unbounded => quote!(Unbounded),
     };
     quote!(#akt::MailboxKind::#mailbox)

@@ -100,12 +100,14 @@ pub(crate) enum Mailbox {
     Fair {
         capacity: Option<Capacity>,
     },
+    /// The expression that creates a `Mailbox`.
+    Custom(Box<Expr>),
 }
 
 impl Mailbox {
     pub(crate) fn capacity(&self) -> Option<&Capacity> {
         match self {
-            Self::Unbounded => None,
+            Self::Unbounded | Self::Custom(_) => None,
             Self::Bounded { capacity, .. } => Some(capacity),
             Self::Priority { capacity, .. } | Self::Fair { capacity } => capacity.as_ref(),
         }

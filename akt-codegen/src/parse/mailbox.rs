@@ -8,7 +8,14 @@ use crate::diagnostic::Diagnostics;
 use crate::model::actor::{Capacity, Mailbox};
 use crate::parse::args::{Entry, Options, bad_value, known_word};
 
-const KINDS: &[&str] = &["unbounded", "bounded", "priority", "fair", "segmented"];
+const KINDS: &[&str] = &[
+    "unbounded",
+    "bounded",
+    "priority",
+    "fair",
+    "segmented",
+    "custom",
+];
 /// The overflow policies and their runtime variants.
 const OVERFLOWS: &[(&str, &str)] = &[
     ("backpressure", "Backpressure"),
@@ -117,15 +124,31 @@ fn read(entry: &Entry, diagnostics: &mut Diagnostics) -> Option<Mailbox> {
         }
         ("fair", capacity, None) if !wrong => return Some(Mailbox::Fair { capacity }),
         ("unbounded" | "segmented", None, None) if !wrong => return Some(Mailbox::Unbounded),
-        ("bounded", ..) => (
+        ("custom", Some(Capacity::Constant(create)), None) if !wrong => {
+            return Some(Mailbox::Custom(create));
+        }
+        _ => usage(kind),
+    };
+    bad_value(entry, takes, example, diagnostics);
+    None
+}
+
+/// Returns what a kind of mailbox expects, and an example.
+fn usage(kind: &str) -> (&'static str, &'static str) {
+    match kind {
+        "custom" => (
+            "expects an expression that creates a `Mailbox` for `custom`",
+            "mailbox = custom(PriorityMailbox::new(priority))",
+        ),
+        "bounded" => (
             "expects a capacity and an optional overflow policy for `bounded`",
             "mailbox = bounded(1024)` or `mailbox = bounded(1024, drop_oldest)",
         ),
-        ("priority", ..) => (
+        "priority" => (
             "expects an optional capacity and ordering for `priority`",
             "mailbox = priority` or `mailbox = priority(1024, unstable)",
         ),
-        ("fair", ..) => (
+        "fair" => (
             "expects an optional per-sender capacity for `fair`",
             "mailbox = fair` or `mailbox = fair(1024)",
         ),
@@ -133,9 +156,7 @@ fn read(entry: &Entry, diagnostics: &mut Diagnostics) -> Option<Mailbox> {
             "expects no arguments for `unbounded` or `segmented`",
             "mailbox = unbounded",
         ),
-    };
-    bad_value(entry, takes, example, diagnostics);
-    None
+    }
 }
 
 fn overflow(word: &Ident, diagnostics: &mut Diagnostics) -> Option<&'static str> {

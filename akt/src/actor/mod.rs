@@ -62,7 +62,13 @@ pub use error_chain::ChainedError;
 #[cfg(feature = "macros")]
 pub use error_chain::ErrorChain;
 pub use event::Lifecycle;
+#[cfg(feature = "testkit")]
+pub(crate) use mailbox::custom::Arguments as MessageArguments;
+pub use mailbox::custom::{Mailbox, MailboxEntry, MailboxFactory, MessageInfo, PushOutcome};
 pub use mailbox::kind::{MailboxKind, Overflow};
+#[cfg(feature = "remote")]
+pub(crate) use mailbox::preview::is_previewing;
+pub use mailbox::priority::PriorityMailbox;
 pub use message::{Accepts, Message, Signal, StopReason, Terminated};
 pub use metrics::{ActorStats, MetricsLevel, Timing};
 pub use options::{

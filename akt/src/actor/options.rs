@@ -148,7 +148,7 @@ impl CalledByOthers for RemoteYes {}
 #[derive(Debug)]
 pub struct ForOtherNodes<R: CalledByOthers>(PhantomData<fn() -> R>);
 
-/// Asserts that a handler with a priority belongs to an actor with a priority mailbox.
+/// Asserts that a handler with a priority belongs to an actor with a priority or custom mailbox.
 ///
 /// # Panics
 /// Panics for any other mailbox. In a `const`, this is a compile error at the call site.
@@ -156,7 +156,10 @@ pub struct ForOtherNodes<R: CalledByOthers>(PhantomData<fn() -> R>);
 #[allow(clippy::panic, reason = "runs in the compiler")]
 pub const fn assert_orders_by_urgency(mailbox: MailboxKind) {
     assert!(
-        matches!(mailbox, MailboxKind::Priority { .. }),
+        matches!(
+            mailbox,
+            MailboxKind::Priority { .. } | MailboxKind::Custom(_)
+        ),
         "this actor's mailbox ignores `priority`: use `#[actor(mailbox = priority)]`; a spawn can \
          still override the mailbox"
     );

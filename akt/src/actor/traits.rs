@@ -193,7 +193,7 @@ pub trait Protocol: Sized + 'static {
         Ok(())
     }
 
-    /// Returns the argument with this name, so that tests can inspect a message.
+    /// Returns the argument with this name, for tests and custom mailboxes.
     fn argument(&self, name: &str) -> Option<&dyn Any> {
         let _ = name;
         None

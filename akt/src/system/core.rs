@@ -205,6 +205,13 @@ impl Services for Core {
         self.metering.add_home(home);
     }
 
+    fn enter(&self, work: &mut dyn FnMut()) {
+        match super::ActorSystem::of_services(self) {
+            Some(system) => system.enter(work),
+            None => work(),
+        }
+    }
+
     fn always_serializes(&self) -> bool {
         self.always_serialize
     }

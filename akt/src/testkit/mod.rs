@@ -76,6 +76,7 @@ mod idle;
 mod inbox;
 mod kit;
 mod logs;
+pub mod mailbox;
 mod mock;
 mod probe;
 mod probe_actor;

@@ -219,7 +219,7 @@ impl Counted {
         message: &mut dyn AnyMessage,
         sender: Option<u64>,
     ) -> Result<(), SendFault> {
-        match side.offer(message, sender) {
+        match side.offer(message, sender, self.base().services()) {
             Offered::In => {}
             Offered::InsteadOf(mut oldest) => self.base().throw_away(&mut *oldest, false),
             Offered::Full => return Err(SendFault::MailboxFull),

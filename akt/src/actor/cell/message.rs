@@ -19,6 +19,8 @@ pub(crate) trait AnyMessage: Any + Send {
 
     fn options(&self) -> HandlerOptions;
 
+    fn argument(&self, name: &str) -> Option<&dyn Any>;
+
     fn signal(&self) -> Option<&Signal>;
 
     fn is_special(&self) -> bool;
@@ -85,6 +87,10 @@ impl<P: WireProtocol + Send> AnyMessage for Option<P> {
 
     fn options(&self) -> HandlerOptions {
         peek(self).manner()
+    }
+
+    fn argument(&self, name: &str) -> Option<&dyn Any> {
+        peek(self).argument(name)
     }
 
     fn signal(&self) -> Option<&Signal> {
@@ -154,7 +160,10 @@ impl dyn AnyMessage {
     }
 
     /// Calls `inspect` with the message that a context wraps, or else with this one.
-    pub(super) fn without_context<R>(&mut self, inspect: impl FnOnce(&mut Self) -> R) -> R {
+    pub(in crate::actor) fn without_context<R>(
+        &mut self,
+        inspect: impl FnOnce(&mut Self) -> R,
+    ) -> R {
         let context = self.take_context();
         let result = inspect(self);
         if let Some(context) = context {

@@ -259,6 +259,11 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Notes a message that reached no handler.
     fn dead_letter(&self, letter: DeadLetter);
 
+    /// Runs `work` so that references that it decodes belong to this system.
+    fn enter(&self, work: &mut dyn FnMut()) {
+        work();
+    }
+
     /// Returns `true` if messages to remote-capable actors are serialized even within the process.
     fn always_serializes(&self) -> bool {
         false

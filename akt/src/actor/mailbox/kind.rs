@@ -1,5 +1,7 @@
 //! Mailbox kinds and overflow policies.
 
+use crate::actor::mailbox::custom::{Mailbox, MailboxFactory};
+
 /// The capacity and ordering of a mailbox.
 ///
 /// Mailboxes survive restarts and track their length. System messages, such as a stop, bypass them.
@@ -35,9 +37,17 @@ pub enum MailboxKind {
         /// returned to the sender.
         capacity: Option<usize>,
     },
+    /// An implementation of [`Mailbox`]. Create this with [`custom`](Self::custom).
+    Custom(MailboxFactory),
 }
 
 impl MailboxKind {
+    /// Returns a mailbox of your own. `create` is called once for each actor that gets a message.
+    #[must_use]
+    pub const fn custom(create: fn() -> Box<dyn Mailbox>) -> Self {
+        Self::Custom(MailboxFactory(create))
+    }
+
     /// Returns a bounded mailbox that applies [backpressure](Overflow::Backpressure) when full.
     #[must_use]
     pub const fn bounded(capacity: usize) -> Self {

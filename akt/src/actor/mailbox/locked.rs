@@ -1,14 +1,20 @@
-//! Priority, fair and drop-oldest mailboxes, which use a lock instead of the lock-free queue.
+//! Priority, fair, drop-oldest and custom mailboxes, which use a lock instead of the lock-free
+//! queue.
 //!
 //! Termination and timer signals are queued with the messages, because an actor's termination must
 //! not overtake what it sent. Signals use no capacity and are never dropped.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 
 use slab::Slab;
 
 use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::services::Services;
+use crate::actor::mailbox::custom::{Arguments, MessageInfo};
 use crate::actor::mailbox::kind::{MailboxKind, Overflow};
+use crate::actor::mailbox::order::{CustomOrder, Placed};
+use crate::actor::mailbox::preview::{Preview, preview};
 use crate::actor::message::Signal;
 use crate::base::numbered::give_memory_back;
 use crate::base::sync::Mutex;
@@ -20,6 +26,7 @@ pub(crate) struct LockedMailbox {
     inner: Mutex<Inner>,
     /// How many messages wait, readable without the lock.
     length: AtomicUsize,
+    is_custom: bool,
 }
 
 struct Inner {
@@ -48,6 +55,7 @@ enum Order {
     },
     Priority(Priority<usize>),
     Fair(Fair<usize>),
+    Custom(CustomOrder),
 }
 
 /// The result of enqueuing a message.
@@ -76,6 +84,7 @@ impl LockedMailbox {
                 (Order::Priority(Priority::new(stable)), capacity)
             }
             MailboxKind::Fair { capacity } => (Order::Fair(Fair::new()), capacity),
+            MailboxKind::Custom(factory) => (Order::Custom(CustomOrder::new(factory)), None),
         };
         let inner = Inner {
             messages: Slab::new(),
@@ -89,6 +98,7 @@ impl LockedMailbox {
         Some(Self {
             inner: Mutex::new(inner),
             length: AtomicUsize::new(0),
+            is_custom: matches!(kind, MailboxKind::Custom(_)),
         })
     }
 
@@ -100,7 +110,18 @@ impl LockedMailbox {
     /// Enqueues a message if there is capacity. With no `sender`, it was accepted by a previous
     /// activation: it ignores the capacity and precedes its sender's other messages. A rejected
     /// message stays in `message`.
-    pub(crate) fn offer(&self, message: &mut dyn AnyMessage, sender: Option<u64>) -> Offered {
+    pub(crate) fn offer(
+        &self,
+        message: &mut dyn AnyMessage,
+        sender: Option<u64>,
+        services: &dyn Services,
+    ) -> Offered {
+        // Declared before the guard, so that the copy is decoded and dropped without the lock.
+        let preview = if self.is_custom {
+            preview(message, services)
+        } else {
+            Preview::Unneeded
+        };
         let mut inner = self.inner.lock();
         if inner.sealed {
             return Offered::Closed;
@@ -108,21 +129,14 @@ impl LockedMailbox {
         let capacity = sender.map_or(usize::MAX, |_| inner.capacity);
         let passes = usize::from(passes(message));
         let mut thrown = None;
-        let Inner {
-            messages,
-            order,
-            held,
-            passing,
-            ..
-        } = &mut *inner;
-        match order {
+        let state = &mut *inner;
+        let messages = &mut state.messages;
+        let held = &state.held;
+        match &mut state.order {
             Order::DropOldest { queue, signals } => {
                 let held = held_by_all(held);
                 if queue.len() - *signals + held >= capacity {
-                    // Signals are rare and never dropped.
-                    let oldest = queue.iter().position(|(_, is_signal)| !is_signal);
-                    let oldest = oldest.and_then(|oldest| queue.remove(oldest));
-                    thrown = oldest.and_then(|(oldest, _)| messages.try_remove(oldest));
+                    thrown = take_oldest(queue).and_then(|oldest| messages.try_remove(oldest));
                     if thrown.is_none() && held > 0 {
                         // Deferred messages use all the capacity.
                         return Offered::InsteadOf(message.boxed());
@@ -146,17 +160,25 @@ impl LockedMailbox {
                 }
                 Some(sender) => queue.push(sender, messages.insert(message.boxed())),
             },
+            Order::Custom(order) => {
+                let backlog = messages.len() + held_by_all(held);
+                let slot = messages.vacant_key();
+                let dropped = match place(order, slot, message, &preview, sender, backlog) {
+                    Placed::Rejected => return Offered::Full,
+                    Placed::Accepted => None,
+                    Placed::Dropped(dropped) => Some(dropped),
+                };
+                messages.insert(message.boxed());
+                thrown = dropped.and_then(|dropped| messages.try_remove(dropped));
+            }
         }
-        *passing += passes;
+        state.passing += passes;
         match &thrown {
             None => _ = self.length.fetch_add(1, Ordering::Release),
-            Some(thrown) => *passing -= usize::from(self::passes(&**thrown)),
+            Some(thrown) => state.passing -= usize::from(self::passes(&**thrown)),
         }
         drop(inner);
-        match thrown {
-            None => Offered::In,
-            Some(thrown) => Offered::InsteadOf(thrown),
-        }
+        thrown.map_or(Offered::In, Offered::InsteadOf)
     }
 
     /// Enqueues a signal, unless the actor has terminated. `me` is the actor's own ID.
@@ -166,6 +188,7 @@ impl LockedMailbox {
             return false;
         };
         let (sender, priority) = place_of(signal, me);
+        let is_timer = matches!(signal, Signal::Timer(_));
         let Inner {
             messages,
             order,
@@ -181,6 +204,8 @@ impl LockedMailbox {
             }
             Order::Priority(queue) => queue.push_mark(priority, message),
             Order::Fair(queue) => queue.push_mark(sender, message),
+            Order::Custom(order) if is_timer => order.push_timer(message),
+            Order::Custom(order) => order.push_behind(message),
         }
         self.length.fetch_add(1, Ordering::Release);
         true
@@ -198,6 +223,7 @@ impl LockedMailbox {
             }
             Order::Priority(queue) => (0, queue.pop()?),
             Order::Fair(queue) => queue.pop()?,
+            Order::Custom(order) => (0, order.pop()?),
         };
         let next = inner.messages.try_remove(place)?;
         inner.passing -= usize::from(passes(&*next));
@@ -246,6 +272,11 @@ impl LockedMailbox {
             }
             Order::Priority(queue) => queue.take_back(returned),
             Order::Fair(queue) => queue.take_back(returned),
+            Order::Custom(order) => {
+                for back in returned.into_iter().rev() {
+                    order.take_back(back.value);
+                }
+            }
         }
         self.length.fetch_add(count, Ordering::Release);
     }
@@ -268,6 +299,12 @@ impl LockedMailbox {
     }
 }
 
+/// Removes the oldest message. Signals are rare and never dropped.
+fn take_oldest(queue: &mut Marked<usize>) -> Option<usize> {
+    let oldest = queue.iter().position(|(_, is_signal)| !is_signal)?;
+    queue.remove(oldest).map(|(slot, _)| slot)
+}
+
 impl Inner {
     fn release_permit(&mut self, sender: u64) {
         if let Some(held) = self.held.get_mut(&sender) {
@@ -276,6 +313,46 @@ impl Inner {
                 self.held.remove(&sender);
             }
         }
+    }
+}
+
+impl Arguments for &dyn AnyMessage {
+    fn get(&self, name: &str) -> Option<&dyn Any> {
+        self.argument(name)
+    }
+}
+
+/// Offers the message for `slot` to a custom mailbox. See [`LockedMailbox::offer`] for `sender`.
+fn place(
+    order: &mut CustomOrder,
+    slot: usize,
+    message: &dyn AnyMessage,
+    preview: &Preview,
+    sender: Option<u64>,
+    backlog: usize,
+) -> Placed {
+    let readable: &dyn AnyMessage = match preview {
+        Preview::Unneeded => message,
+        Preview::Copy(copy) => &***copy,
+        Preview::Unavailable => {
+            order.push_behind(slot);
+            return Placed::Accepted;
+        }
+    };
+    let info = MessageInfo {
+        method: readable.method(),
+        arguments: &readable,
+        priority: readable.options().priority,
+        sender: sender.filter(|sender| *sender != 0),
+        backlog,
+    };
+    match order.push(slot, &info) {
+        // Its sender has already been told that it was accepted.
+        Placed::Rejected if sender.is_none() => {
+            order.push_behind(slot);
+            Placed::Accepted
+        }
+        placed => placed,
     }
 }
 

@@ -45,7 +45,9 @@ impl MailboxPolicy {
             // This capacity is never reached.
             MailboxKind::Unbounded => (usize::MAX, Overflow::Backpressure),
             MailboxKind::Bounded { capacity, overflow } => (capacity, overflow),
-            MailboxKind::Priority { .. } | MailboxKind::Fair { .. } => (0, Overflow::Reject),
+            MailboxKind::Priority { .. } | MailboxKind::Fair { .. } | MailboxKind::Custom(_) => {
+                (0, Overflow::Reject)
+            }
         };
         let side = LockedMailbox::new(kind).map(Box::new);
         let capacity = capacity.clamp(1, Semaphore::MAX_PERMITS);

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 
 use crate::actor::call::caller::Caller;
 use crate::actor::call::message_context::MessageContext;
@@ -171,6 +171,35 @@ impl InboundCall {
 
     pub(crate) fn is_transaction(&self) -> bool {
         self.method == ENVELOPE && self.body.first() == Some(&TRANSACTION)
+    }
+
+    /// Returns the call as a tell without a context, or the call inside the envelope of an
+    /// idempotency key or a transaction. Returns `None` for any other.
+    pub(in crate::actor) fn copy_of_arguments(&self) -> Option<Self> {
+        let mut copy = Self {
+            method: self.method,
+            fingerprint: self.fingerprint,
+            body: self.body.clone(),
+            form: self.form,
+            hops: 0,
+            sink: None,
+            deadline: None,
+            when_full: WhenFull::Reject,
+            outsider: Caller::INTERNAL,
+            extras: None,
+        };
+        if self.method == ENVELOPE {
+            copy.method = self.keyed_method()?;
+            // After the tag and the method come the lengths of the key and of a transaction's plan,
+            // then those two, and then the arguments.
+            let mut rest = self.body.get(1 + size_of::<u32>()..)?;
+            let mut skipped = usize::from(rest.try_get_u16().ok()?);
+            if self.is_transaction() {
+                skipped = skipped.checked_add(rest.try_get_u32().ok()?.try_into().ok()?)?;
+            }
+            copy.body = self.body.slice_ref(rest.get(skipped..)?);
+        }
+        Some(copy)
     }
 
     pub(crate) fn budget(&self) -> Option<TimeBudget> {

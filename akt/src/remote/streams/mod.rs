@@ -22,7 +22,7 @@ use std::net::SocketAddr;
 use std::str;
 
 use crate::actor::stream::loopback;
-use crate::actor::{StreamError, Streaming};
+use crate::actor::{StreamError, Streaming, is_previewing};
 use crate::remote::NodeId;
 use crate::remote::refs::actor::{Reference, node};
 use crate::remote::streams::reader::Reader;
@@ -51,6 +51,10 @@ impl<T: Schema> MessageCodec<Streaming<T>> for Reference {
     }
 
     fn decode(bytes: &[u8]) -> Result<Streaming<T>, CodecError> {
+        // Decoding claims the stream, which only the handler's own copy may do.
+        if is_previewing() {
+            return Ok(Streaming::broken(StreamError::Unfinished));
+        }
         match Address::read(str::from_utf8(bytes)?).ok_or("invalid stream address")? {
             Address::Here(place) => {
                 loopback::kept(place).ok_or_else(|| "target not found in this process".into())
