@@ -37,6 +37,55 @@ async fn a_late_commit_does_not_undo_a_rebuild() {
     assert_eq!(log.all(), ["setup", "1", "2", "setup", "1", "2"]);
 }
 
+async fn check_rebuild_from(store: impl Into<akt::persistence::StoreSource>) {
+    let log = Log::default();
+    let (node, projection) = start(store, logging(&log, &Latch::default())).await;
+    let written = async |key: &str| {
+        let events = accounts().entity_history(node.system(), &key.to_owned(), 0);
+        let events: Vec<_> = events.try_collect().await.unwrap();
+        events.last().unwrap().time
+    };
+    deposit(&node, "a", [1, 3]).await;
+    deposit(&node, "b", [4]).await;
+    let time = written("b").await + Duration::from_millis(1);
+    pass(Duration::from_millis(5)).await;
+    deposit(&node, "a", [10, 11]).await;
+    deposit(&node, "c", [12]).await;
+    let end = written("c").await + secs(1);
+
+    let rebuild = async |time| {
+        projection.rebuild_from(time).await.unwrap();
+        caught_up(&projection).await;
+        let all = log.all();
+        let build = all.rsplit(|line| line == "setup").next().unwrap();
+        build
+            .iter()
+            .map(|line| line.parse::<u64>().unwrap())
+            .sum::<u64>()
+    };
+    assert_eq!(rebuild(time).await, 33);
+    projection.pause().await.unwrap();
+    assert_eq!(rebuild(std::time::UNIX_EPOCH).await, 41);
+    assert_eq!(rebuild(end).await, 0);
+    let status = projection.status().await.unwrap();
+    assert_eq!(
+        (status.state, status.is_incomplete),
+        (State::Running, false)
+    );
+    node.shutdown().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn rebuilds_from_a_time_in_memory() {
+    check_rebuild_from(MemoryStore::new()).await;
+}
+
+#[tokio::test]
+async fn rebuilds_from_a_time_on_sqlite() {
+    let (_folder, url) = sqlite();
+    check_rebuild_from(url).await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn pause_waits_for_the_batch_and_survives_a_restart() {
     let (store, log, latch) = (MemoryStore::new(), Log::default(), Latch::default());

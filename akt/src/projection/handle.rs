@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use super::build::{Build, Generation};
 use super::feed::system_time;
 use super::record::{Control, Mode, Record};
 use super::service::{Service, is_valid_name, purge};
-use super::{LastError, Parameters, ProjectionError, State, Status, Value, history, page};
+use super::{LastError, Parameters, ProjectionError, State, Status, Value, history, page, seek};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
@@ -15,7 +16,9 @@ use crate::base::time;
 use crate::cluster::Cluster;
 use crate::persistence::Store;
 use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{Event, History, ProjectionChange, SaveOutcome, Statement};
+use crate::persistence::store::{
+    Event, History, Positions, ProjectionChange, SaveOutcome, Statement,
+};
 
 /// The projections in a node's store, whether or not this node runs them.
 #[derive(Debug, Clone)]
@@ -263,6 +266,85 @@ impl ProjectionHandle {
         self.send(Command::ForceRebuild).await
     }
 
+    /// Runs the setup again, and then handles the stored events that were written at `time` or
+    /// later, by their writers' clocks. Ends a pause or a halt.
+    ///
+    /// Each slice starts at its first such event, and omits none after it. The call reads all
+    /// earlier events to find those. If retention has deleted any events of the kind,
+    /// [`Status::is_incomplete`] reports that.
+    ///
+    /// # Errors
+    /// See [`ProjectionHandle`]. A call that fails or is canceled may leave the projection paused.
+    /// Repeat it then, because resuming may rebuild from the start.
+    pub async fn rebuild_from(&self, time: SystemTime) -> Result<(), ProjectionError> {
+        let store = self.all.store().await?;
+        let kind = self.load(&*store).await?.kind;
+        let offsets = seek::offsets_at(&*store, &kind, time).await;
+        let offsets = offsets.map_err(StoreError::unwritten)?;
+        // One write cannot both replace the data and set offsets, so the projection stays paused
+        // in between. It starts over if another command intervenes.
+        loop {
+            let record = self.load(&*store).await?;
+            let mut control = rebuilt(&record);
+            control.mode = Mode::Paused;
+            let data = control.encode()?;
+            let change = ProjectionChange::Update {
+                data,
+                rewinds: true,
+            };
+            if record.save(&*store, change, Vec::new()).await? == SaveOutcome::Committed
+                && self
+                    .start_at(&*store, control.generation(), &offsets)
+                    .await?
+            {
+                Service::of(self.all.cluster.system())
+                    .signal
+                    .send_replace(());
+                return Ok(());
+            }
+        }
+    }
+
+    /// Moves a paused build to `offsets`, and resumes it. Returns `false` if it was replaced or
+    /// resumed first.
+    async fn start_at(
+        &self,
+        store: &dyn Store,
+        generation: Generation,
+        offsets: &Positions,
+    ) -> Result<bool, ProjectionError> {
+        loop {
+            let record = self.load(store).await?;
+            let mut control = record.control.clone();
+            if control.generation() != generation
+                || control.mode != Mode::Paused
+                || control.is_set_up
+            {
+                return Ok(false);
+            }
+            let skipped = page::unread(&record.offsets, offsets);
+            if !skipped.is_empty() {
+                record
+                    .save(store, ProjectionChange::Advance(skipped), Vec::new())
+                    .await?;
+                continue;
+            }
+            if let Some(build) = control.build.as_mut().filter(|build| !build.reads_states) {
+                build.is_incomplete =
+                    history::of_kind(store, &record.kind).await? == History::Deleted;
+            }
+            control.mode = Mode::Running;
+            let data = control.encode()?;
+            let change = ProjectionChange::Update {
+                data,
+                rewinds: false,
+            };
+            if record.save(store, change, Vec::new()).await? == SaveOutcome::Committed {
+                return Ok(true);
+            }
+        }
+    }
+
     /// Deletes the offsets, and the events that retention kept only for this projection. Its tables
     /// remain.
     ///
@@ -328,20 +410,7 @@ impl ProjectionHandle {
                     control.mode = Mode::Running;
                 }
             }
-            // The owners stay, so that the setup waits until they have finished their batches.
-            Command::Rebuild | Command::ForceRebuild => {
-                let build = Build {
-                    generation: Generation::replacing(record.version),
-                    reads_states: control.build.is_some_and(|build| build.reads_states),
-                    is_incomplete: false,
-                };
-                control = Control {
-                    build: Some(build),
-                    runners: control.runners,
-                    owners: control.owners,
-                    ..Control::default()
-                };
-            }
+            Command::Rebuild | Command::ForceRebuild => control = rebuilt(record),
             Command::Remove if self.all.runners(record).is_empty() => {
                 return Ok(ProjectionChange::Delete);
             }
@@ -359,6 +428,23 @@ impl ProjectionHandle {
             false => None,
         };
         record.ok_or_else(|| ProjectionError::NotFound(self.name.clone()))
+    }
+}
+
+/// Returns the data of a new build. The owners stay, so that the setup waits until they have
+/// finished their batches.
+fn rebuilt(record: &Record) -> Control {
+    let control = &record.control;
+    let build = Build {
+        generation: Generation::replacing(record.version),
+        reads_states: control.build.is_some_and(|build| build.reads_states),
+        is_incomplete: false,
+    };
+    Control {
+        build: Some(build),
+        runners: control.runners.clone(),
+        owners: control.owners.clone(),
+        ..Control::default()
     }
 }
 

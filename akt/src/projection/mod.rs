@@ -26,6 +26,7 @@ mod query;
 mod record;
 mod rewind;
 mod runner;
+mod seek;
 mod service;
 mod stall;
 mod status;

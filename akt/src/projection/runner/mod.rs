@@ -211,7 +211,8 @@ impl Runner {
     async fn set_up(&mut self) -> Result<(), BoxError> {
         let definition = Arc::clone(&self.definition);
         let options = &definition.options;
-        let is_incomplete = self.misses_events().await?;
+        // A rebuild from a given time has made its own check.
+        let is_incomplete = self.record.control.is_incomplete() || self.misses_events().await?;
         let system = self.cluster.system().clone();
         let hook = options.guard(|| Ok(options.setup.as_ref().map(|hook| hook(system))));
         let failed = |reason: String| BoxError::from(format!("setup failed: {reason}"));
