@@ -24,6 +24,35 @@ async fn suspended(node: &Node) -> Vec<String> {
 }
 
 #[tokio::test(start_paused = true)]
+async fn list_of_suspended_sagas_keeps_no_row_of_a_resumed_one() {
+    let world = World::default();
+    let (node, saga) = world.run(STUCK).await;
+    let rows = async |kind, prefix: u8| {
+        let owner = akt::persistence::store::EntityId::new(kind, <Script as Saga>::NAME);
+        let store = world.store.indexed().unwrap();
+        let (after, before) = ([prefix], [prefix + 1]);
+        store.scan(&owner, &after, &before, 10).await.unwrap().len()
+    };
+    assert_suspended(&saga, "failed 3 times").await;
+    // The cleanup that this starts must spare the new entry.
+    saga.resume().await.unwrap();
+    assert_suspended(&saga, "failed 3 times").await;
+    pass(600).await;
+    assert_eq!(suspended(&node).await, ["a"]);
+
+    node.grain::<Account>(1).freeze(false).await.unwrap();
+    saga.resume().await.unwrap();
+    pass(600).await;
+    assert_eq!(
+        [
+            rows("akt.saga.Suspended", b'i').await,
+            rows("akt.expiry", b'u').await
+        ],
+        [0, 0]
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn failing_compensation_suspends_and_is_resumed_after_a_restart() {
     let world = World::default();
     let (node, saga) = world.run(STUCK).await;

@@ -33,10 +33,13 @@ pub struct GrainKind<G: Grain> {
     pub(super) is_evictable: Option<bool>,
     #[cfg(feature = "persistence")]
     pub(super) expire_after: Option<std::time::Duration>,
-    /// Returns a record that an operator's deletion of a state must also write.
+    /// Returns the records that an operator's deletion of a state must also write.
     #[cfg(feature = "persistence")]
-    pub(crate) deletion_record: Option<fn(&G::Key) -> crate::persistence::store::Record>,
+    pub(crate) deletion_records: Option<DeletionRecords<G::Key>>,
 }
+
+#[cfg(feature = "persistence")]
+type DeletionRecords<K> = fn(&K) -> Vec<crate::persistence::store::Record>;
 
 pub(super) struct Migration<G> {
     pub(super) save: Box<Save<G>>,
@@ -78,7 +81,7 @@ impl<G: Grain> GrainKind<G> {
             #[cfg(feature = "persistence")]
             expire_after: None,
             #[cfg(feature = "persistence")]
-            deletion_record: None,
+            deletion_records: None,
         }
     }
 

@@ -1,4 +1,5 @@
-//! Deletes old idempotency keys and failed calls, without activating their entities.
+//! Deletes old idempotency keys, failed calls and cleared entries of the list of suspended sagas,
+//! without activating their entities.
 //!
 //! An entity that writes such a record also writes a *task*: a due record of an entity of the kind
 //! [`KIND`], which is never activated. Any node may run a task, and running it twice does no harm.
@@ -25,6 +26,10 @@ const KIND: &str = format::EXPIRY_KIND;
 /// The length of a failed call's record name: a prefix, its time, and two numbers that make it
 /// unique within its entity.
 const FAILURE_NAME_BYTES: usize = 25;
+
+/// Starts the name of a task that cleans up the list of suspended sagas. It differs from the
+/// prefix of the list's entries, because the records of one write need distinct names.
+const SUSPENDED_PREFIX: u8 = b'u';
 
 fn task_owner(kind: &str) -> EntityId {
     EntityId::new(KIND, kind.as_bytes().to_vec())
@@ -74,6 +79,18 @@ pub(super) fn failure_records(
         due: None,
     };
     [failure, task]
+}
+
+/// Returns the task that deletes the cleared entries in the list of suspended sagas of `kind`. The
+/// ID only keeps sagas from writing the same row.
+#[cfg(feature = "saga")]
+pub(crate) fn suspended_sagas_task(kind: &str, id: &str) -> Record {
+    Record {
+        entity: task_owner(kind),
+        name: [&[SUSPENDED_PREFIX], id.as_bytes()].concat().into(),
+        data: Bytes::new(),
+        due: Some(1),
+    }
 }
 
 /// Returns the entity that a task is about. Its key follows the first `skip` bytes of the name.
@@ -155,9 +172,10 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
     kinds.sort_unstable();
     kinds.dedup();
     for kind in kinds {
-        let entity = EntityId::new(KIND, kind);
+        let entity = EntityId::new(KIND, kind.clone());
         let due = DueBy { entity, now };
         let mut previous = Vec::new();
+        let mut has_cleared_entries = false;
         loop {
             let tasks = bounded(indexed.due_in_order(vec![due.clone()], STORE_PAGE)).await?;
             // The same page again means that its tasks cannot be deleted now.
@@ -165,10 +183,35 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
                 break;
             }
             run_tasks(indexed, &tasks, now).await?;
+            has_cleared_entries |= tasks
+                .iter()
+                .any(|task| task.name.starts_with(&[SUSPENDED_PREFIX]));
             previous = tasks;
+        }
+        // This follows the removal of the tasks, so an entry that it misses still has one. After a
+        // crash in between, the kind's next task covers the entries.
+        if has_cleared_entries {
+            delete_cleared(indexed, &EntityId::new(format::SUSPENDED_SAGAS_KIND, kind)).await?;
         }
     }
     Ok(())
+}
+
+/// Deletes the records of `list` that have no due time, including those that version 0.1.1 left.
+async fn delete_cleared(store: &dyn IndexedStore, list: &EntityId) -> Result<(), StoreError> {
+    // Names that start with a zero byte belong to the encrypted store.
+    let mut after = Bytes::from_static(&[1]);
+    loop {
+        let mut page = bounded(store.scan(list, &after, &[u8::MAX], STORE_PAGE)).await?;
+        let Some(last) = page.last() else {
+            return Ok(());
+        };
+        after = last.name.clone();
+        page.retain(|entry| entry.due.is_none());
+        if !page.is_empty() {
+            bounded(store.remove(page)).await?;
+        }
+    }
 }
 
 async fn run_tasks(store: &dyn IndexedStore, tasks: &[Record], now: u64) -> Result<(), StoreError> {

@@ -286,7 +286,9 @@ fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaSt
     }
     let is_suspended = |status: &SagaStatus| matches!(status, SagaStatus::Suspended(_));
     if is_suspended(&before) || is_suspended(&after) {
-        entity.put(Ok(index::entry(&kind, id, is_suspended(&after))));
+        for record in index::update(&kind, id, is_suspended(&after)) {
+            entity.put(Ok(record));
+        }
     }
     let system = system.clone();
     let id = id.to_owned();

@@ -1,13 +1,15 @@
 //! The list of suspended sagas, which each saga updates in the transaction that changes its state.
 //!
 //! The entries are records of one entity per kind, which is never activated. An entry is listed
-//! while it has a due time.
+//! while it has a due time. A saga cannot delete another entity's record, so it clears the entry,
+//! and an expiry task deletes it later.
 
 use bytes::Bytes;
 
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::data::Page;
+use crate::persistence::expiry;
 use crate::persistence::format::SUSPENDED_SAGAS_KIND;
 use crate::persistence::journal::{Journal, bounded, inspectable};
 use crate::persistence::store::{EntityId, Record, RecordId};
@@ -15,17 +17,28 @@ use crate::system::ActorSystem;
 
 const PREFIX: &[u8] = b"i";
 
+/// The data of a listed entry. The task deletes an entry only while its data is unchanged, so this
+/// keeps that of a saga that was suspended again meanwhile.
+const LISTED: &[u8] = &[1];
+
 fn owner(kind: &str) -> EntityId {
     EntityId::new(SUSPENDED_SAGAS_KIND, kind.as_bytes().to_vec())
 }
 
-pub(super) fn entry(kind: &str, id: &str, is_suspended: bool) -> Record {
-    Record {
+/// Returns the records that add a saga to the list, or remove it.
+pub(super) fn update(kind: &str, id: &str, is_suspended: bool) -> Vec<Record> {
+    let mut entry = Record {
         entity: owner(kind),
         name: [PREFIX, id.as_bytes()].concat().into(),
         data: Bytes::new(),
-        due: is_suspended.then_some(0),
+        due: None,
+    };
+    if !is_suspended {
+        return vec![entry, expiry::suspended_sagas_task(kind, id)];
     }
+    entry.data = Bytes::from_static(LISTED);
+    entry.due = Some(0);
+    vec![entry]
 }
 
 /// Returns the first `limit` IDs, in order.

@@ -92,7 +92,7 @@ impl GrainsBuilder {
         registry.0.lock().insert(S::NAME, ErasedKind::of::<S>());
         // Its transient fields lose nothing: a running task keeps it busy, and waiters ask again.
         let mut kind = GrainKind::<Host<S>>::default().evictable(true);
-        kind.deletion_record = Some(|id| super::index::entry(S::NAME, id, false));
+        kind.deletion_records = Some(|id| super::index::update(S::NAME, id, false));
         self.register_kind(kind)
     }
 }

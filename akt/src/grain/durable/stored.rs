@@ -77,9 +77,10 @@ impl<G: Grain> KindTypes for Types<G> {
         Some(Bytes::copy_from_slice(key.as_slice()))
     }
 
-    fn deletion_record(&self, key: &[u8]) -> Option<Record> {
-        let record = self.0.as_ref()?.deletion_record?;
-        Some(record(&KeyBytes::decode(key).ok()?))
+    fn deletion_records(&self, key: &[u8]) -> Vec<Record> {
+        let records = self.0.as_ref().and_then(|kind| kind.deletion_records);
+        let found = records.zip(KeyBytes::decode::<G::Key>(key).ok());
+        found.map_or_else(Vec::new, |(records, key)| records(&key))
     }
 }
 

@@ -88,8 +88,8 @@ pub(crate) trait KindTypes: Send + Sync {
 
     fn parse_key(&self, text: &str) -> Option<Bytes>;
 
-    /// Returns a record to write together with the deletion of an entity's state.
-    fn deletion_record(&self, key: &[u8]) -> Option<Record>;
+    /// Returns the records to write together with the deletion of an entity's state.
+    fn deletion_records(&self, key: &[u8]) -> Vec<Record>;
 }
 
 /// A grain's value, outside of any activation.

@@ -235,7 +235,7 @@ impl StoredEntity {
         };
         write
             .put
-            .extend(self.kind.types.deletion_record(&self.id.key));
+            .extend(self.kind.types.deletion_records(&self.id.key));
         write
     }
 
