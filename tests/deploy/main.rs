@@ -5,6 +5,7 @@
 #![cfg(unix)]
 
 mod node;
+mod soak;
 
 use std::time::Instant;
 

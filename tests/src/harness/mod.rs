@@ -165,6 +165,11 @@ impl Harness {
         }
     }
 
+    /// Returns the folder that all nodes share.
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
     /// Returns the address that `node` advertises.
     pub fn addr(&self, node: usize) -> SocketAddr {
         self.addresses(node).1
