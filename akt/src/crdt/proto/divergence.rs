@@ -41,10 +41,12 @@ pub(super) fn has_diverged(
     {
         return false;
     }
-    if !own.origins.iter().any(|origin| origins.contains(origin)) {
+    // Version 0.1.1 records and sends no origins, so their absence shows nothing.
+    let has_origins = !own.origins.is_empty() && !origins.is_empty();
+    if has_origins && !own.origins.iter().any(|origin| origins.contains(origin)) {
         return true;
     }
-    // The copies were one. Their common writers may all have been pruned because the key was idle,
+    // The copies may have been one. Their common writers may all have been pruned because the key was idle,
     // or because one copy is from an old snapshot. Only long use on both sides shows a loss.
     let floor = floor(&own.context).max(floor(other));
     let was_long_in_use = |context: &Context| {
