@@ -258,7 +258,7 @@ impl Driver {
                 Some(true) => return,
                 Some(false) => {}
                 // No round is running, so the probe's reply cannot take a chunk from the session.
-                None if outgoing.bridge.try_connect(remote, &probe).await.is_none() => return,
+                None if !outgoing.bridge.responds(remote, &probe).await => return,
                 None => {}
             }
             time::sleep(LOAD_POLL).await;

@@ -51,8 +51,19 @@ impl Bridge {
         }
     }
 
+    /// Returns `true` if any member responds. It asks all at once, so a partition costs one timeout.
+    #[cfg(feature = "crdt")]
+    pub(crate) async fn responds<R: Request + Sync>(&self, remote: &Remote, probe: &R) -> bool {
+        use futures_util::stream::{FuturesUnordered, StreamExt};
+        let members = (self.members)().into_iter();
+        let replies: FuturesUnordered<_> =
+            members.map(|addr| remote.request(addr, probe)).collect();
+        let any = replies.any(|reply| std::future::ready(reply.is_ok()));
+        time::within(limits::DATACENTER_TIMEOUT, any).await == Some(true)
+    }
+
     /// Like [`connect`](Self::connect), but tries each member once.
-    pub(crate) async fn try_connect<R: Request + Sync>(
+    async fn try_connect<R: Request + Sync>(
         &self,
         remote: &Remote,
         probe: &R,
