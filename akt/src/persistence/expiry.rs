@@ -197,7 +197,11 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Deletes the records of `list` that have no due time, including those that version 0.1.1 left.
+/// The data of an entry that may be deleted. Every release lists a saga with other data, so `remove`
+/// spares the entry of one that was suspended again meanwhile.
+pub(crate) const CLEARED: &[u8] = &[2];
+
+/// Deletes the records of `list` that are [`CLEARED`].
 async fn delete_cleared(store: &dyn IndexedStore, list: &EntityId) -> Result<(), StoreError> {
     // Names that start with a zero byte belong to the encrypted store.
     let mut after = Bytes::from_static(&[1]);
@@ -207,7 +211,7 @@ async fn delete_cleared(store: &dyn IndexedStore, list: &EntityId) -> Result<(),
             return Ok(());
         };
         after = last.name.clone();
-        page.retain(|entry| entry.due.is_none());
+        page.retain(|entry| entry.data == CLEARED);
         if !page.is_empty() {
             bounded(store.remove(page)).await?;
         }

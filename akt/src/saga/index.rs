@@ -17,10 +17,6 @@ use crate::system::ActorSystem;
 
 const PREFIX: &[u8] = b"i";
 
-/// The data of a listed entry. The task deletes an entry only while its data is unchanged, so this
-/// keeps that of a saga that was suspended again meanwhile.
-const LISTED: &[u8] = &[1];
-
 fn owner(kind: &str) -> EntityId {
     EntityId::new(SUSPENDED_SAGAS_KIND, kind.as_bytes().to_vec())
 }
@@ -34,9 +30,9 @@ pub(super) fn update(kind: &str, id: &str, is_suspended: bool) -> Vec<Record> {
         due: None,
     };
     if !is_suspended {
+        entry.data = Bytes::from_static(expiry::CLEARED);
         return vec![entry, expiry::suspended_sagas_task(kind, id)];
     }
-    entry.data = Bytes::from_static(LISTED);
     entry.due = Some(0);
     vec![entry]
 }
