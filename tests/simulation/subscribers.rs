@@ -33,6 +33,11 @@ impl Listener {
     }
 
     #[handler]
+    pub fn quit(&self, ctx: &mut Ctx<Self>) {
+        ctx.stop();
+    }
+
+    #[handler]
     pub fn this(&self, ctx: &Ctx<Self>) -> ListenerRef {
         ctx.this()
     }
@@ -44,6 +49,7 @@ fn listeners(log: &Log) -> Simulation {
     let mut sim = Simulation::new(seed(), 2, move |_, node| {
         let log = log.clone();
         node.seeds(["10.0.0.1:7000"])
+            .system(|system| system.max_topic_subscribers(KEYS as usize))
             .grain_kind(GrainKind::new(move |_| Listener(log.clone())))
     });
     sim.start(0);
@@ -94,6 +100,31 @@ fn subscription_outlives_passivation() {
 }
 
 #[test]
+fn stop_ends_subscription() {
+    let mut sim = listeners(&Log::default());
+    passivate(&mut sim);
+    sim.run_on(0, |node| async move {
+        node.grain::<Listener>(0).stop();
+        node.grain::<Listener>(1).quit().await.unwrap();
+        node.grain::<Listener>(2).this().await.unwrap().kill();
+    });
+    sim.run_for(SECOND);
+    assert_eq!(publish(&mut sim, 0), KEYS - 3);
+}
+
+#[test]
+fn passivated_subscriber_gives_up_its_place_at_the_limit() {
+    let log = Log::default();
+    let mut sim = listeners(&log);
+    passivate(&mut sim);
+    let activate = |node: akt::Node| node.grain::<Listener>(KEYS).this().into_future();
+    sim.run_on(0, activate).unwrap();
+    assert_eq!(publish(&mut sim, 0), KEYS);
+    assert!(log.all().contains(&KEYS.to_string()));
+    assert!(!log.all().contains(&"0".to_owned()));
+}
+
+#[test]
 fn passivated_subscriber_moves_without_a_second_copy() {
     let log = Log::default();
     let mut sim = listeners(&log);
@@ -122,9 +153,13 @@ fn group_router_keeps_a_passivated_grain() {
         group
     });
     passivate(&mut sim);
+    let router = group.clone();
     sim.run_on(0, |_| async move {
         let this = group.this().await.unwrap();
         assert!(!group.add(&this).unwrap());
-        assert!(group.remove(&this));
+        this.quit().await.unwrap();
+    });
+    sim.run_until("the stopped grain is removed", |_| {
+        router.routees().is_empty()
     });
 }

@@ -50,6 +50,19 @@ impl<G: Grain> SlotHandoff<G> {
 }
 
 impl<G: Grain> Handoff for SlotHandoff<G> {
+    fn ends(&mut self, reason: StopReason) -> bool {
+        let entry = &self.entry;
+        let is_requested = matches!(reason, StopReason::Stopped | StopReason::Killed)
+            && self.has_started
+            && !entry.is_passivating.load(Ordering::Relaxed)
+            && !entry.is_moving.load(Ordering::Relaxed)
+            && !entry.is_stale();
+        if is_requested && let Some(host) = entry.host.upgrade() {
+            host.subscriptions.end(&entry.bytes(), reason);
+        }
+        true
+    }
+
     fn not_started(&mut self, why: &str) {
         self.has_started = false;
         self.fault = SendFault::GrainNotStarted(why.into());

@@ -42,6 +42,8 @@ pub(super) struct Entry<G: Grain> {
     open_replies: AtomicU32,
     /// The activation is stopping for a handoff.
     pub(super) is_moving: AtomicBool,
+    /// The activation is stopping because it is idle.
+    pub(super) is_passivating: AtomicBool,
     pub(super) last_use: LastUse,
     pub(super) admission: EntryAdmission,
     /// Migrating state and its generation, boxed to keep idle entries small.
@@ -60,6 +62,7 @@ impl<G: Grain> Entry<G> {
             failed_starts: AtomicU32::new(0),
             open_replies: AtomicU32::new(0),
             is_moving: AtomicBool::new(false),
+            is_passivating: AtomicBool::new(false),
             last_use: LastUse::default(),
             admission: EntryAdmission::default(),
             state: Mutex::new(None),
@@ -104,6 +107,10 @@ impl<G: Grain> Owner for Entry<G> {
             } else {
                 self.fence.generation()
             }
+    }
+
+    fn mark_passivating(&self) {
+        self.is_passivating.store(true, Ordering::Relaxed);
     }
 
     fn mark_stale(&self) {

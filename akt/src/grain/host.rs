@@ -21,7 +21,7 @@ use crate::actor::cell::services::Owner;
 use crate::actor::meter::Measure;
 use crate::actor::protocol::facet::method_name;
 use crate::actor::refs::target::Activations;
-use crate::actor::{CallInfo, InboundCall, Protocol, SendFault, StopKind, Unsent};
+use crate::actor::{CallInfo, InboundCall, SendFault, StopKind, StopReason, Unsent};
 use crate::base::panic::catch;
 use crate::base::{is_simulated, limits};
 use crate::cluster::shard_of;
@@ -34,8 +34,9 @@ use crate::grain::handoff::{AnyEntry, resolve};
 use crate::grain::keep_alive::KeptKeys;
 use crate::grain::kind::GrainKind;
 use crate::grain::router::Router;
-use crate::grain::slot::{Activation, Aftermath, Slot, Taken};
+use crate::grain::slot::{Activation, Aftermath, Taken};
 use crate::grain::spec::{Grain, Shown, kind_of};
+use crate::grain::subscription::Subscriptions;
 #[cfg(feature = "persistence")]
 use crate::persistence::data::KindTypes;
 use crate::remote::hash_of;
@@ -54,6 +55,8 @@ pub(super) trait AnyHost: Any + Send + Sync {
     fn kind_id(&self) -> u64;
 
     fn router(&self) -> &Router;
+
+    fn subscriptions(&self) -> &Subscriptions;
 
     /// Returns `None` unless grains of this kind can be kept alive.
     fn kept(&self) -> Option<&KeptKeys>;
@@ -118,6 +121,7 @@ pub(super) struct Host<G: Grain> {
     /// Set for a durable kind that this node hosts.
     pub(super) admission: Option<Arc<Admission>>,
     entries: DashMap<KeyBytes, Arc<Entry<G>>>,
+    pub(super) subscriptions: Subscriptions,
     active: AtomicUsize,
     changed: Box<[Notify]>,
     /// For a stateless worker, the directories of each key's further activations.
@@ -186,6 +190,7 @@ impl<G: Grain> Host<G> {
             workers: Vec::new(),
             turn: AtomicUsize::new(0),
             entries: DashMap::new(),
+            subscriptions: Subscriptions::default(),
             active: AtomicUsize::new(0),
             changed: (0..=u8::MAX).map(|_| Notify::new()).collect(),
         }
@@ -336,6 +341,7 @@ impl<G: Grain> Host<G> {
         let live = created.and_then(|grain| {
             entry.generation.store(generation, Ordering::Relaxed);
             entry.is_moving.store(false, Ordering::Relaxed);
+            entry.is_passivating.store(false, Ordering::Relaxed);
             Live::spawn(self.router.system(), grain, Arc::clone(entry) as _, grant)
         });
         self.count(Measure::GrainActivation, live.is_ok());
@@ -487,7 +493,8 @@ fn mark<G: Grain>(entry: &Arc<Entry<G>>, live: &Live<G::Protocol>) {
     drop(live.hand_over(Parcel::Call(FeedMarker::call(entry))));
 }
 
-fn sweep_one<P: Protocol>(slot: &Slot<Live<P>, Parcel<P>>) {
+fn sweep_one<G: Grain>(entry: &Entry<G>) {
+    let slot = &entry.slot;
     let quiet = slot.sweep();
     if quiet == 0 {
         return;
@@ -501,6 +508,7 @@ fn sweep_one<P: Protocol>(slot: &Slot<Live<P>, Parcel<P>>) {
     } else if quiet >= SWEEPS_PER_IDLE
         && let Some(live) = slot.close()
     {
+        entry.mark_passivating();
         live.end(StopKind::Drain);
     }
 }
@@ -547,6 +555,16 @@ impl<G: Grain> AnyHost for Host<G> {
     }
 
     fn stop_here(&self, key: &[u8], how: StopKind) -> bool {
+        // A passivated grain has no activation whose end would do this.
+        if let Ok(key) = KeyBytes::decode::<G::Key>(key)
+            && let Ok(key) = KeyBytes::of(&key)
+        {
+            let reason = match how {
+                StopKind::Kill => StopReason::Killed,
+                StopKind::Stop | StopKind::Drain => StopReason::Stopped,
+            };
+            self.subscriptions.end(&key, reason);
+        }
         let directories = std::iter::once(self).chain(self.workers.iter().map(|host| &**host));
         let mut was_here = false;
         for entry in directories.filter_map(|host| host.entry(key)) {
@@ -583,6 +601,10 @@ impl<G: Grain> AnyHost for Host<G> {
         &self.router
     }
 
+    fn subscriptions(&self) -> &Subscriptions {
+        &self.subscriptions
+    }
+
     fn kept(&self) -> Option<&KeptKeys> {
         self.kind.as_ref()?.kept.as_ref()
     }
@@ -612,7 +634,7 @@ impl<G: Grain> AnyHost for Host<G> {
                 let is_singleton =
                     !self.singletons.is_empty() && self.singletons.contains(&entry.bytes());
                 if !is_singleton && !self.is_kept(&entry) {
-                    sweep_one(&entry.slot);
+                    sweep_one(&entry);
                 }
             }
         })

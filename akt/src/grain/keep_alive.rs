@@ -18,6 +18,7 @@ use crate::base::time;
 use crate::cluster::control::state::{Job, Op, Timing};
 use crate::grain::handle::Grains;
 use crate::grain::host::AnyHost;
+use crate::grain::pace::Pace;
 use crate::grain::schedule::{NEVER, commit, invalid};
 use crate::grain::service::Service;
 use crate::grain::spec::{Grain, kind_of};
@@ -202,31 +203,4 @@ fn is_missing(host: &dyn AnyHost, key: &[u8]) -> bool {
         && !coordinator.cluster.is_leaving()
         && !router.system().is_shutting_down()
         && !is_foreign()
-}
-
-/// Spaces activations evenly.
-struct Pace {
-    gap: Duration,
-    next: time::Instant,
-}
-
-impl Pace {
-    /// How far it catches up after a late timer. Without this, timers would cap the rate.
-    const SLACK: Duration = Duration::from_millis(10);
-
-    fn new(per_second: u32) -> Self {
-        Self {
-            gap: Duration::from_secs(1) / per_second.max(1),
-            next: time::now(),
-        }
-    }
-
-    async fn wait(&mut self) {
-        let now = time::now();
-        let earliest = now.checked_sub(Self::SLACK).unwrap_or(now);
-        self.next = time::later(self.next.max(earliest), self.gap);
-        if self.next > now {
-            time::sleep(self.next - now).await;
-        }
-    }
 }

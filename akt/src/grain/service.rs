@@ -141,7 +141,8 @@ impl Service {
                 handoff::run_rounds(Arc::clone(&service)),
             ));
             super::client::serve_topology(remote, weak());
-            super::follow::serve(remote, weak());
+            let moved = super::subscription::moved::serve(remote, Arc::clone(&service));
+            tasks.push(task::spawn_on(runtime, moved));
             let draining = weak();
             let leaving = weak();
             cluster.before_leave(Box::pin(async move {

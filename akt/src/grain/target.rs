@@ -11,16 +11,18 @@ use futures_core::future::BoxFuture;
 use crate::actor::call::message_context::carry;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::Activations;
-use crate::actor::{ActorPath, ActorRef, AnyRef, RefTarget, SendFault, StopKind, Unsent, Waiting};
+use crate::actor::{
+    ActorPath, ActorRef, AnyRef, RefTarget, SendFault, StopKind, StopReason, Unsent, Waiting,
+};
 use crate::grain::activation::Parcel;
 use crate::grain::client::{ClientTarget, Gateway, Members};
 use crate::grain::entry::Entry;
-use crate::grain::follow::follow;
 use crate::grain::handoff::AnyEntry;
 use crate::grain::host::{AnyHost, Host};
 use crate::grain::router::grain;
 use crate::grain::service::host_of;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
+use crate::grain::subscription::subscribe;
 use crate::remote::hash_of;
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KeyError};
@@ -265,16 +267,18 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
             .or_else(|| self.find()?.activation())
     }
 
-    fn grain_identity(&self) -> Option<u64> {
+    fn subscriber_id(&self) -> Option<u64> {
+        let origin = self.origin.as_ref()?;
+        let (host, bytes) = self.host_and_key().ok()?;
         // Each activation of a stateless worker is a subscriber of its own.
-        let is_unique = self.origin.is_some() && !self.host.get()?.is_stateless();
-        is_unique.then(|| self.hash())
+        let id = || host.subscriptions.uid(bytes).unwrap_or(origin.uid());
+        (!host.is_stateless()).then(id)
     }
 
-    fn follow_grain(&self) -> Option<BoxFuture<'static, ()>> {
-        self.grain_identity()?;
+    fn subscribe_grain(&self) -> Option<BoxFuture<'static, StopReason>> {
+        let uid = self.subscriber_id()?;
         let (host, bytes) = self.host_and_key().ok()?;
-        Some(Box::pin(follow(Arc::clone(host) as _, bytes.clone())))
+        Some(Box::pin(subscribe(Arc::clone(host) as _, bytes, uid)))
     }
 
     fn activations(&self) -> Option<Arc<dyn Activations>> {

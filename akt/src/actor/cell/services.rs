@@ -54,6 +54,9 @@ pub(crate) trait Owner: Activations {
     /// Returns `true` if the activation must be killed before it runs any more user code.
     fn is_stale(&self) -> bool;
 
+    /// Records that the activation stops because it is idle, and not at the program's request.
+    fn mark_passivating(&self);
+
     /// Makes the current activation [stale](Self::is_stale).
     fn mark_stale(&self);
 

@@ -403,12 +403,12 @@ where
         self.actor.local_recipient()
     }
 
-    fn grain_identity(&self) -> Option<u64> {
-        self.actor.grain_identity()
+    fn subscriber_id(&self) -> Option<u64> {
+        self.actor.subscriber_id()
     }
 
-    fn follow_grain(&self) -> Option<BoxFuture<'static, ()>> {
-        self.actor.follow_grain()
+    fn subscribe_grain(&self) -> Option<BoxFuture<'static, crate::actor::StopReason>> {
+        self.actor.subscribe_grain()
     }
 
     fn has_admission_control(&self) -> bool {

@@ -395,27 +395,32 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// See [`RefTarget::grain_identity`].
-    pub(crate) fn grain_identity(&self) -> Option<u64> {
+    /// See [`RefTarget::subscriber_id`].
+    pub(crate) fn subscriber_id(&self) -> Option<u64> {
         match &self.target {
             Target::Local(_) => None,
-            Target::Port(port) => port.grain_identity(),
+            Target::Port(port) => port.subscriber_id(),
         }
     }
 
-    /// See [`RefTarget::follow_grain`].
-    pub(crate) fn follow_grain(&self) -> Option<BoxFuture<'static, ()>> {
+    /// See [`RefTarget::subscribe_grain`].
+    pub(crate) fn subscribe_grain(&self) -> Option<BoxFuture<'static, StopReason>> {
         match &self.target {
             Target::Local(_) => None,
-            Target::Port(port) => port.follow_grain(),
+            Target::Port(port) => port.subscribe_grain(),
         }
     }
 
-    /// Identifies the target in a topic or a router: whether it is local, and its ID. All references
-    /// to a grain have the same key, whichever activation created them.
+    /// Returns `true` for a grain's `ctx.this()` while the grain has no activation on this node.
+    pub(crate) fn is_passivated_grain(&self) -> bool {
+        self.subscriber_id().is_some() && self.local_recipient().is_none()
+    }
+
+    /// Identifies the target in a topic or a router: whether it is local, and its ID. A subscribed
+    /// grain keeps its key through passivation.
     pub(crate) fn member_key(&self) -> (bool, u64) {
-        match self.grain_identity() {
-            Some(grain) => (false, grain),
+        match self.subscriber_id() {
+            Some(grain) => (true, grain),
             None => (self.is_local(), self.uid()),
         }
     }

@@ -27,7 +27,8 @@ trait Tell<M>: Send + Sync {
     fn path(&self) -> ActorPath;
     fn key(&self) -> (bool, u64);
     fn ended(&self) -> Option<Ended>;
-    fn follow_grain(&self) -> Option<Ended>;
+    fn subscribe_grain(&self) -> Option<Ended>;
+    fn is_passivated_grain(&self) -> bool;
 }
 
 fn unwrapped<M, P: Accepts<M>>(message: P) -> M {
@@ -70,8 +71,13 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
         Some(Box::pin(async move { drop(terminated.await) }))
     }
 
-    fn follow_grain(&self) -> Option<Ended> {
-        Self::follow_grain(self)
+    fn subscribe_grain(&self) -> Option<Ended> {
+        let ended = Self::subscribe_grain(self)?;
+        Some(Box::pin(async move { _ = ended.await }))
+    }
+
+    fn is_passivated_grain(&self) -> bool {
+        Self::is_passivated_grain(self)
     }
 }
 
@@ -105,9 +111,14 @@ impl<M: Send + 'static> Recipient<M> {
         self.target.ended()
     }
 
-    /// Like [`Recipient::ended`], but a grain's `ctx.this()` lasts until the grain leaves this node.
-    pub(crate) fn left(&self) -> Option<Ended> {
-        self.target.follow_grain().or_else(|| self.ended())
+    /// Like [`Recipient::ended`], but a grain's `ctx.this()` outlives passivation.
+    pub(crate) fn subscription_end(&self) -> Option<Ended> {
+        self.target.subscribe_grain().or_else(|| self.ended())
+    }
+
+    /// See [`ActorRef::is_passivated_grain`].
+    pub(crate) fn is_passivated_grain(&self) -> bool {
+        self.target.is_passivated_grain()
     }
 
     /// Returns the actor's path.

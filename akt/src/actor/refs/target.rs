@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::error::Unsent;
-use crate::actor::message::Terminated;
+use crate::actor::message::{StopReason, Terminated};
 use crate::actor::options::HandlerOptions;
 use crate::actor::path::ActorPath;
 use crate::actor::refs::address::Address;
@@ -84,16 +84,16 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
-    /// For a grain's `ctx.this()`, returns the identity of the other references to the grain.
+    /// For a grain's `ctx.this()`, returns the ID that its activations share in topics and routers.
     #[doc(hidden)]
-    fn grain_identity(&self) -> Option<u64> {
+    fn subscriber_id(&self) -> Option<u64> {
         None
     }
 
-    /// For a grain's `ctx.this()`, returns a future that completes when the grain has moved to
-    /// another node, and then activates it there.
+    /// For a grain's `ctx.this()`, returns a future that completes when the program stops the grain,
+    /// or when it has moved to another node.
     #[doc(hidden)]
-    fn follow_grain(&self) -> Option<BoxFuture<'static, ()>> {
+    fn subscribe_grain(&self) -> Option<BoxFuture<'static, StopReason>> {
         None
     }
 

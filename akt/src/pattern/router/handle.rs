@@ -134,12 +134,13 @@ impl<A: Actor> Router<A, Group> {
     /// Fails if the group already has [`ROUTER_ROUTEES`] routees or has stopped.
     pub fn add(&self, routee: &A::Ref) -> Result<bool, RouterError> {
         let actor = routee.as_actor_ref();
-        let key = key(actor);
         if self.core.tables.load().closed {
             return Err(RouterError::Stopped);
         }
         let seed = self.core.place_of(actor);
         let new = Arc::new(Routee::new(actor.clone(), seed));
+        let key = new.key();
+        self.make_room_for(key);
         let (added, retired) = self.core.tables.change(|routees| {
             if routees.iter().any(|routee| routee.key() == key) {
                 return Ok(false);
@@ -179,16 +180,41 @@ impl<A: Actor> Router<A, Group> {
         true
     }
 
+    /// Removes the oldest passivated grain from a full group, so that such grains cannot fill it.
+    fn make_room_for(&self, key: (bool, u64)) {
+        let table = self.core.tables.load();
+        let routees = &table.routees;
+        if routees.len() < ROUTER_ROUTEES || routees.iter().any(|routee| routee.key() == key) {
+            return;
+        }
+        let passivated = routees.iter().find(|it| it.actor.is_passivated_grain());
+        let passivated = passivated.map(|routee| routee.key());
+        drop(table);
+        if let Some(gone) = passivated.and_then(|key| self.core.take_out(key)) {
+            self.core.events.publish(RouterEvent::Ended {
+                router: self.core.path.clone(),
+                routee: gone.path(),
+                uid: gone.key().1,
+                reason: StopReason::Passivated,
+            });
+        }
+    }
+
     /// Removes a routee when it terminates, and skips it while its node is unreachable.
     fn watch(&self, routee: &Arc<Routee<A::Protocol>>) {
-        if routee.local_uid().is_none() && !routee.actor.is_remote_actor() {
+        if !routee.is_local() && !routee.actor.is_remote_actor() {
             return;
         }
         let actor = routee.actor.clone();
         let core = Arc::downgrade(&self.core);
         let is_down = Arc::clone(&routee.is_down);
+        let key = routee.key();
+        let grain_ended = actor.subscribe_grain();
         let watch = async move {
-            let mut reason = actor.stopped().await.reason;
+            let mut reason = match grain_ended {
+                Some(ended) => ended.await,
+                None => actor.stopped().await.reason,
+            };
             while reason == StopReason::NodeLost
                 && let Some(reconnected) = actor.reconnected()
             {
@@ -200,7 +226,6 @@ impl<A: Actor> Router<A, Group> {
                 reason = actor.stopped().await.reason;
             }
             let Some(core) = core.upgrade() else { return };
-            let key = key(&actor);
             if core.take_out(key).is_some() {
                 core.events.publish(RouterEvent::Ended {
                     router: core.path.clone(),

@@ -23,6 +23,9 @@ pub(super) struct Routee<P> {
     pub(super) actor: ActorRef<P>,
     /// Set if the routee is a local actor.
     local: Option<AnyRef>,
+    key: (bool, u64),
+    /// The routee is a grain's `ctx.this()`, which outlives the activation that added it.
+    is_grain: bool,
     /// The seed for its points on the hash ring.
     pub(super) seed: u64,
     /// The number of messages it accepted from this router.
@@ -35,9 +38,11 @@ pub(super) struct Routee<P> {
 
 impl<P: Protocol> Routee<P> {
     pub(super) fn new(actor: ActorRef<P>, seed: u64) -> Self {
-        // A grain outlives the activation that added it.
-        let local = actor.local().filter(|_| actor.grain_identity().is_none());
+        let is_grain = actor.subscriber_id().is_some();
+        let local = actor.local().filter(|_| !is_grain);
         Self {
+            key: key(&actor),
+            is_grain,
             actor,
             local,
             seed,
@@ -49,7 +54,7 @@ impl<P: Protocol> Routee<P> {
 
     /// Returns the routee's identity.
     pub(super) fn key(&self) -> (bool, u64) {
-        key(&self.actor)
+        self.key
     }
 
     pub(super) fn path(&self) -> ActorPath {
@@ -83,7 +88,7 @@ impl<P: Protocol> Routee<P> {
 
     /// Returns `true` for a local actor, and for a grain's `ctx.this()`.
     pub(super) fn is_local(&self) -> bool {
-        self.local.is_some() || self.actor.grain_identity().is_some()
+        self.local.is_some() || self.is_grain
     }
 
     /// Returns the incarnation if the routee is a local actor.
@@ -109,7 +114,9 @@ impl<P: Protocol> Routee<P> {
         if let Some(local) = &self.local {
             return Some(load(local));
         }
-        self.actor.grain_identity()?;
+        if !self.is_grain {
+            return None;
+        }
         let activation = self.actor.local_recipient();
         Some(activation.as_ref().map_or(Load::new(0, Some(false)), load))
     }

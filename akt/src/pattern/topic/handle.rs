@@ -222,9 +222,9 @@ impl<M: Clone + Send + 'static> Topic<M> {
 
     /// Subscribes an actor until it unsubscribes or terminates. Subscribing again has no effect.
     ///
-    /// A grain's `ctx.this()` stays subscribed after passivation, and a message reactivates it. If the
-    /// grain moves, the subscription ends and the grain is activated on its new node, so subscribe in
-    /// the start hook.
+    /// A grain's `ctx.this()` stays subscribed after passivation, and a message reactivates it. Stopping
+    /// the grain unsubscribes it. If the grain moves, the subscription ends and the grain is activated
+    /// on its new node, so subscribe in the start hook.
     ///
     /// # Errors
     ///

@@ -121,6 +121,11 @@ impl<M> Members<M> {
         self.count
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Subscriber<M>>> {
+        let grouped = self.groups.values().flat_map(|it| it.members.values());
+        self.singles.values().chain(grouped)
+    }
+
     pub(super) fn holds(&self, key: Key, group: Option<&str>) -> bool {
         match group {
             None => self.singles.contains_key(&key),

@@ -70,6 +70,9 @@ impl Turn {
         } else if self.is_exempt(request.scope) {
             EvictionOutcome::Exempt
         } else {
+            if let Some(owner) = self.base().owner() {
+                owner.mark_passivating();
+            }
             // Unlike a drain, this handles no further message, which could set a timer.
             self.stop_asked(StopKind::Stop);
             EvictionOutcome::Accepted
