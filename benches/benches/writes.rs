@@ -1,0 +1,220 @@
+//! The durable calls that services make, beside plain state writes.
+//!
+//! Runs on SQLite, and on PostgreSQL too under `.ci/services`. Prints the median of five
+//! interleaved rounds. Arguments select stores and workloads by name, as in `sqlite sends`.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::print_stdout,
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    unreachable_pub,
+    reason = "a benchmark uses tokio directly and prints"
+)]
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use akt::Node;
+use akt::prelude::*;
+use tokio::task::JoinSet;
+
+const GRAINS: u64 = 1000;
+const LARGE_GRAINS: u64 = 256;
+const CALLERS: u64 = 256;
+const DATA: &[u8] = &[7; 200];
+const LARGE_BYTES: usize = 64_000;
+const PERIOD: Duration = Duration::from_secs(1);
+
+const STORES: [&str; 2] = ["sqlite", "postgres"];
+const WORKLOADS: [&str; 6] = [
+    "state",
+    "events",
+    "keyed-events",
+    "sends",
+    "large-text",
+    "large-random",
+];
+
+static SENT: AtomicU64 = AtomicU64::new(0);
+static RECEIVED: AtomicU64 = AtomicU64::new(0);
+
+#[grain(key = u64, durable)]
+#[derive(Default)]
+struct Register(Vec<u8>);
+
+#[handlers]
+impl Register {
+    #[handler]
+    pub fn write(&mut self, data: Vec<u8>) {
+        self.0 = data;
+    }
+
+    #[handler]
+    pub fn pass_on(&mut self, to: u64, data: Vec<u8>, ctx: &mut Ctx<Self>) {
+        self.0.clone_from(&data);
+        SENT.fetch_add(1, Ordering::Relaxed);
+        let recipient = ctx.grain::<Self>(to);
+        ctx.send_durable(recipient.receive(data));
+    }
+
+    #[handler]
+    pub fn receive(&mut self, data: Vec<u8>) {
+        self.0 = data;
+        RECEIVED.fetch_add(1, Ordering::Relaxed);
+    }
+}
+
+#[grain(key = u64, durable(events = Vec<u8>))]
+#[derive(Default)]
+struct Journaled(Vec<u8>);
+
+#[handlers]
+impl Journaled {
+    #[handler]
+    pub fn write(&self, data: Vec<u8>, ctx: &mut Ctx<Self>) {
+        ctx.emit(data);
+    }
+
+    #[on(event)]
+    fn apply(&mut self, data: Vec<u8>) {
+        self.0 = data;
+    }
+}
+
+#[grain(key = u64, durable)]
+#[derive(Default)]
+struct Document {
+    body: String,
+    views: u64,
+}
+
+#[handlers]
+impl Document {
+    #[handler]
+    pub fn fill(&mut self, body: String) {
+        self.body = body;
+    }
+
+    #[handler]
+    pub fn view(&mut self) {
+        self.views += 1;
+    }
+}
+
+fn next() -> u64 {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    NEXT.fetch_add(1, Ordering::Relaxed)
+}
+
+fn scramble(number: u64) -> u64 {
+    let mixed = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    (mixed ^ (mixed >> 32)).wrapping_mul(0xd6e8_feb8_6659_fd93)
+}
+
+/// Returns records with repeated field names, or random digits that compress poorly.
+fn large_body(is_random: bool) -> String {
+    let mut body = String::new();
+    while body.len() < LARGE_BYTES {
+        let random = scramble(next());
+        body += &if is_random {
+            format!("{random:016x}")
+        } else {
+            let sku = (random >> 32) % 1000;
+            let quantity = random >> 61;
+            format!(r#"{{"sku":"item-{sku}","quantity":{quantity},"status":"reserved"}},"#)
+        };
+    }
+    body
+}
+
+async fn call(node: &Node, workload: &str) {
+    let number = next();
+    let register = || node.grain::<Register>(number % GRAINS);
+    let journaled = || node.grain::<Journaled>(number % GRAINS);
+    let document = |first| node.grain::<Document>(first + number % LARGE_GRAINS);
+    let result = match workload {
+        "state" => register().write(DATA.into()).await,
+        "events" => journaled().write(DATA.into()).await,
+        "keyed-events" => {
+            let key = format!("{:032x}", scramble(number));
+            journaled().write(DATA.into()).idempotency_key(key).await
+        }
+        "sends" => {
+            let to = (scramble(number) >> 32) % GRAINS;
+            register().pass_on(to, DATA.into()).await
+        }
+        "large-text" => document(0).view().await,
+        _ => document(LARGE_GRAINS).view().await,
+    };
+    result.unwrap();
+}
+
+/// Returns the calls per second. The time includes the handling of all durable sends.
+async fn rate(node: &'static Node, workload: &'static str) -> f64 {
+    let began = Instant::now();
+    let tasks = (0..CALLERS).map(|_| async move {
+        let mut calls = 0.0;
+        while began.elapsed() < PERIOD {
+            call(node, workload).await;
+            calls += 1.0;
+        }
+        calls
+    });
+    let calls: f64 = JoinSet::from_iter(tasks).join_all().await.iter().sum();
+    while RECEIVED.load(Ordering::Relaxed) < SENT.load(Ordering::Relaxed) {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    calls / began.elapsed().as_secs_f64()
+}
+
+/// Returns the names among `all` that are arguments, or all of them if none is.
+fn selected(all: &[&'static str]) -> Vec<&'static str> {
+    let is_named = |name: &&str| std::env::args().any(|argument| argument == *name);
+    let named: Vec<_> = all.iter().copied().filter(is_named).collect();
+    if named.is_empty() {
+        all.to_vec()
+    } else {
+        named
+    }
+}
+
+async fn compare(store: &str, url: String) {
+    let builder = Node::builder("bench")
+        .read_env(false)
+        .handle_signals(false)
+        .store(url)
+        .grain::<Register>()
+        .grain::<Journaled>()
+        .grain::<Document>();
+    let node = &*Box::leak(Box::new(builder.start().await.unwrap()));
+    let workloads = selected(&WORKLOADS);
+    if workloads.iter().any(|name| name.starts_with("large")) {
+        for key in 0..2 * LARGE_GRAINS {
+            let body = large_body(key >= LARGE_GRAINS);
+            node.grain::<Document>(key).fill(body).await.unwrap();
+        }
+    }
+    let mut rounds = vec![Vec::new(); workloads.len()];
+    for _ in 0..5 {
+        for (rates, workload) in rounds.iter_mut().zip(&workloads) {
+            rates.push(rate(node, workload).await);
+        }
+    }
+    node.shutdown().await;
+    for (rates, workload) in rounds.iter_mut().zip(&workloads) {
+        rates.sort_by(f64::total_cmp);
+        println!("{store:9}{workload:13}{:7.0} per second", rates[2]);
+    }
+}
+
+#[tokio::main(worker_threads = 2)]
+async fn main() {
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    for store in selected(&STORES) {
+        if store == "sqlite" {
+            compare(store, format!("sqlite:{}/akt.db", folder.path().display())).await;
+        } else if let Ok(url) = std::env::var("AKT_TEST_POSTGRES") {
+            compare(store, url + "?sslmode=disable").await;
+        }
+    }
+}
