@@ -187,6 +187,16 @@ pub(crate) async fn within<F: Future>(limit: Duration, future: F) -> Option<F::O
     tokio::time::timeout(limit, future).await.ok()
 }
 
+/// Checks `condition` every few milliseconds until it holds. This is for short waits on state that
+/// has no change notification, such as those of a handoff.
+#[cfg(feature = "cluster")]
+pub(crate) async fn poll_until(mut condition: impl FnMut() -> bool) {
+    const INTERVAL: Duration = Duration::from_millis(5);
+    while !condition() {
+        sleep(INTERVAL).await;
+    }
+}
+
 /// When something last showed a sign of life.
 #[cfg(any(feature = "cluster", feature = "persistence"))]
 #[derive(Debug, Default)]

@@ -14,13 +14,14 @@ use futures_util::future::{join_all, select};
 use futures_util::{StreamExt, stream};
 use tokio::sync::watch;
 
+use crate::base::backoff::Backoff;
 use crate::base::limits::DISCOVERY_ADDRESSES;
 use crate::base::time;
 use crate::remote::dns;
 
 /// The interval between lookups of static seeds, and the first delay after a failure.
 const INTERVAL: Duration = Duration::from_secs(1);
-const MAX_BACKOFF: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff::exponential(INTERVAL, Duration::from_secs(10));
 
 /// Successive complete lists of node addresses.
 pub type Addresses =
@@ -161,7 +162,7 @@ impl Provider {
     }
 
     async fn follow(&self, local: &Registration, found: &watch::Sender<Discovered>) {
-        let mut delay = INTERVAL;
+        let mut delays = BACKOFF.delays();
         loop {
             let mut lists = self.0.watch(local);
             while let Some(list) = lists.next().await {
@@ -174,7 +175,7 @@ impl Provider {
                             addresses,
                             error: None,
                         });
-                        delay = INTERVAL;
+                        delays.reset();
                     }
                     Err(error) => {
                         found.send_modify(|found| {
@@ -187,8 +188,7 @@ impl Provider {
                 }
             }
             drop(lists);
-            time::sleep(delay).await;
-            delay = (delay * 2).min(MAX_BACKOFF);
+            time::sleep(delays.advance()).await;
         }
     }
 }

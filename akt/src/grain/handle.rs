@@ -154,19 +154,12 @@ impl Grains {
     /// # Cancellation
     /// Dropping the future has no effect.
     pub async fn drained(&self, within: Duration) -> usize {
-        let empty = async {
-            while self.count() > 0 {
-                time::sleep(DRAIN_POLL_INTERVAL).await;
-            }
-        };
+        let empty = time::poll_until(|| self.count() == 0);
         // The remaining activations are counted below, even after a timeout.
         let _ = time::within(within, empty).await;
         self.count()
     }
 }
-
-/// How often `drained` checks the activation count.
-const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 impl fmt::Debug for Grains {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

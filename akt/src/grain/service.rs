@@ -3,7 +3,6 @@
 use std::any::{Any, TypeId};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use dashmap::DashMap;
@@ -406,11 +405,8 @@ async fn leave(service: Weak<Service>) {
     };
     let coordinator = service.coordinator();
     coordinator.cluster.leave().await;
-    let moved = async {
-        while coordinator.view().layout.is_legacy() && service.entries().len() > 0 {
-            time::sleep(Duration::from_millis(5)).await;
-        }
-    };
+    let moved =
+        time::poll_until(|| !coordinator.view().layout.is_legacy() || service.entries().len() == 0);
     if time::within(limits::GRAIN_DRAIN, moved).await.is_none() {
         tracing::warn!("grain drain timed out");
     }

@@ -357,9 +357,7 @@ impl Coordinator {
     /// Waits until every call that was routed by an earlier view is queued.
     pub(super) async fn quiesce(&self) {
         let retired = self.state.lock().retired.clone();
-        while retired.iter().any(|view| view.strong_count() > 0) {
-            time::sleep(RETRY).await;
-        }
+        time::poll_until(|| retired.iter().all(|view| view.strong_count() == 0)).await;
     }
 
     /// Waits for agreement in a round that starts after this call, and returns the agreed view. A

@@ -35,18 +35,12 @@ async fn drain_grains(service: &Service) {
         // Clients and other datacenters may be calling through this node.
         let diverted = async {
             divert_clients(coordinator).await;
-            while is_relaying(coordinator) {
-                time::sleep(RETRY).await;
-            }
+            time::poll_until(|| !is_relaying(coordinator)).await;
         };
         time::within(limits::GRAIN_DRAIN, diverted).await;
     } else if !coordinator.view().is_unordered && !coordinator.view().is_withdrawn {
         // Overlapping handoffs can reorder messages, so let the previous one finish.
-        let settled = async {
-            while !coordinator.view().is_settled() {
-                time::sleep(RETRY).await;
-            }
-        };
+        let settled = time::poll_until(|| coordinator.view().is_settled());
         let _ = time::within(limits::GRAIN_DRAIN, settled).await;
         let announced = coordinator.hosting.announced();
         coordinator.update(|roster, _| roster.status = Status::Draining(announced));

@@ -131,13 +131,11 @@ pub(in crate::grain) async fn flush_forwarded(coordinator: &Coordinator) {
     // If the grain has returned to this node, later calls may be forwarded here and take precedence.
     let must_forward =
         |held: Arc<Resolving>| held.was_foreign || is_foreign(coordinator, &*held.entry);
-    loop {
+    time::poll_until(|| {
         held.retain(|entry| entry.upgrade().is_some_and(must_forward));
-        if held.is_empty() {
-            break;
-        }
-        time::sleep(RETRY).await;
-    }
+        held.is_empty()
+    })
+    .await;
     if let Some(remote) = coordinator.cluster.remote() {
         remote.flush_forwarded().await;
     }
@@ -204,8 +202,6 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
         }
         entry.clear_state();
     }
-    while !entry.forward(owner) {
-        time::sleep(RETRY).await;
-    }
+    time::poll_until(|| entry.forward(owner)).await;
     true
 }

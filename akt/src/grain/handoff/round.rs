@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use crate::actor::StopKind;
 use crate::actor::meter::Measure;
+use crate::base::backoff::Backoff;
 use crate::base::{limits, time};
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{AnyEntry, Coordinator, View};
@@ -18,6 +19,7 @@ use crate::remote::{ControlError, NodeId};
 
 /// The longest delay between two rounds of an unsettled view, and between renewals of the fence.
 const MAX_DELAY: Duration = Duration::from_millis(200);
+const ROUND_BACKOFF: Backoff = Backoff::exponential(RETRY, MAX_DELAY).factor(1.5);
 
 /// The outcome of a probe, from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,7 +77,7 @@ async fn run_epoch(service: &Service, view: &View) {
     if view.is_unordered {
         moving = Some(move_out(service, view, StopKind::Drain).await);
     }
-    let mut delay = RETRY;
+    let mut delays = ROUND_BACKOFF.delays();
     let mut throttle = Throttle::default();
     let mut drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
     loop {
@@ -115,8 +117,7 @@ async fn run_epoch(service: &Service, view: &View) {
         if (is_clean && outcome == Outcome::Clean) || coordinator.has_left() {
             wanted.await;
         } else {
-            let _ = time::within(delay, wanted).await;
-            delay = (delay * 3 / 2).min(MAX_DELAY);
+            let _ = time::within(delays.advance(), wanted).await;
         }
     }
 }

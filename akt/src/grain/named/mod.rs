@@ -11,7 +11,6 @@ mod target;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use std::time::Duration;
 
 use dashmap::DashMap;
 use tokio::sync::watch;
@@ -105,15 +104,10 @@ impl Directory {
             return;
         }
         self.leaving.closed().await;
-        let forwarded = async {
-            while self
-                .routes
-                .iter()
-                .any(|route| matches!(*route, Route::Resolving(_)))
-            {
-                time::sleep(Duration::from_millis(5)).await;
-            }
-        };
+        let forwarded = time::poll_until(|| {
+            let mut routes = self.routes.iter();
+            !routes.any(|route| matches!(*route, Route::Resolving(_)))
+        });
         time::within(limits::GRAIN_DRAIN, forwarded).await;
     }
 

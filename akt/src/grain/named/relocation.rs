@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 use super::host::HostActor;
 use super::{Directory, Placement};
 use crate::actor::meter::Measure;
+use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
@@ -16,7 +17,7 @@ use crate::dispatch::task::TaskHandle;
 /// The number of actors that are started at a time.
 const CONCURRENCY: usize = 64;
 const FIRST_DELAY: Duration = Duration::from_millis(100);
-const MAX_DELAY: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff::exponential(FIRST_DELAY, Duration::from_secs(10));
 
 pub(in crate::grain) async fn relocate(directory: Arc<Directory>) {
     let directory = &directory;
@@ -80,7 +81,7 @@ async fn find_host(
     slots: Arc<Semaphore>,
     orphan: impl Fn() -> Option<HostActor>,
 ) {
-    let mut delay = FIRST_DELAY;
+    let mut delays = BACKOFF.delays();
     while let Ok(slot) = slots.acquire().await
         && let Some(request) = orphan()
     {
@@ -97,10 +98,9 @@ async fn find_host(
             return;
         };
         drop(slot);
-        if delay > FIRST_DELAY {
+        if delays.attempts() > 0 {
             tracing::warn!(name, %error, "failed to relocate an actor; retrying");
         }
-        time::within(delay, directory.coordinator().changed(epoch)).await;
-        delay = (delay * 2).min(MAX_DELAY);
+        time::within(delays.advance(), directory.coordinator().changed(epoch)).await;
     }
 }

@@ -10,6 +10,7 @@ use super::host::Hosted;
 use super::target::CHECK;
 use super::{Directory, root};
 use crate::actor::{ActorPath, InboundCall, SendFault, StopKind, WhenFull};
+use crate::base::backoff::Backoff;
 use crate::base::{limits, time};
 use crate::cluster::control::state::Op;
 use crate::dispatch::task;
@@ -19,7 +20,9 @@ use crate::remote::{NAMED, NodeId, STOP};
 
 /// The age at which a route that is in use is checked in the background.
 const REFRESH: Duration = Duration::from_secs(10);
-const MAX_DELAY: Duration = Duration::from_millis(200);
+/// The delays between lookups of a name that has no host.
+const LOOKUP_BACKOFF: Backoff =
+    Backoff::exponential(Duration::from_micros(3125), Duration::from_millis(200));
 
 pub(super) enum Route {
     At {
@@ -220,7 +223,7 @@ impl Directory {
 
     async fn resolve(self: Arc<Self>, name: String) {
         let began = time::now();
-        let mut delay = MAX_DELAY / 64;
+        let mut delays = LOOKUP_BACKOFF.delays();
         let me = self.coordinator().me;
         loop {
             // The result applies only to calls that were held before the lookup began.
@@ -229,8 +232,7 @@ impl Directory {
                 Ok(Some(Some(host))) if self.forward_held(&name, host) => return,
                 Ok(Some(_)) if began.elapsed() < limits::GRAIN_HANDOFF_TIMEOUT => {
                     self.forget_if_stopped(&name).await;
-                    time::sleep(delay).await;
-                    delay = (delay * 2).min(MAX_DELAY);
+                    time::sleep(delays.advance()).await;
                     continue;
                 }
                 Ok(Some(_)) => SendFault::GrainMoving,

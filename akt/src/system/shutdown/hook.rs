@@ -11,6 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use crate::actor::{HookResult, StartError};
+use crate::base::backoff::Backoff;
 use crate::base::limits::{SHUTDOWN_BACKOFF_MAX, SHUTDOWN_RETRIES};
 use crate::base::panic::{catch, contain, discard};
 use crate::base::time;
@@ -108,15 +109,14 @@ impl ShutdownHook {
     /// Runs the hook with retries, incrementing `attempts` as each one starts.
     pub(super) async fn run(self, attempts: &mut u32) -> HookOutcome {
         let act = Arc::new(Mutex::new(self.act));
-        let mut backoff = self.backoff.min(SHUTDOWN_BACKOFF_MAX);
+        let mut delays = Backoff::exponential(self.backoff, SHUTDOWN_BACKOFF_MAX).delays();
         loop {
             *attempts += 1;
             let outcome = attempt(Arc::clone(&act)).await;
             if outcome == HookOutcome::Done || *attempts > self.retries {
                 return outcome;
             }
-            time::sleep(backoff).await;
-            backoff = backoff.saturating_mul(2).min(SHUTDOWN_BACKOFF_MAX);
+            time::sleep(delays.advance()).await;
         }
     }
 }
