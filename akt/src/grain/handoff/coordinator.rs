@@ -183,23 +183,27 @@ impl Coordinator {
 
     /// Returns the generation for a new activation, or `None` if its calls must be held. `claimed`
     /// is the epoch in which the grain was claimed.
+    ///
+    /// The caller must hold the lock of the entry's slot until the activation exists. A handoff takes
+    /// that lock after it has seen a newer view, so it finds every activation that this one admits.
     pub(in crate::grain) fn admit(
         &self,
         entry: &dyn AnyEntry,
         claimed: Option<u64>,
     ) -> Option<u32> {
         let view = self.view();
-        let kind = entry.kind();
         let owns = |layout: &Arc<Layout>| entry.owner_in(layout) == Some(self.me);
-        let always_owned = || {
-            view.history
-                .as_ref()
-                .is_some_and(|all| all.iter().all(owns))
+        // A claim from an earlier epoch is void: this node may have granted one itself since.
+        let is_claimed = claimed == Some(view.epoch);
+        // Every host runs its own activations of a stateless worker.
+        let needs_no_claim = || view.is_unordered || view.layout.local.contains_key(&entry.kind());
+        // A provisional view may lack a host, so its history proves nothing.
+        let was_always_owned = || {
+            let history = view.history.as_ref();
+            !view.is_provisional && history.is_some_and(|all| all.iter().all(owns))
         };
-        let is_free = claimed == Some(view.epoch)
-            || view.is_unordered
-            || view.layout.local.contains_key(&kind)
-            || (!view.is_provisional && always_owned());
+        let is_free = is_claimed || needs_no_claim() || was_always_owned();
+        // After a pause, the fence is ahead of the view until `update` has dropped the history.
         (is_free && owns(&view.layout) && view.generation == self.fence.generation())
             .then_some(view.generation)
     }
@@ -237,6 +241,7 @@ impl Coordinator {
         let mut view = self.next_view(roster, &old, is_closed, now);
         let has_readmitted = returning.iter().any(|node| !roster.was_down(*node));
         view.revise_history(roster, &old, has_readmitted);
+        // A new epoch voids this node's claims, and cancels its rounds and the claims it is serving.
         if view.identity() != old.identity() {
             view.epoch += 1;
         }
@@ -285,26 +290,24 @@ impl Coordinator {
         };
         if layout.digest != old.layout.digest {
             view.layout = Arc::new(layout);
-            // Until this view is settled, a grain may still be active on its owner in the old one.
-            view.history.take_if(|all| all.len() == HISTORY_MAX);
-            if let Some(history) = &mut view.history {
-                history.push(Arc::clone(&old.layout));
-            }
-            let placements = &view.layout.placements;
-            self.cluster
-                .set_hosted_kinds(hosted_kinds(roster, &view.layout), Arc::clone(placements));
-            let by_kind = placements.hosts();
-            let mut own = self
-                .hosting
-                .kinds
-                .iter()
-                .filter_map(|kind| by_kind.get(kind));
-            self.cluster.set_sole_host(own.any(|all| *all == [self.me]));
-            if matches!(roster.status, Status::Ready(_)) && hosts.contains(&self.me) {
-                self.hosting.warn_if_ignored(placements);
-            }
+            view.remember(&old.layout);
+            self.report_hosts(roster, &view.layout);
         }
         view
+    }
+
+    /// Passes a new layout to the cluster.
+    fn report_hosts(&self, roster: &Roster, layout: &Layout) {
+        let placements = &layout.placements;
+        self.cluster
+            .set_hosted_kinds(hosted_kinds(roster, layout), Arc::clone(placements));
+        let by_kind = placements.hosts();
+        let kinds = self.hosting.kinds.iter();
+        let mut own = kinds.filter_map(|kind| by_kind.get(kind));
+        self.cluster.set_sole_host(own.any(|all| *all == [self.me]));
+        if matches!(roster.status, Status::Ready(_)) && roster.hosts().contains(&self.me) {
+            self.hosting.warn_if_ignored(placements);
+        }
     }
 
     fn layout(&self, roster: &Roster) -> Layout {
@@ -327,6 +330,7 @@ impl Coordinator {
         state.roster.is_discarded = false;
         view.is_joined = true;
         state.roster.commit();
+        // No other node has a grain that this layout places here, so earlier owners no longer matter.
         if is_settled {
             view.history = Some(Vec::new());
         }
@@ -364,6 +368,7 @@ impl Coordinator {
     /// withdrawn node returns its own at once.
     pub(in crate::grain) async fn barrier(&self) -> View {
         self.sync();
+        // Only a later round flushes the calls that other nodes have sent up to now.
         let started = self.rounds.load(Ordering::Acquire);
         let mut changes = self.progress.subscribe();
         if !self.view().is_unordered {
@@ -431,6 +436,16 @@ impl Coordinator {
 impl View {
     pub(super) fn is_settled(&self) -> bool {
         self.history.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    /// Adds a replaced layout to the history. Until this view is settled, a grain may still be active
+    /// on its owner in that layout.
+    fn remember(&mut self, replaced: &Arc<Layout>) {
+        // Dropping only the oldest layout would hide an owner, so the whole history becomes unknown.
+        self.history.take_if(|all| all.len() == HISTORY_MAX);
+        if let Some(history) = &mut self.history {
+            history.push(Arc::clone(replaced));
+        }
     }
 
     /// Decides which grains may be activated without a claim. That is safe only for a grain that

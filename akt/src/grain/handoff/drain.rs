@@ -39,31 +39,9 @@ async fn drain_grains(service: &Service) {
         };
         time::within(limits::GRAIN_DRAIN, diverted).await;
     } else if !coordinator.view().is_unordered && !coordinator.view().is_withdrawn {
-        // Overlapping handoffs can reorder messages, so let the previous one finish.
-        let settled = time::poll_until(|| coordinator.view().is_settled());
-        let _ = time::within(limits::GRAIN_DRAIN, settled).await;
-        let announced = coordinator.hosting.announced();
-        coordinator.update(|roster, _| roster.status = Status::Draining(announced));
-        time::within(limits::GRAIN_DRAIN, divert_clients(coordinator)).await;
-        if kinds.contains(&crate::remote::NAMED) {
-            // Afterwards, callers hold their calls instead of sending them here.
-            time::within(limits::GRAIN_DRAIN, coordinator.barrier()).await;
-            service.directory.leave().await;
-        }
-        let timeout = coordinator.cluster.system().shutdown_timeout();
-        for (limit, then) in [
-            (limits::GRAIN_DRAIN, StopKind::Stop),
-            (timeout, StopKind::Kill),
-        ] {
-            if time::within(limit, hand_off(coordinator, &kinds))
-                .await
-                .is_some()
-            {
-                return announce(coordinator).await;
-            }
-            // A stop hook must not run after the next owner has been told to proceed.
-            let grains = move_out(service, &coordinator.snapshot(), then).await.len();
-            tracing::warn!(grains, action = ?then, "grain drain timed out");
+        start_draining(service, &kinds).await;
+        if hand_off_or_kill(service, &kinds).await {
+            return announce(coordinator).await;
         }
     }
     flush(coordinator).await;
@@ -71,6 +49,44 @@ async fn drain_grains(service: &Service) {
         coordinator.update(|roster, _| roster.status = Status::Gone);
     }
     announce(coordinator).await;
+}
+
+/// Moves placement away from this node. It remains a participant, so new owners still claim from it.
+async fn start_draining(service: &Service, kinds: &[u64]) {
+    let coordinator = service.coordinator();
+    // Overlapping handoffs can reorder messages, so let the previous one finish.
+    let settled = time::poll_until(|| coordinator.view().is_settled());
+    let _ = time::within(limits::GRAIN_DRAIN, settled).await;
+    let announced = coordinator.hosting.announced();
+    coordinator.update(|roster, _| roster.status = Status::Draining(announced));
+    time::within(limits::GRAIN_DRAIN, divert_clients(coordinator)).await;
+    if kinds.contains(&crate::remote::NAMED) {
+        // Afterwards, callers hold their calls instead of sending them here.
+        time::within(limits::GRAIN_DRAIN, coordinator.barrier()).await;
+        service.directory.leave().await;
+    }
+}
+
+/// Waits for the handoff, and stops the remaining grains more forcefully after each timeout. Returns
+/// `false` if it had to kill them.
+async fn hand_off_or_kill(service: &Service, kinds: &[u64]) -> bool {
+    let coordinator = service.coordinator();
+    let timeout = coordinator.cluster.system().shutdown_timeout();
+    for (limit, then) in [
+        (limits::GRAIN_DRAIN, StopKind::Stop),
+        (timeout, StopKind::Kill),
+    ] {
+        if time::within(limit, hand_off(coordinator, kinds))
+            .await
+            .is_some()
+        {
+            return true;
+        }
+        // A stop hook must not run after the next owner has been told to proceed.
+        let grains = move_out(service, &coordinator.snapshot(), then).await.len();
+        tracing::warn!(grains, action = ?then, "grain drain timed out");
+    }
+    false
 }
 
 fn is_relaying(coordinator: &Coordinator) -> bool {

@@ -10,9 +10,33 @@
 //! 4. When every participant has finished step 2, the view is *settled*, and activations need no
 //!    messages again.
 //!
-//! Two nodes that know each other never activate the same grain: a claim is valid only in the view
-//! that it was made in, and a node that regains a grain must claim it back. Claims are per grain,
-//! so hooks can call other grains that are moving.
+//! Claims are per grain, so hooks can call other grains that are moving.
+//!
+//! # Why a grain is not active twice
+//!
+//! Every activation passes [`Coordinator::admit`]. It requires that this node owns the grain in its
+//! current view, and one of the following:
+//!
+//! - **Every other participant has granted a claim in this view.** A node grants one only while it
+//!   has the same layout, in which it is not the owner, and only after its own activation has ended
+//!   (`server::claim`). That layout stays in its history, so it must claim the grain back before it
+//!   activates it again. The claimant grants that only after its own view has changed, which voids
+//!   its claim.
+//! - **This node has owned the grain in every layout since the last settled one.** When that layout
+//!   settled, no other node had an activation. To start one since, another node would have needed a
+//!   claim from this one, in a layout in which this one is not the owner.
+//!
+//! # Limits
+//!
+//! The argument holds only between nodes that count each other as participants:
+//!
+//! - No claim is sent to a node that was declared down. If it was only paused, its [`Fence`] kills
+//!   its activations before their next message, but a handler that was running can finish.
+//! - Both sides of a partition activate grains. When they meet, one side discards its activations.
+//! - No claims are made while a node of version 0.1.0 is a member.
+//!
+//! In these cases, the store still lets only one activation of a durable grain commit (see
+//! `persistence::entity`). A [`strict`] grain relies on a lease instead of this argument.
 
 mod coordinator;
 mod drain;

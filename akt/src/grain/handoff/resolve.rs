@@ -100,6 +100,7 @@ pub(in crate::grain) fn resolve(coordinator: &Arc<Coordinator>, entry: Arc<dyn A
         let entry = &resolving.entry;
         let resolved = async {
             loop {
+                // After a round, the calls that were routed here by older views are held too.
                 let view = coordinator.barrier().await;
                 let attempt = attempt(&coordinator, &view, entry);
                 match coordinator.during(view.epoch, attempt).await {
@@ -141,67 +142,93 @@ pub(in crate::grain) async fn flush_forwarded(coordinator: &Coordinator) {
     }
 }
 
+/// Resolves the held calls according to `view`. Returns `false` if they are still held.
 async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntry>) -> bool {
-    let digest = view.layout.digest;
-    let kind = entry.kind();
-    let key = entry.key_bytes();
-    let Some(owner) = entry.owner_in(&view.layout) else {
-        entry.reject(&if view.is_withdrawn {
-            SendFault::Unreachable("this node has withdrawn, and knows no host of the grain".into())
-        } else {
-            coordinator.no_host(kind)
-        });
+    match entry.owner_in(&view.layout) {
+        Some(owner) if owner == coordinator.me => activate_here(coordinator, view, entry).await,
+        Some(owner) => {
+            // The state goes first, so that the forwarded calls do not activate the grain without it.
+            if !transfer_state(coordinator, view, &**entry, owner).await {
+                return false;
+            }
+            time::poll_until(|| entry.forward(owner)).await;
+            true
+        }
+        None if view.is_withdrawn => {
+            let reason = "this node has withdrawn, and knows no host of the grain";
+            entry.reject(&SendFault::Unreachable(reason.into()));
+            true
+        }
+        None => {
+            entry.reject(&coordinator.no_host(entry.kind()));
+            true
+        }
+    }
+}
+
+/// Obtains what the grain needs to be activated on this node. Each `activate` checks the current
+/// view again, so it is safe for `view` to be replaced meanwhile.
+async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntry>) -> bool {
+    let activate = |claimed| Arc::clone(entry).activate(claimed);
+    if activate(None) {
         return true;
-    };
-    if owner == coordinator.me {
-        if Arc::clone(entry).activate(None) {
+    }
+    let is_locked = (entry.shard_lock().lock().as_deref()).is_some_and(ShardLock::admits_grain);
+    if entry.is_strict() && !is_locked {
+        let shard = (entry.kind(), shard_of(entry.hash()));
+        let Ok(lock) = Box::pin(coordinator.sessions.acquire(shard, entry.hash())).await else {
+            entry.reject(&SendFault::NoQuorum);
+            return true;
+        };
+        *entry.shard_lock().lock() = Some(lock);
+        if activate(None) {
             return true;
         }
-        let is_locked = (entry.shard_lock().lock().as_deref()).is_some_and(ShardLock::admits_grain);
-        if entry.is_strict() && !is_locked {
-            let shard = (kind, shard_of(entry.hash()));
-            let hash = entry.hash();
-            let Ok(lock) = Box::pin(coordinator.sessions.acquire(shard, hash)).await else {
-                entry.reject(&SendFault::NoQuorum);
-                return true;
-            };
-            *entry.shard_lock().lock() = Some(lock);
-            if Arc::clone(entry).activate(None) {
-                return true;
-            }
-        }
-        let claim = Request::Claim { digest, kind, key };
-        let claims = view
-            .peers
-            .iter()
-            .map(|peer| coordinator.request(*peer, &claim));
-        let granted = join_all(claims)
-            .await
-            .iter()
-            .all(|reply| *reply == Ok(Response::Done));
-        return granted && Arc::clone(entry).activate(Some(view.epoch));
     }
-    if let Some(state) = entry
-        .state()
-        .filter(|_| !view.is_unordered && !view.is_withdrawn)
-    {
-        let bytes = state.len();
-        let state = state.into();
-        let transfer = Request::Transfer {
-            digest,
-            kind,
-            key,
-            state,
-        };
-        match coordinator.request(owner, &transfer).await {
-            Ok(Response::Done) => {}
-            Err(ControlError::TooLarge) => {
-                tracing::error!(grain = %entry.grain_path(), bytes, "grain state too large to migrate; raise `message_limit`");
-            }
-            _ => return false,
+    claim(coordinator, view, &**entry).await && activate(Some(view.epoch))
+}
+
+/// Returns `true` if every other participant has granted the claim. Asking only the previous owner
+/// would not do: it may not have received the grain yet, or this node may never have seen its layout.
+async fn claim(coordinator: &Coordinator, view: &View, entry: &dyn AnyEntry) -> bool {
+    let claim = Request::Claim {
+        digest: view.layout.digest,
+        kind: entry.kind(),
+        key: entry.key_bytes(),
+    };
+    let claims = view
+        .peers
+        .iter()
+        .map(|peer| coordinator.request(*peer, &claim));
+    let replies = join_all(claims).await;
+    replies.iter().all(|reply| *reply == Ok(Response::Done))
+}
+
+/// Sends the grain's migrating state, if it has any. Returns `false` if that must be retried.
+async fn transfer_state(
+    coordinator: &Coordinator,
+    view: &View,
+    entry: &dyn AnyEntry,
+    owner: NodeId,
+) -> bool {
+    let is_ordered = !view.is_unordered && !view.is_withdrawn;
+    let Some(state) = entry.state().filter(|_| is_ordered) else {
+        return true;
+    };
+    let bytes = state.len();
+    let transfer = Request::Transfer {
+        digest: view.layout.digest,
+        kind: entry.kind(),
+        key: entry.key_bytes(),
+        state: state.into(),
+    };
+    match coordinator.request(owner, &transfer).await {
+        Ok(Response::Done) => {}
+        Err(ControlError::TooLarge) => {
+            tracing::error!(grain = %entry.grain_path(), bytes, "grain state too large to migrate; raise `message_limit`");
         }
-        entry.clear_state();
+        _ => return false,
     }
-    time::poll_until(|| entry.forward(owner)).await;
+    entry.clear_state();
     true
 }

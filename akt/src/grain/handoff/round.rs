@@ -24,8 +24,11 @@ const ROUND_BACKOFF: Backoff = Backoff::exponential(RETRY, MAX_DELAY).factor(1.5
 /// The outcome of a probe, from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Outcome {
+    /// The node has another layout, or did not respond.
     Differs,
+    /// It has the same layout, and has flushed the calls that it routed by earlier ones.
     Agrees,
+    /// It also has no grain left that the layout places elsewhere.
     Clean,
 }
 
@@ -66,49 +69,31 @@ impl Drop for Rebalance<'_> {
     }
 }
 
+/// Runs the rounds of one view, and hands off the grains that it places elsewhere. It is canceled
+/// when the epoch ends.
 async fn run_epoch(service: &Service, view: &View) {
     let coordinator = service.coordinator();
     kill_excluded(service, view).await;
     if view.is_withdrawn {
         return std::future::pending().await;
     }
-    let mut moving = None;
-    let mut rebalance = None;
+    let mut outgoing = Outgoing::default();
     if view.is_unordered {
-        moving = Some(move_out(service, view, StopKind::Drain).await);
+        outgoing.begin_unordered(service, view).await;
     }
     let mut delays = ROUND_BACKOFF.delays();
-    let mut throttle = Throttle::default();
-    let mut drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
     loop {
         let round = coordinator.rounds.fetch_add(1, Ordering::AcqRel) + 1;
         let outcome = probe_all(coordinator, view).await;
         if outcome >= Outcome::Agrees {
             coordinator.agree(view.epoch, round, outcome == Outcome::Clean);
-            if moving.is_none() {
-                let entries = moving.insert(throttle.begin(service, view).await);
-                rebalance = (!entries.is_empty()).then(|| Rebalance(coordinator, time::now()));
-                drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
-            }
+            // The calls that other nodes routed by older views have arrived, so a drain handles them.
+            outgoing.begin(service, view).await;
         }
-        if throttle.advance(coordinator.hosting.rebalance_rate) {
-            drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
-        }
-        let is_clean = moving.as_mut().is_some_and(|moving| {
-            moving.retain(|entry| !entry.is_removed());
-            // A drain waits for pipes and deferred replies, which may depend on a held message.
-            if drain_deadline
-                .take_if(|deadline| *deadline <= time::now())
-                .is_some()
-            {
-                moving
-                    .iter()
-                    .for_each(|entry| entry.move_out(StopKind::Stop));
-            }
-            moving.is_empty()
-        });
+        let is_clean = outgoing.advance(coordinator.hosting.rebalance_rate);
         if is_clean {
-            drop(rebalance.take());
+            // Other nodes stop claiming once every node reports this. It stays true for the epoch,
+            // because `admit` activates only the grains that this node owns.
             coordinator
                 .progress
                 .send_modify(|progress| progress.clean_epoch = view.epoch);
@@ -119,6 +104,63 @@ async fn run_epoch(service: &Service, view: &View) {
         } else {
             let _ = time::within(delays.advance(), wanted).await;
         }
+    }
+}
+
+/// The grains that this node hands off in one epoch.
+#[derive(Default)]
+struct Outgoing<'a> {
+    /// The entries that have not been removed yet, or `None` before the handoff has begun.
+    entries: Option<Vec<Arc<dyn AnyEntry>>>,
+    throttle: Throttle,
+    /// When the grains that are still draining are stopped.
+    drain_deadline: Option<Instant>,
+    rebalance: Option<Rebalance<'a>>,
+}
+
+impl<'a> Outgoing<'a> {
+    /// Begins the handoff, unless it has begun.
+    async fn begin(&mut self, service: &'a Service, view: &View) {
+        if self.entries.is_some() {
+            return;
+        }
+        let entries = self.throttle.begin(service, view).await;
+        self.rebalance =
+            (!entries.is_empty()).then(|| Rebalance(service.coordinator(), time::now()));
+        self.entries = Some(entries);
+        self.restart_deadline();
+    }
+
+    /// Drains all grains at once, since no new owner waits for them.
+    async fn begin_unordered(&mut self, service: &Service, view: &View) {
+        self.entries = Some(move_out(service, view, StopKind::Drain).await);
+        self.restart_deadline();
+    }
+
+    fn restart_deadline(&mut self) {
+        self.drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
+    }
+
+    /// Continues the handoff, and returns `true` once all of its entries are removed.
+    fn advance(&mut self, per_second: u32) -> bool {
+        if self.throttle.advance(per_second) {
+            self.restart_deadline();
+        }
+        let Some(entries) = &mut self.entries else {
+            return false;
+        };
+        entries.retain(|entry| !entry.is_removed());
+        // A drain waits for pipes and deferred replies, which may depend on a held message.
+        let is_due = |deadline: &mut Instant| *deadline <= time::now();
+        if self.drain_deadline.take_if(is_due).is_some() {
+            for entry in entries.iter() {
+                entry.move_out(StopKind::Stop);
+            }
+        }
+        if entries.is_empty() {
+            drop(self.rebalance.take());
+        }
+        entries.is_empty()
     }
 }
 
@@ -211,6 +253,7 @@ pub(super) async fn probe_all(coordinator: &Coordinator, view: &View) -> Outcome
         .iter()
         .map(|node| probe(coordinator, view, *node));
     let worst = join_all(probes).await.into_iter().min();
+    // A response may itself have changed the view, and the outcomes apply only to the old one.
     if coordinator.view().epoch == view.epoch {
         worst.unwrap_or(Outcome::Clean)
     } else {
@@ -260,6 +303,7 @@ async fn probe(coordinator: &Coordinator, view: &View, node: NodeId) -> Outcome 
         if discard {
             coordinator.discard(roster);
         }
+        // If this node reported a partition, the losing side has discarded its activations by now.
         if was_down {
             roster.readmit(node);
         }

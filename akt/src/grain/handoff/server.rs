@@ -69,6 +69,8 @@ fn stop(service: &Service, from: NodeId, kind: u64, key: &[u8], how: StopKind) {
     }
 }
 
+/// Merges the sender's status and reports this node's. `partition` lists the hosts on the sender's
+/// side, if it has served without this node.
 async fn probe(
     coordinator: &Coordinator,
     from: NodeId,
@@ -83,6 +85,7 @@ async fn probe(
                 .map(|(addr, incarnation)| NodeId { addr, incarnation });
             roster.outranks(&side.collect())
         });
+        // Both sides may have activated the same grains, so one discards before they are merged.
         if keeps == Some(false) {
             coordinator.discard(roster);
         }
@@ -92,6 +95,8 @@ async fn probe(
     });
     let view = coordinator.snapshot();
     let clean = coordinator.progress.borrow().clean_epoch == view.epoch;
+    // The digest promises that no call routed by an older view is still on its way to the sender.
+    // So such calls must first be queued, and then received.
     coordinator.quiesce().await;
     if !coordinator.flush(from, None).await {
         return Response::Retry;
@@ -104,13 +109,16 @@ async fn probe(
     }
 }
 
+/// Returns `true` once this node has no activation of the grain, and has forwarded its held calls.
 async fn claim(service: &Service, from: NodeId, digest: u64, kind: u64, key: &[u8]) -> bool {
     let coordinator = service.coordinator();
     let view = coordinator.snapshot();
+    // In the claimant's layout, this node is not the owner. So `admit` starts no new activation.
     if view.layout.digest != digest {
         return false;
     }
     let release = async {
+        // Until a round has agreed, calls that were routed by an older view can still arrive here.
         if coordinator.progress.borrow().agreed_epoch != view.epoch {
             coordinator.barrier().await;
         }
@@ -118,8 +126,10 @@ async fn claim(service: &Service, from: NodeId, digest: u64, kind: u64, key: &[u
             entry.move_out(StopKind::Drain);
             entry.removed().await;
         }
+        // The forwarded calls must reach the new owner before it activates the grain.
         coordinator.flush(from, Some((kind, key))).await
     };
+    // In a newer view, this node may own the grain again.
     coordinator.during(view.epoch, release).await == Some(true)
 }
 
