@@ -145,6 +145,7 @@ impl Entity {
             state.verification = Verification::Done;
         }
         let is_clean = state.pending.is_empty();
+        // No write is in flight here, so steps without changes depend only on confirmed ones.
         if is_clean && state.failure.is_none() {
             state.committed = state.ended;
         }
@@ -158,6 +159,7 @@ impl Entity {
         {
             return Some(Job::Release(output, verdict));
         }
+        // Later changes build on the failed write, so they must never reach the store.
         let job = if state.failure.is_some() {
             None
         } else if state.verification == Verification::Wanted {
@@ -319,6 +321,7 @@ impl Entity {
         self.write(write, bytes).await
     }
 
+    /// Submits a write, which the store applies only if its epoch and sequence match the row.
     pub(super) async fn write(&self, write: Box<Write>, bytes: usize) -> Result<(), StoreError> {
         let notice = self.notice(&write);
         let writes = &self.journal.connect().await?.writes;
@@ -369,6 +372,8 @@ impl Entity {
         unavailable("the store went back in time, so the entity is reloaded")
     }
 
+    /// Records the outcome of the write that ends with `last_step`, which decides the held outputs of
+    /// the steps up to it.
     pub(super) fn written(&self, result: Result<(), StoreError>, last_step: u64) {
         if let Err(error) = result {
             let error = self.named(&error);

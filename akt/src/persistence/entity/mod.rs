@@ -6,6 +6,26 @@
 //!
 //! At most one write is in flight. The steps that end meanwhile are merged into the next. After a
 //! failed write, the activation is never used again. A step in a [`transaction`] takes another path.
+//!
+//! # Why a stale owner cannot commit
+//!
+//! This does not depend on the cluster: two nodes may run the same entity. Its row in the store has
+//! an *epoch* and a *sequence*.
+//!
+//! 1. A load raises the epoch, and then reads the row ([`recovery`]).
+//! 2. A write names the epoch and the sequence that its activation last saw. The store applies it
+//!    only if both still match, and increments the sequence ([`driver`]).
+//! 3. A step's replies and messages are held until its write and all earlier ones are confirmed.
+//!
+//! So an earlier activation's write either precedes the next load, which then reads it, or conflicts.
+//! After a conflict, the held outputs fail and the state is discarded.
+//!
+//! Two cases raise the epoch after the load: the first write of an entity that had no row
+//! (`create_row`), and a lease holder that takes it back (`write_as_owner`). Both continue only if
+//! the sequence is unchanged, so neither overwrites a commit that it has not read.
+//!
+//! A step that writes nothing does not reach the store, so a stale activation can still serve reads.
+//! It checks the store when the node learns of a possible second owner ([`Status::Contested`]).
 
 mod admission;
 mod changes;

@@ -47,6 +47,7 @@ impl Entity {
             .owner()
             .and_then(|owner| owner.take_permit());
         let previous = self.state.lock().previous.take();
+        // After a restart, raising the epoch now would fence the writes of the earlier steps.
         if let Some(previous) = previous {
             previous.flushed().await;
             self.reset(fields)?;
