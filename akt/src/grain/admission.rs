@@ -21,7 +21,7 @@ use crate::actor::{Protocol, SendFault, StopKind, StoreError, StoreErrorKind};
 use crate::base::time::{self, Instant};
 use crate::grain::activation::{Fault, Parcel};
 use crate::grain::entry::Entry;
-use crate::grain::handoff::{AnyEntry, resolve};
+use crate::grain::handoff::{AnyEntry, ViewEpoch, resolve};
 use crate::grain::host::Host;
 use crate::grain::slot::PORTION;
 use crate::grain::spec::{Grain, kind_of};
@@ -175,7 +175,7 @@ impl<G: Grain> Host<G> {
     pub(super) fn enter(
         &self,
         entry: &Arc<Entry<G>>,
-        claimed: Option<u64>,
+        claimed: Option<ViewEpoch>,
         entrance: Entrance,
     ) -> Result<(), Fault> {
         let Some(admission) = self.admission() else {
@@ -323,7 +323,7 @@ impl<G: Grain> Entry<G> {
 struct QueuedGrain<G: Grain> {
     entry: Arc<Entry<G>>,
     /// The epoch in which the other nodes have released the grain, if they had to.
-    claimed: Option<u64>,
+    claimed: Option<ViewEpoch>,
 }
 
 impl<G: Grain> Waiter for QueuedGrain<G> {

@@ -18,7 +18,7 @@ use crate::grain::activation::{Live, Parcel};
 use crate::grain::admission::{Entrance, EntryAdmission};
 use crate::grain::backlog::SlotHandoff;
 use crate::grain::eviction::LastUse;
-use crate::grain::handoff::{AnyEntry, Fence};
+use crate::grain::handoff::{AnyEntry, Fence, ViewEpoch};
 use crate::grain::host::Host;
 use crate::grain::slot::Slot;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
@@ -257,7 +257,7 @@ impl<G: Grain> AnyEntry for Entry<G> {
         *self.state.lock() = None;
     }
 
-    fn activate(self: Arc<Self>, claimed: Option<u64>) -> bool {
+    fn activate(self: Arc<Self>, claimed: Option<ViewEpoch>) -> bool {
         self.host
             .upgrade()
             .is_none_or(|host| host.advance(&self, claimed, Entrance::ACCEPTED))

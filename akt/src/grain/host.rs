@@ -30,7 +30,7 @@ use crate::grain::admission::{Entrance, attach};
 use crate::grain::backlog::{FeedMarker, migration_failed};
 use crate::grain::entry::Entry;
 use crate::grain::eviction::{Rules, Tracker};
-use crate::grain::handoff::{AnyEntry, resolve};
+use crate::grain::handoff::{AnyEntry, ViewEpoch, resolve};
 use crate::grain::keep_alive::KeptKeys;
 use crate::grain::kind::GrainKind;
 use crate::grain::router::Router;
@@ -315,7 +315,7 @@ impl<G: Grain> Host<G> {
     fn activate(
         &self,
         entry: &Arc<Entry<G>>,
-        claimed: Option<u64>,
+        claimed: Option<ViewEpoch>,
         entrance: Entrance,
     ) -> Result<Live<G::Protocol>, Fault> {
         let generation = self.router.coordinator.admit(&**entry, claimed);
@@ -419,7 +419,12 @@ impl<G: Grain> Host<G> {
     }
 
     /// Like [`advance`](Self::advance), but starts a handoff if the messages must be held.
-    pub(super) fn resume(&self, entry: &Arc<Entry<G>>, claimed: Option<u64>, entrance: Entrance) {
+    pub(super) fn resume(
+        &self,
+        entry: &Arc<Entry<G>>,
+        claimed: Option<ViewEpoch>,
+        entrance: Entrance,
+    ) {
         if !self.advance(entry, claimed, entrance) {
             resolve(&self.router.coordinator, Arc::clone(entry) as _);
         }
@@ -430,7 +435,7 @@ impl<G: Grain> Host<G> {
     pub(super) fn advance(
         &self,
         entry: &Arc<Entry<G>>,
-        claimed: Option<u64>,
+        claimed: Option<ViewEpoch>,
         entrance: Entrance,
     ) -> bool {
         let mut is_queued = false;

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::time;
 use crate::cluster::Hosts;
-use crate::grain::handoff::{Coordinator, flush_forwarded};
+use crate::grain::handoff::{Coordinator, ViewEpoch, flush_forwarded};
 use crate::grain::service::Service;
 use crate::remote::{NodeId, Permissions, Remote, Request};
 
@@ -109,10 +109,10 @@ pub(super) fn serve_topology(remote: &Remote, service: Weak<Service>) {
             {
                 members.introduce(from.addr);
             }
-            time::within(REFRESH, coordinator.changed(version)).await;
+            time::within(REFRESH, coordinator.changed(ViewEpoch(version))).await;
             let view = coordinator.view();
             Topology {
-                version: view.epoch,
+                version: view.epoch.0,
                 members: coordinator
                     .cluster
                     .members()

@@ -25,11 +25,15 @@ const HISTORY_MAX: usize = 16;
 /// The delay between attempts while waiting for other nodes.
 pub(super) const RETRY: Duration = Duration::from_millis(5);
 
+/// Numbers the views of one node, from 1. It increases whenever earlier rounds and claims become
+/// invalid. The epochs of two nodes are unrelated, so nodes compare layouts by digest.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::grain) struct ViewEpoch(pub(in crate::grain) u64);
+
 /// A snapshot of everything that routing depends on.
 #[derive(Debug, Clone, Default)]
 pub(in crate::grain) struct View {
-    /// Increases whenever earlier rounds and claims become invalid. Starts at 1.
-    pub(in crate::grain) epoch: u64,
+    pub(in crate::grain) epoch: ViewEpoch,
     pub(in crate::grain) generation: u32,
     pub(in crate::grain) layout: Arc<Layout>,
     /// Until this is set, the node does not know the other hosts and holds all calls.
@@ -50,10 +54,10 @@ pub(in crate::grain) struct View {
 /// The latest epoch or round to reach each stage.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Progress {
-    pub(super) epoch: u64,
+    pub(super) epoch: ViewEpoch,
     pub(super) agreed_round: u64,
-    pub(super) agreed_epoch: u64,
-    pub(super) clean_epoch: u64,
+    pub(super) agreed_epoch: ViewEpoch,
+    pub(super) clean_epoch: ViewEpoch,
 }
 
 /// What a node hosts, and how.
@@ -123,7 +127,7 @@ pub(in crate::grain) struct Coordinator {
     pub(super) state: Mutex<State>,
     pub(super) progress: watch::Sender<Progress>,
     /// Notifies only of new epochs, for the many tasks that rounds do not concern.
-    epochs: watch::Sender<u64>,
+    epochs: watch::Sender<ViewEpoch>,
     /// The number of rounds started.
     pub(super) rounds: AtomicU64,
     pub(super) round_wanted: Notify,
@@ -189,7 +193,7 @@ impl Coordinator {
     pub(in crate::grain) fn admit(
         &self,
         entry: &dyn AnyEntry,
-        claimed: Option<u64>,
+        claimed: Option<ViewEpoch>,
     ) -> Option<u32> {
         let view = self.view();
         let owns = |layout: &Arc<Layout>| entry.owner_in(layout) == Some(self.me);
@@ -243,7 +247,7 @@ impl Coordinator {
         view.revise_history(roster, &old, has_readmitted);
         // A new epoch voids this node's claims, and cancels its rounds and the claims it is serving.
         if view.identity() != old.identity() {
-            view.epoch += 1;
+            view.epoch.0 += 1;
         }
         if view.epoch != old.epoch || view.is_provisional != old.is_provisional {
             self.publish(&mut state, view);
@@ -321,7 +325,7 @@ impl Coordinator {
     }
 
     /// Records that all nodes agreed on `epoch` in `round`, and whether it is settled.
-    pub(super) fn agree(&self, epoch: u64, round: u64, is_settled: bool) {
+    pub(super) fn agree(&self, epoch: ViewEpoch, round: u64, is_settled: bool) {
         let mut state = self.state.lock();
         let mut view = self.snapshot();
         if view.epoch != epoch {
@@ -390,7 +394,7 @@ impl Coordinator {
         }
     }
 
-    pub(in crate::grain) async fn changed(&self, epoch: u64) {
+    pub(in crate::grain) async fn changed(&self, epoch: ViewEpoch) {
         // `self` owns the sender, so this cannot fail.
         let _ = self.epochs.subscribe().wait_for(|it| *it != epoch).await;
     }
@@ -403,7 +407,7 @@ impl Coordinator {
     /// Runs `work`, and cancels it if `epoch` ends first.
     pub(in crate::grain) async fn during<F: Future>(
         &self,
-        epoch: u64,
+        epoch: ViewEpoch,
         work: F,
     ) -> Option<F::Output> {
         tokio::select! {

@@ -46,7 +46,7 @@ mod round;
 mod server;
 mod strict;
 
-pub(super) use coordinator::{Coordinator, Grouping, Hosting, View};
+pub(super) use coordinator::{Coordinator, Grouping, Hosting, View, ViewEpoch};
 pub(super) use drain::drain;
 pub(super) use fence::Fence;
 pub(super) use resolve::{AnyEntry, flush_forwarded, resolve};

@@ -12,7 +12,7 @@ use crate::cluster::control::ShardLock;
 use crate::cluster::shard_of;
 use crate::dispatch::task;
 use crate::grain::handoff::coordinator::RETRY;
-use crate::grain::handoff::{Coordinator, View};
+use crate::grain::handoff::{Coordinator, View, ViewEpoch};
 use crate::grain::proto::{Layout, Request, Response};
 use crate::remote::{ControlError, NodeId};
 
@@ -64,7 +64,7 @@ pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
     fn clear_state(&self);
 
     /// Activates the grain for its held calls. Returns `false` if they are still held.
-    fn activate(self: Arc<Self>, claimed: Option<u64>) -> bool;
+    fn activate(self: Arc<Self>, claimed: Option<ViewEpoch>) -> bool;
 
     /// Sends the held calls to `owner` and removes the entry. Returns `false` on backpressure.
     fn forward(&self, owner: NodeId) -> bool;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::time;
+use crate::grain::handoff::ViewEpoch;
 use crate::grain::host::AnyHost;
 use crate::grain::proto::Status;
 use crate::grain::service::Service;
@@ -31,7 +32,7 @@ pub(in crate::grain) async fn keep_lease(service: Arc<Service>) {
 pub(in crate::grain) async fn follow_placement(service: Arc<Service>) {
     let coordinator = service.coordinator();
     coordinator.sessions.start();
-    let mut epoch = 0;
+    let mut epoch = ViewEpoch::default();
     loop {
         let view = coordinator.snapshot();
         let has_moved = std::mem::replace(&mut epoch, view.epoch) != view.epoch;
