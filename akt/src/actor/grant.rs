@@ -3,19 +3,21 @@
 //! An activation keeps the grant that it started with. Each message, reply, send and background
 //! task checks that grant's lease, never the node's current one.
 
+use std::cell::RefCell;
+use std::ops::Add;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
 use futures_core::future::BoxFuture;
+use serde::{Deserialize, Serialize};
 
 use crate::actor::call::message_context;
 use crate::actor::cell::current;
 use crate::actor::context::Ctx;
 use crate::actor::error::AskFault;
 use crate::base::time;
-use std::cell::RefCell;
 
 /// One generation of a node's lease. Once it has expired, it is never valid again.
 #[derive(Debug)]
@@ -58,21 +60,44 @@ impl Lease {
     }
 }
 
+/// Orders the changes of the control log. A grant has the epoch of the change that made it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct Epoch(pub(crate) u64);
+
+impl Add<u64> for Epoch {
+    type Output = Self;
+
+    fn add(self, changes: u64) -> Self {
+        Self(self.0 + changes)
+    }
+}
+
+/// The ownership that an actor's messages carry. Epochs are comparable only within a scope.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Stamp {
+    pub(crate) scope: u64,
+    pub(crate) epoch: Epoch,
+}
+
 #[derive(Debug)]
 pub(crate) struct Grant {
     pub(crate) lease: Arc<Lease>,
     /// Identifies the shard, the grain or the name.
     pub(crate) scope: u64,
     /// Increases with each grant of the scope.
-    pub(crate) epoch: u64,
-    /// For a single grain, the scope and epoch of its shard once the node holds that too.
-    pub(crate) widened: OnceLock<(u64, u64)>,
+    pub(crate) epoch: Epoch,
+    /// For a single grain, the stamp of its shard once the node holds that too.
+    pub(crate) widened: OnceLock<Stamp>,
 }
 
 impl Grant {
-    /// Returns the scope and epoch that the actor's messages carry.
-    pub(crate) fn stamp(&self) -> (u64, u64) {
-        *self.widened.get().unwrap_or(&(self.scope, self.epoch))
+    pub(crate) fn stamp(&self) -> Stamp {
+        let own = Stamp {
+            scope: self.scope,
+            epoch: self.epoch,
+        };
+        self.widened.get().copied().unwrap_or(own)
     }
 }
 
@@ -159,6 +184,6 @@ impl<A> Ctx<A> {
     /// The token increases whenever ownership moves or a lease is lost. An external system that
     /// rejects tokens below the highest it has seen for this actor is safe from a previous owner.
     pub fn fencing_token(&self) -> Option<u64> {
-        self.base().grant().map(|grant| grant.epoch)
+        self.base().grant().map(|grant| grant.epoch.0)
     }
 }

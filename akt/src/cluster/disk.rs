@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, TableDefinition};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::base::rng::Rng;
@@ -43,9 +43,28 @@ pub(super) const MEMBERS: &str = "members";
 const VOTER_ID: &str = "akt.voter";
 const HAS_DISK: &str = "akt.disk";
 
+/// Identifies a node's stored data. A node that has lost it is a new voter, and so never votes twice.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+#[serde(transparent)]
+pub(crate) struct VoterId(pub(super) u64);
+
+impl From<u64> for VoterId {
+    fn from(id: u64) -> Self {
+        Self(id)
+    }
+}
+
+impl std::fmt::Display for VoterId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}", self.0)
+    }
+}
+
 impl Member {
-    pub(crate) fn voter_id(&self) -> Option<u64> {
-        self.metadata(VOTER_ID)?.parse().ok()
+    pub(crate) fn voter_id(&self) -> Option<VoterId> {
+        self.metadata(VOTER_ID)?.parse().ok().map(VoterId)
     }
 
     pub(super) fn has_disk(&self) -> bool {
@@ -106,8 +125,7 @@ impl File {
 
 #[derive(Clone)]
 pub(super) struct Disk {
-    /// Identifies the stored data. A node that has lost it is a new voter, and so never votes twice.
-    pub(super) id: u64,
+    pub(super) id: VoterId,
     file: Option<Arc<File>>,
 }
 
@@ -115,7 +133,7 @@ impl Disk {
     /// Returns a disk that stores nothing.
     pub(super) fn none() -> Self {
         Self {
-            id: Rng::from_os().next_u64(),
+            id: VoterId(Rng::from_os().next_u64()),
             file: None,
         }
     }
@@ -141,7 +159,7 @@ impl Disk {
             if disk.get::<String>("format")?.as_deref() != Some(FORMAT) {
                 return Err(file.error("unknown format; it may be from a newer version"));
             }
-            let (owner, id): (String, u64) = disk.get(OWNER)?.unwrap_or_default();
+            let (owner, id): (String, VoterId) = disk.get(OWNER)?.unwrap_or_default();
             if owner != cluster {
                 return Err(file.error(format!("it belongs to the cluster {owner:?}")));
             }
@@ -267,7 +285,7 @@ impl Disk {
             file.open()?;
             // The file may have been deleted to make space. Without its votes, this node must not
             // continue as the same voter.
-            let owner = disk.get::<(String, u64)>(OWNER)?;
+            let owner = disk.get::<(String, VoterId)>(OWNER)?;
             if owner.is_none_or(|(_, id)| id != disk.id) {
                 return Err(file.error("it was replaced; restart the node"));
             }

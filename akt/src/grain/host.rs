@@ -24,7 +24,7 @@ use crate::actor::refs::target::Activations;
 use crate::actor::{CallInfo, InboundCall, SendFault, StopKind, StopReason, Unsent};
 use crate::base::panic::catch;
 use crate::base::{is_simulated, limits};
-use crate::cluster::shard_of;
+use crate::cluster::control::Shard;
 use crate::grain::activation::{Fault, Live, Parcel};
 use crate::grain::admission::{Entrance, attach};
 use crate::grain::backlog::{FeedMarker, migration_failed};
@@ -326,7 +326,7 @@ impl<G: Grain> Host<G> {
             let mut own = entry.shard.lock();
             // The shard's lock comes first, so that the fencing token never decreases.
             let lock = sessions
-                .held((entry.kind(), shard_of(entry.hash)))
+                .held(Shard::containing(entry.kind(), entry.hash))
                 .or_else(|| own.clone().filter(|lock| lock.admits_grain()))
                 .ok_or(Fault::Held)?;
             generation = 0;

@@ -13,13 +13,14 @@ use serde::{Deserialize, Serialize};
 
 use super::state::{Catalog, Command};
 use super::{Announcement, Control, KNOWN, Known, LeaderChanged, LogId, Served, Term};
+use crate::actor::grant::Epoch;
 use crate::base::time;
-use crate::cluster::disk::{Change, DiskError};
+use crate::cluster::disk::{Change, DiskError, VoterId};
 use crate::dispatch::task;
 use crate::remote::{NodeId, Request};
 
 /// The nominee of a member that cannot store a nomination. No candidate counts it as its own.
-const ABSTENTION: u64 = 0;
+const ABSTENTION: VoterId = VoterId(0);
 
 /// Asks what a member knows. A leader also announces itself this way.
 #[derive(Default, Serialize, Deserialize)]
@@ -32,7 +33,7 @@ pub(super) struct Status {
 #[derive(Serialize, Deserialize)]
 pub(super) struct Report {
     pub(super) log: Option<LogId>,
-    nominee: Option<u64>,
+    nominee: Option<VoterId>,
     pub(super) is_eligible: bool,
 }
 
@@ -76,17 +77,17 @@ impl Served for Status {
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Nominate {
-    voter: u64,
+    voter: VoterId,
 }
 
 impl Request for Nominate {
     const NAME: &'static str = "akt.control.nominate";
     /// The node that the member has nominated.
-    type Response = Option<u64>;
+    type Response = Option<VoterId>;
 }
 
 impl Served for Nominate {
-    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, Option<u64>> {
+    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, Option<VoterId>> {
         Box::pin(async move {
             let mut local = control.local.lock().await;
             if local.known.log.is_none() && local.known.nominee.is_none() {
@@ -147,7 +148,8 @@ impl Served for Found {
                     _ => {}
                 }
                 if nominations >= control.majority() {
-                    if let Err(error) = control.found(0, 0, Catalog::default()).await {
+                    if let Err(error) = control.found(0, Epoch::default(), Catalog::default()).await
+                    {
                         tracing::error!(%error, "failed to found the control log");
                     }
                     return;
@@ -219,7 +221,7 @@ impl Control {
     pub(super) async fn found(
         self: &Arc<Self>,
         recoveries: u64,
-        min_epoch: u64,
+        min_epoch: Epoch,
         catalog: Catalog,
     ) -> Result<(), DiskError> {
         let mut local = self.local.lock().await;
@@ -236,7 +238,7 @@ impl Control {
             log: Some(log),
             nominee: None,
             init: Some(Command::Init {
-                base: now.max(min_epoch),
+                base: Epoch(now).max(min_epoch),
                 catalog,
             }),
         };

@@ -24,6 +24,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+use super::ids::{SessionId, TermNumber};
 use super::raft::Replica;
 use super::schedules::Targets;
 use super::state::{Command, Outcome};
@@ -43,7 +44,7 @@ pub(super) enum Query {
         command: Command,
         is_retry: bool,
     },
-    Renew(u64),
+    Renew(SessionId),
     Locate(String),
     Quorum,
     Retire,
@@ -90,9 +91,9 @@ impl Served for ToLeader {
 /// One term of leadership.
 pub(super) struct Leader {
     pub(super) replica: Arc<Replica>,
-    pub(super) term: u64,
+    pub(super) term: TermNumber,
     pub(super) voters: Voters,
-    leases: Mutex<BTreeMap<u64, LeaseState>>,
+    leases: Mutex<BTreeMap<SessionId, LeaseState>>,
 }
 
 /// What a leader knows about a session's lease.
@@ -125,7 +126,7 @@ pub(super) fn run(
         let own_term = || {
             let metrics = replica.raft.server_metrics();
             let now = metrics.borrow_watched();
-            (now.state == ServerState::Leader).then_some(now.vote.leader_id.term)
+            (now.state == ServerState::Leader).then_some(TermNumber(now.vote.leader_id.term))
         };
         loop {
             let term = own_term();
@@ -162,7 +163,12 @@ pub(super) fn run(
     }))
 }
 
-async fn lead(control: &Arc<Control>, replica: &Arc<Replica>, term: u64, init: Option<Command>) {
+async fn lead(
+    control: &Arc<Control>,
+    replica: &Arc<Replica>,
+    term: TermNumber,
+    init: Option<Command>,
+) {
     // No other voter is added before this, so only the founder can find the log uninitialized.
     while let Some(init) = init
         .clone()
@@ -172,7 +178,7 @@ async fn lead(control: &Arc<Control>, replica: &Arc<Replica>, term: u64, init: O
             time::sleep(RETRY).await;
         }
     }
-    tracing::info!(term, "leading the control log");
+    tracing::info!(term = term.0, "leading the control log");
     let leader = Arc::new(Leader {
         replica: Arc::clone(replica),
         term,
@@ -253,7 +259,7 @@ impl Leader {
     }
 
     /// Returns `None` if this node cannot confirm that it still leads.
-    async fn renew(&self, session: u64) -> Option<Answer> {
+    async fn renew(&self, session: SessionId) -> Option<Answer> {
         // Recorded before the wait below, so that the session cannot expire between the two.
         let is_live = {
             let mut leases = self.leases.lock();
@@ -295,7 +301,7 @@ impl Leader {
     }
 
     /// Returns the open sessions whose leases have expired.
-    fn mark_expired(&self) -> Vec<u64> {
+    fn mark_expired(&self) -> Vec<SessionId> {
         let applied = self.replica.machine.applied.borrow();
         let sessions = &applied.state.sessions;
         let mut leases = self.leases.lock();

@@ -10,6 +10,7 @@
 //! and routing never reads it.
 
 mod founding;
+mod ids;
 mod leader;
 mod lease;
 mod raft;
@@ -38,12 +39,13 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use self::founding::{Found, Nominate, Status};
+use self::ids::TermNumber;
 use self::leader::{Answer, Leader, Query, ToLeader};
 use self::raft::{Replica, ToReplica};
 use self::recovery::Export;
 use self::storage::{Applied, LogStore};
 use crate::base::{limits, time};
-use crate::cluster::disk::{Change, Disk, DiskError};
+use crate::cluster::disk::{Change, Disk, DiskError, VoterId};
 use crate::cluster::member::Member;
 use crate::cluster::membership::Membership;
 use crate::dispatch::task;
@@ -51,6 +53,7 @@ use crate::dispatch::task::TaskHandle;
 use crate::remote::{NodeId, OperationError, Remote, Request};
 use crate::system::{ActorSystem, Phase};
 
+pub(crate) use self::ids::Shard;
 pub(crate) use self::lease::LeaseLength;
 pub use self::recovery::RecoveryError;
 pub(crate) use self::session::{Session, Sessions};
@@ -104,7 +107,7 @@ pub struct LeaderChanged {
 struct LogId {
     recoveries: u64,
     founded: Reverse<u64>,
-    founder: u64,
+    founder: VoterId,
 }
 
 /// What every member stores about the log.
@@ -112,7 +115,7 @@ struct LogId {
 struct Known {
     log: Option<LogId>,
     /// The only node that this one has allowed to found the log.
-    nominee: Option<u64>,
+    nominee: Option<VoterId>,
     /// The log's first command, on its founder.
     init: Option<state::Command>,
 }
@@ -146,12 +149,11 @@ struct Running {
 #[serde(from = "EncodedTerm", into = "EncodedTerm")]
 struct Term {
     log: LogId,
-    number: u64,
-    /// The leader's voter ID.
-    leader: u64,
+    number: TermNumber,
+    leader: VoterId,
 }
 
-type EncodedTerm = (LogId, u64, u64);
+type EncodedTerm = (LogId, TermNumber, VoterId);
 
 impl From<EncodedTerm> for Term {
     fn from((log, number, leader): EncodedTerm) -> Self {
@@ -293,7 +295,7 @@ impl Control {
         Arc::clone(&self.membership.snapshot().members)
     }
 
-    fn member(&self, voter: u64) -> Option<NodeId> {
+    fn member(&self, voter: VoterId) -> Option<NodeId> {
         self.members()
             .iter()
             .filter(|member| member.voter_id() == Some(voter))

@@ -27,10 +27,10 @@ use super::runtime::{LogFilter, Runtime};
 use super::state::{Command, Outcome};
 use super::storage::{LogStore, Machine};
 use super::{Control, LogId, Served};
-use crate::cluster::disk::DiskError;
+use crate::cluster::disk::{DiskError, VoterId};
 use crate::remote::{NodeId, Request, cbor};
 
-openraft::declare_raft_types!(pub(super) Types: D = Command, R = Vec<Outcome>, Node = EmptyNode, AsyncRuntime = Runtime);
+openraft::declare_raft_types!(pub(super) Types: D = Command, R = Vec<Outcome>, NodeId = VoterId, Node = EmptyNode, AsyncRuntime = Runtime);
 
 // These three are scaled with the node's lease. They affect only how soon a leader is replaced,
 // because no read relies on a leader lease, so voters need not agree on them.
@@ -77,7 +77,7 @@ impl Replica {
         let network = Network {
             control: Arc::downgrade(control),
             log,
-            target: 0,
+            target: VoterId::default(),
             addr: None,
             heartbeat: control.lease.scale(HEARTBEAT),
             responses: Arc::clone(&responses),
@@ -156,7 +156,7 @@ enum Rpc {
 #[derive(Serialize, Deserialize)]
 pub(super) struct ToReplica {
     log: LogId,
-    target: u64,
+    target: VoterId,
     rpc: Rpc,
 }
 
@@ -166,7 +166,7 @@ impl Request for ToReplica {
 
     fn key(&self) -> u64 {
         if matches!(self.rpc, Rpc::Snapshot(..)) {
-            self.target
+            self.target.0
         } else {
             0
         }
@@ -189,7 +189,7 @@ impl Served for ToReplica {
 struct Network {
     control: Weak<Control>,
     log: LogId,
-    target: u64,
+    target: VoterId,
     /// The last known address, since a voter can be reachable without being a member.
     addr: Option<SocketAddr>,
     heartbeat: Duration,
@@ -231,7 +231,7 @@ impl Network {
 impl RaftNetworkFactory<Types> for Network {
     type Network = Self;
 
-    async fn new_client(&mut self, target: u64, _: &EmptyNode) -> Self {
+    async fn new_client(&mut self, target: VoterId, _: &EmptyNode) -> Self {
         Self {
             target,
             ..self.clone()

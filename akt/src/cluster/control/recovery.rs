@@ -7,9 +7,11 @@ use std::sync::Arc;
 use futures_core::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
+use super::ids::TermNumber;
 use super::leader::{Leader, Query};
 use super::state::{Catalog, Command, EPOCH_GAP};
 use super::{Control, LogId, REQUEST_TIMEOUT, RETRY, Running, Served};
+use crate::actor::grant::Epoch;
 use crate::base::{limits, time};
 use crate::remote::{NodeId, Request};
 
@@ -39,10 +41,16 @@ pub(super) struct Export {}
 pub(super) struct Exported {
     pub(super) log: Option<LogId>,
     has_leader: bool,
-    /// 0 if the member has no replica.
-    pub(super) term: u64,
-    epoch: u64,
+    /// The term of the replica's last entry, or 0.
+    term: TermNumber,
+    epoch: Epoch,
     pub(super) catalog: Catalog,
+}
+
+impl Exported {
+    pub(super) fn has_replica(&self) -> bool {
+        self.term > TermNumber::default()
+    }
 }
 
 impl Request for Export {
@@ -65,7 +73,7 @@ impl Served for Export {
                 return Exported {
                     log: local.known.log,
                     has_leader,
-                    epoch: log.founded.0,
+                    epoch: Epoch(log.founded.0),
                     ..Exported::default()
                 };
             };
@@ -83,8 +91,8 @@ impl Served for Export {
             Exported {
                 log: local.known.log,
                 has_leader,
-                term,
-                epoch: applied.state.base.unwrap_or(0) + index,
+                term: TermNumber(term),
+                epoch: applied.state.base.unwrap_or_default() + index,
                 catalog: applied.state.catalog,
             }
         })
@@ -103,7 +111,7 @@ impl Control {
                 return Err(RecoveryError::HasQuorum);
             }
             let mut best = Exported::default();
-            let mut epoch = 0;
+            let mut epoch = Epoch::default();
             let mut recoveries = 0;
             for node in self.oldest_first() {
                 let copy = self
@@ -116,7 +124,7 @@ impl Control {
                 epoch = copy.epoch.max(epoch);
                 recoveries = copy.log.map_or(0, |log| log.recoveries).max(recoveries);
                 best = std::cmp::max_by_key(best, copy, |copy| {
-                    (copy.term > 0, copy.log, copy.term, copy.epoch)
+                    (copy.has_replica(), copy.log, copy.term, copy.epoch)
                 });
             }
             self.found(recoveries + 1, epoch + EPOCH_GAP, best.catalog)

@@ -66,7 +66,7 @@ impl Control {
                 if let Some(Answer::Quorum(quorum)) = self.try_ask(log, Query::Quorum).await
                     && let Some(copy) = self.call(quorum.leader.addr, Export {}).await
                     && copy.log == Some(log)
-                    && copy.term > 0
+                    && copy.has_replica()
                 {
                     return copy.catalog.schedules;
                 }

@@ -8,11 +8,12 @@ use arc_swap::ArcSwapOption;
 use futures_util::future::{Either, select};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
+use super::ids::SessionId;
 use super::leader::{Answer, Query};
 use super::shards::Shards;
 use super::state::{Command, Op, Outcome, Rejection};
 use super::{Control, LeaseLength, LogId, NoQuorum};
-use crate::actor::grant::{Grant, Lease};
+use crate::actor::grant::{Epoch, Grant, Lease};
 use crate::actor::meter::Measure;
 use crate::base::{limits, time};
 
@@ -29,7 +30,7 @@ pub(crate) struct Session {
     pub(super) shards: Shards,
     control: Arc<Control>,
     log: LogId,
-    id: u64,
+    id: SessionId,
     /// Holds at most two operations per lock, and one per waiting caller.
     queue: mpsc::UnboundedSender<Queued>,
 }
@@ -140,7 +141,7 @@ impl Sessions {
         else {
             return None;
         };
-        let Some(&Ok(id)) = outcomes.first() else {
+        let Some(&Ok(opened)) = outcomes.first() else {
             time::sleep(super::RETRY).await;
             return None;
         };
@@ -149,7 +150,7 @@ impl Sessions {
             shards: Shards::default(),
             control: Arc::clone(control),
             log,
-            id,
+            id: SessionId(opened),
             queue,
         })
     }
@@ -184,9 +185,9 @@ impl Session {
         outcome.await.unwrap_or(Err(Rejection::NoSession))
     }
 
-    pub(crate) fn grant(&self, scope: u64, epoch: u64) -> Arc<Grant> {
+    pub(crate) fn grant(&self, scope: u64, epoch: Epoch) -> Arc<Grant> {
         if let Some(remote) = &self.control.remote {
-            remote.observe_epoch(scope, epoch);
+            remote.observe_epoch(scope, epoch.0);
         }
         Arc::new(Grant {
             lease: Arc::clone(&self.lease),

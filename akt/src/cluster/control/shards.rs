@@ -17,8 +17,8 @@ use futures_util::future::Shared;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use super::state::{Op, Outcome, Rejection, Shard};
-use super::{NoQuorum, RETRY, Session, Sessions};
+use super::state::{Op, Outcome, Rejection};
+use super::{NoQuorum, RETRY, Session, Sessions, Shard};
 use crate::actor::grant::Grant;
 use crate::base::backoff::Backoff;
 use crate::base::{limits, time};
@@ -74,7 +74,7 @@ impl Drop for ShardLock {
         let epoch = self.grant.epoch;
         let release = match self.extent {
             Extent::Shard => Op::Release { shard, epoch },
-            Extent::Grain(hash) | Extent::Kept(hash) => Op::ReleaseGrain((shard, hash)),
+            Extent::Grain(hash) | Extent::Kept(hash) => Op::ReleaseGrain(shard.grain(hash)),
         };
         session.submit(release, |_| ());
         if matches!(self.extent, Extent::Kept(_)) {
@@ -177,7 +177,7 @@ impl Session {
             slots.remove(&shard);
             if let Ok(epoch) = outcome {
                 let lock = ShardLock {
-                    grant: session.grant(shard.0 ^ shard.1, epoch),
+                    grant: session.grant(shard.kind ^ shard.number, epoch),
                     shard,
                     extent: Extent::Shard,
                     session: Arc::downgrade(&session),
@@ -196,10 +196,10 @@ impl Session {
         let (done, lock) = oneshot::channel();
         let session = Arc::clone(&self);
         // The callback creates the lock, so that it is released even if the caller is canceled.
-        self.submit(Op::AcquireGrain((shard, hash)), move |outcome| {
+        self.submit(Op::AcquireGrain(shard.grain(hash)), move |outcome| {
             if let Ok(epoch) = outcome {
                 drop(done.send(Arc::new(ShardLock {
-                    grant: session.grant(shard.0 ^ hash, epoch),
+                    grant: session.grant(shard.kind ^ hash, epoch),
                     shard,
                     extent: Extent::Grain(hash),
                     session: Arc::downgrade(&session),
@@ -217,7 +217,7 @@ impl Session {
         matches!(slots.get(&shard)?, Slot::Leaving(_)).then_some(())?;
         let permit = self.shards.grain_permit()?;
         *self.shards.kept.lock().entry(shard).or_default() += 1;
-        self.submit(Op::KeepGrain((shard, hash)), |_| ());
+        self.submit(Op::KeepGrain(shard.grain(hash)), |_| ());
         Some(Arc::new(ShardLock {
             grant: Arc::clone(&whole.grant),
             shard,

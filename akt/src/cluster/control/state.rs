@@ -10,24 +10,20 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::LeaseLength;
+use super::ids::{Grain, SessionId, Shard, TermNumber};
+use crate::actor::grant::Epoch;
 use crate::base::limits;
 use crate::remote::NodeId;
 
 /// More epochs than a log can have granted beyond any copy of it.
 pub(super) const EPOCH_GAP: u64 = 1 << 32;
 
-/// A kind and a shard number.
-pub(crate) type Shard = (u64, u64);
-
-/// A shard and the hash of a key in it.
-pub(crate) type Grain = (Shard, u64);
-
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Command {
     /// The first command of a log, with the entries that a recovery has saved.
-    Init { base: u64, catalog: Catalog },
+    Init { base: Epoch, catalog: Catalog },
     /// Adds the entries of a second log, and continues above its epochs.
-    Import { epoch: u64, catalog: Catalog },
+    Import { epoch: Epoch, catalog: Catalog },
     /// Opens a session, and closes the node's earlier ones.
     Open {
         node: NodeId,
@@ -36,10 +32,13 @@ pub(crate) enum Command {
         lease: LeaseLength,
     },
     /// If `term` is set, the session has expired in the view of that term's leader.
-    Close { session: u64, term: Option<u64> },
+    Close {
+        session: SessionId,
+        term: Option<TermNumber>,
+    },
     /// Applied once, however often it is retried.
     Batch {
-        session: u64,
+        session: SessionId,
         number: u64,
         ops: Vec<Op>,
     },
@@ -62,7 +61,7 @@ pub(crate) enum Op {
     Acquire(Shard),
     Release {
         shard: Shard,
-        epoch: u64,
+        epoch: Epoch,
     },
     /// Locks one grain of a shard that no other session holds as a whole.
     AcquireGrain(Grain),
@@ -82,7 +81,7 @@ pub(crate) enum Op {
     /// Gives a name up, for another node to adopt if `relocates`.
     Vacate {
         name: String,
-        epoch: u64,
+        epoch: Epoch,
         relocates: bool,
     },
     /// Removes a name that has no host.
@@ -110,8 +109,8 @@ pub(crate) enum Rejection {
     NoSession,
 }
 
-/// On success, the epoch of the change.
-pub(crate) type Outcome = Result<u64, Rejection>;
+/// On success, the epoch of the change. For [`Command::Open`], that identifies the session.
+pub(crate) type Outcome = Result<Epoch, Rejection>;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct NameSpec {
@@ -194,19 +193,19 @@ pub(super) struct SessionRecord {
 
 /// The session that holds a shard or a name, and the epoch of its grant.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-#[serde(from = "(u64, u64)", into = "(u64, u64)")]
+#[serde(from = "(SessionId, Epoch)", into = "(SessionId, Epoch)")]
 struct Holder {
-    session: u64,
-    epoch: u64,
+    session: SessionId,
+    epoch: Epoch,
 }
 
-impl From<(u64, u64)> for Holder {
-    fn from((session, epoch): (u64, u64)) -> Self {
+impl From<(SessionId, Epoch)> for Holder {
+    fn from((session, epoch): (SessionId, Epoch)) -> Self {
         Self { session, epoch }
     }
 }
 
-impl From<Holder> for (u64, u64) {
+impl From<Holder> for (SessionId, Epoch) {
     fn from(holder: Holder) -> Self {
         (holder.session, holder.epoch)
     }
@@ -214,19 +213,19 @@ impl From<Holder> for (u64, u64) {
 
 /// The session that has locked a grain. It has several locks if keys have the same hash.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-#[serde(from = "(u64, u32)", into = "(u64, u32)")]
+#[serde(from = "(SessionId, u32)", into = "(SessionId, u32)")]
 struct GrainLocks {
-    session: u64,
+    session: SessionId,
     count: u32,
 }
 
-impl From<(u64, u32)> for GrainLocks {
-    fn from((session, count): (u64, u32)) -> Self {
+impl From<(SessionId, u32)> for GrainLocks {
+    fn from((session, count): (SessionId, u32)) -> Self {
         Self { session, count }
     }
 }
 
-impl From<GrainLocks> for (u64, u32) {
+impl From<GrainLocks> for (SessionId, u32) {
     fn from(locks: GrainLocks) -> Self {
         (locks.session, locks.count)
     }
@@ -235,8 +234,8 @@ impl From<GrainLocks> for (u64, u32) {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct State {
     /// Added to log indexes to form epochs, so that they increase from one log to the next.
-    pub(super) base: Option<u64>,
-    pub(super) sessions: BTreeMap<u64, SessionRecord>,
+    pub(super) base: Option<Epoch>,
+    pub(super) sessions: BTreeMap<SessionId, SessionRecord>,
     shards: BTreeMap<Shard, Holder>,
     #[serde(default)]
     grains: BTreeMap<Grain, GrainLocks>,
@@ -246,8 +245,8 @@ pub(crate) struct State {
 
 impl State {
     /// A session from before an import must end, so that its grants are replaced by higher epochs.
-    pub(super) fn is_renewable(&self, session: u64) -> bool {
-        self.sessions.contains_key(&session) && Some(session) >= self.base
+    pub(super) fn is_renewable(&self, session: SessionId) -> bool {
+        self.sessions.contains_key(&session) && Some(session.0) >= self.base
     }
 
     pub(super) fn shortest_lease(&self) -> LeaseLength {
@@ -260,10 +259,10 @@ impl State {
     }
 
     /// Returns the rejection of `op` if it acquires something that another session holds.
-    pub(super) fn blocked(&self, session: u64, op: &Op) -> Option<Rejection> {
+    pub(super) fn blocked(&self, session: SessionId, op: &Op) -> Option<Rejection> {
         let (shard, hashes, rejection) = match *op {
             Op::Acquire(shard) => (shard, 0..=u64::MAX, Rejection::Split),
-            Op::AcquireGrain((shard, hash)) => (shard, hash..=hash, Rejection::Conflict),
+            Op::AcquireGrain(Grain { shard, hash }) => (shard, hash..=hash, Rejection::Conflict),
             _ => return None,
         };
         if self
@@ -274,13 +273,13 @@ impl State {
             return Some(Rejection::Conflict);
         }
         self.grains
-            .range((shard, *hashes.start())..=(shard, *hashes.end()))
+            .range(shard.grain(*hashes.start())..=shard.grain(*hashes.end()))
             .any(|(_, held)| held.session != session)
             .then_some(rejection)
     }
 
     /// Returns one outcome per operation, or none if the command was ignored.
-    pub(super) fn apply(&mut self, term: u64, index: u64, command: Command) -> Vec<Outcome> {
+    pub(super) fn apply(&mut self, term: TermNumber, index: u64, command: Command) -> Vec<Outcome> {
         let Some(epoch) = self.base.map(|base| base + index) else {
             if let Command::Init { base, catalog } = command {
                 self.base = Some(base);
@@ -336,13 +335,13 @@ impl State {
         }
     }
 
-    fn open(&mut self, id: u64, node: NodeId, generation: u64, lease: LeaseLength) -> Outcome {
+    fn open(&mut self, epoch: Epoch, node: NodeId, generation: u64, lease: LeaseLength) -> Outcome {
         if let Some((&existing, record)) =
             self.sessions.iter().find(|(_, record)| record.node == node)
         {
             if record.generation >= generation {
                 return if record.generation == generation {
-                    Ok(existing)
+                    Ok(existing.0)
                 } else {
                     Err(Rejection::Conflict)
                 };
@@ -351,7 +350,7 @@ impl State {
             self.close(existing);
         }
         self.sessions.insert(
-            id,
+            SessionId(epoch),
             SessionRecord {
                 node,
                 generation,
@@ -360,10 +359,10 @@ impl State {
                 outcomes: Vec::new(),
             },
         );
-        Ok(id)
+        Ok(epoch)
     }
 
-    fn close(&mut self, session: u64) {
+    fn close(&mut self, session: SessionId) {
         self.sessions.remove(&session);
         self.shards.retain(|_, holder| holder.session != session);
         self.grains.retain(|_, locks| locks.session != session);
@@ -437,7 +436,7 @@ impl State {
         Ok(holder.epoch)
     }
 
-    fn release_grain(&mut self, session: u64, grain: Grain) -> Result<(), Rejection> {
+    fn release_grain(&mut self, session: SessionId, grain: Grain) -> Result<(), Rejection> {
         let locks = self
             .grains
             .get_mut(&grain)

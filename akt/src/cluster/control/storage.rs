@@ -16,6 +16,7 @@ use openraft::{EntryPayload, LogState, RaftLogReader, RaftSnapshotBuilder, Snaps
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::ids::TermNumber;
 use super::raft::Types;
 use super::state::State;
 use crate::cluster::control::state::Outcome;
@@ -172,7 +173,9 @@ impl Applied {
         self.meta.last_log_id = Some(id);
         match entry.payload {
             EntryPayload::Normal(command) => {
-                return self.state.apply(id.leader_id.term, id.index, command);
+                return self
+                    .state
+                    .apply(TermNumber(id.leader_id.term), id.index, command);
             }
             EntryPayload::Membership(voters) => {
                 self.meta.last_membership = StoredMembershipOf::<Types>::new(Some(id), voters)

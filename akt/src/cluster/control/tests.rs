@@ -7,11 +7,13 @@ use openraft::testing::log::{StoreBuilder, Suite};
 use serde::{Deserialize, Serialize};
 
 use super::LeaseLength;
+use super::ids::{SessionId, Shard, TermNumber};
 use super::raft::Types;
 use super::state::{Catalog, Command, Op, Rejection, State};
 use super::storage::{LogStore, Machine};
 use super::voters::plan;
-use crate::cluster::disk::{Disk, DiskError};
+use crate::actor::grant::Epoch;
+use crate::cluster::disk::{Disk, DiskError, VoterId};
 use crate::remote::{NodeId, cbor};
 
 struct OnDisk;
@@ -39,7 +41,7 @@ async fn storage_passes_the_openraft_suite() {
 fn shard_moves_only_after_a_release_or_an_expiry_in_the_same_term() {
     let mut state = State::default();
     let mut indexes = 0..;
-    let mut apply = |command| state.apply(7, indexes.next().unwrap(), command);
+    let mut apply = |command| state.apply(TermNumber(7), indexes.next().unwrap(), command);
     let open = |port, generation| Command::Open {
         node: NodeId {
             addr: ([127, 0, 0, 1], port).into(),
@@ -53,33 +55,40 @@ fn shard_moves_only_after_a_release_or_an_expiry_in_the_same_term() {
         number,
         ops: vec![op],
     };
-    let shard = (1, 2);
+    let shard = Shard { kind: 1, number: 2 };
     let conflict = [Err(Rejection::Conflict)];
     apply(Command::Init {
-        base: 100,
+        base: Epoch(100),
         catalog: Catalog::default(),
     });
-    let a = apply(open(1, 1))[0].unwrap();
-    let b = apply(open(2, 1))[0].unwrap();
+    let a = SessionId(apply(open(1, 1))[0].unwrap());
+    let b = SessionId(apply(open(2, 1))[0].unwrap());
     for _retry in 0..2 {
-        assert_eq!(apply(batch(a, 1, Op::Acquire(shard))), [Ok(103)]);
+        assert_eq!(apply(batch(a, 1, Op::Acquire(shard))), [Ok(Epoch(103))]);
     }
     assert_eq!(
-        apply(batch(a, 2, Op::Release { shard, epoch: 102 })),
+        apply(batch(
+            a,
+            2,
+            Op::Release {
+                shard,
+                epoch: Epoch(102)
+            }
+        )),
         conflict
     );
     assert_eq!(apply(open(1, 0)), conflict);
     apply(Command::Close {
         session: a,
-        term: Some(6),
+        term: Some(TermNumber(6)),
     });
     assert_eq!(apply(batch(b, 1, Op::Acquire(shard))), conflict);
     apply(Command::Close {
         session: a,
-        term: Some(7),
+        term: Some(TermNumber(7)),
     });
     assert_eq!(apply(batch(a, 3, Op::Acquire(shard))), []);
-    assert_eq!(apply(batch(b, 2, Op::Acquire(shard))), [Ok(111)]);
+    assert_eq!(apply(batch(b, 2, Op::Acquire(shard))), [Ok(Epoch(111))]);
 }
 
 #[test]
@@ -87,7 +96,14 @@ fn split_shard_is_acquired_grain_by_grain() {
     let mut state = State::default();
     let mut indexes = 3..;
     let catalog = Catalog::default();
-    state.apply(1, 0, Command::Init { base: 0, catalog });
+    state.apply(
+        TermNumber(1),
+        0,
+        Command::Init {
+            base: Epoch(0),
+            catalog,
+        },
+    );
     let [a, b] = [1, 2].map(|port| {
         let node = NodeId {
             addr: ([127, 0, 0, 1], port).into(),
@@ -98,7 +114,7 @@ fn split_shard_is_acquired_grain_by_grain() {
             generation: 1,
             lease: LeaseLength::default(),
         };
-        state.apply(1, port.into(), open)[0].unwrap()
+        SessionId(state.apply(TermNumber(1), port.into(), open)[0].unwrap())
     });
     let mut run = |session, op| {
         let number = indexes.next().unwrap();
@@ -108,12 +124,12 @@ fn split_shard_is_acquired_grain_by_grain() {
             number,
             ops,
         };
-        state.apply(1, number, batch)[0]
+        state.apply(TermNumber(1), number, batch)[0]
     };
-    let shard = (1, 2);
+    let shard = Shard { kind: 1, number: 2 };
     let conflict = Err(Rejection::Conflict);
-    let kept = (shard, 7);
-    let moved = (shard, 8);
+    let kept = shard.grain(7);
+    let moved = shard.grain(8);
     let epoch = run(a, Op::Acquire(shard)).unwrap();
     // Two keys can have the same hash.
     run(a, Op::KeepGrain(kept)).unwrap();
@@ -156,6 +172,15 @@ fn lease_that_passes_through_0_1_1_becomes_the_longest() {
     assert_eq!(forwarded, cbor::encode(&longest));
 }
 
+#[test]
+fn identifiers_are_encoded_as_integers() {
+    let grain = Shard { kind: 1, number: 2 }.grain(3);
+    let typed = (SessionId(Epoch(4)), TermNumber(5), VoterId(6), grain);
+    let released = cbor::encode(&(4, 5, 6, ((1, 2), 3)));
+    assert_eq!(cbor::encode(&typed), released);
+    assert_eq!(cbor::decode(&released).ok(), Some(typed));
+}
+
 #[tokio::test]
 async fn deleted_file_is_not_reopened_as_the_same_voter() {
     let folder = tempfile::tempdir().unwrap();
@@ -174,8 +199,10 @@ async fn deleted_file_is_not_reopened_as_the_same_voter() {
 
 #[test]
 fn voters_are_one_three_or_five() {
-    let plan = |current: &[u64], candidates| {
-        Vec::from_iter(plan(&current.iter().copied().collect(), candidates))
+    let plan = |current: &[u64], candidates: &[u64]| {
+        let current = current.iter().copied().map(VoterId).collect();
+        let candidates: Vec<_> = candidates.iter().copied().map(VoterId).collect();
+        Vec::from_iter(plan(&current, &candidates).iter().map(|voter| voter.0))
     };
     assert_eq!(plan(&[1], &[1, 2]), [1]);
     assert_eq!(plan(&[1], &[1, 2, 3, 4]), [1, 2, 3]);

@@ -15,6 +15,7 @@ use super::leader::Leader;
 use super::{Control, RETRY, Term};
 use crate::base::backoff::Backoff;
 use crate::base::{limits, time};
+use crate::cluster::disk::VoterId;
 use crate::cluster::member::MemberStatus;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
@@ -45,7 +46,7 @@ impl Voters {
 }
 
 /// Selects the voters from `candidates`, which are in order of preference.
-pub(super) fn plan(current: &BTreeSet<u64>, candidates: &[u64]) -> BTreeSet<u64> {
+pub(super) fn plan(current: &BTreeSet<VoterId>, candidates: &[VoterId]) -> BTreeSet<VoterId> {
     let absent = current.iter().filter(|voter| !candidates.contains(voter));
     let count = match candidates.len() {
         0 => return current.clone(),
@@ -171,9 +172,9 @@ impl Leader {
     fn candidates(
         &self,
         control: &Control,
-        current: &BTreeSet<u64>,
+        current: &BTreeSet<VoterId>,
         retiring: &[NodeId],
-    ) -> Vec<u64> {
+    ) -> Vec<VoterId> {
         let members = control.members();
         let eligible = self.voters.eligible.lock();
         let mut ranked: Vec<_> = members
@@ -249,7 +250,7 @@ impl Leader {
                 .ok()?;
         }
         // A withdrawn leader cannot reach some member, and a transfer to that one would be lost.
-        let responds = |id: &&u64| {
+        let responds = |id: &&VoterId| {
             let node = control.member(**id);
             node.is_some_and(|node| !self.replica.responses.is_missing(node))
         };

@@ -8,8 +8,7 @@ use parking_lot::Mutex;
 
 use crate::actor::{ActorPath, AnyRef, SendFault, StopKind};
 use crate::base::{limits, time};
-use crate::cluster::control::ShardLock;
-use crate::cluster::shard_of;
+use crate::cluster::control::{Shard, ShardLock};
 use crate::dispatch::task;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View, ViewEpoch};
@@ -175,7 +174,7 @@ async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<dyn A
     }
     let is_locked = (entry.shard_lock().lock().as_deref()).is_some_and(ShardLock::admits_grain);
     if entry.is_strict() && !is_locked {
-        let shard = (entry.kind(), shard_of(entry.hash()));
+        let shard = Shard::containing(entry.kind(), entry.hash());
         let Ok(lock) = Box::pin(coordinator.sessions.acquire(shard, entry.hash())).await else {
             entry.reject(&SendFault::NoQuorum);
             return true;

@@ -41,11 +41,9 @@ pub(in crate::grain) async fn follow_placement(service: Arc<Service>) {
                 "strict grains and singletons are unavailable while a node of version 0.1.0 is a member"
             );
         }
-        coordinator
-            .sessions
-            .release_moved(has_moved, |(kind, shard)| {
-                view.layout.owner_of_group(kind, shard) == Some(coordinator.me)
-            });
+        coordinator.sessions.release_moved(has_moved, |shard| {
+            view.layout.owner_of_group(shard.kind, shard.number) == Some(coordinator.me)
+        });
         if matches!(coordinator.state.lock().roster.status, Status::Ready(_)) {
             service
                 .hosts

@@ -56,7 +56,11 @@ impl Epochs {
 pub(super) fn current() -> Option<Epoch> {
     #[cfg(feature = "cluster")]
     if let Some(grant) = crate::actor::grant::current() {
-        return Some(grant.stamp().into());
+        let stamp = grant.stamp();
+        return Some(Epoch {
+            scope: stamp.scope,
+            epoch: stamp.epoch.0,
+        });
     }
     None
 }
