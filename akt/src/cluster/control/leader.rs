@@ -202,6 +202,7 @@ impl Leader {
     async fn run_query(&self, control: &Control, from: NodeId, query: Query) -> Option<Answer> {
         let Replica { raft, machine, .. } = &*self.replica;
         let confirm = || async { raft.ensure_linearizable(ReadPolicy::ReadIndex).await.ok() };
+        // A retry may already be in the log, so only the log knows its outcome.
         if let Query::Write {
             command: Command::Batch { session, ops, .. },
             is_retry: false,

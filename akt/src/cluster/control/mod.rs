@@ -8,6 +8,21 @@
 //!
 //! No replica exists until a feature needs the log; see `founding`. Other members keep no copy,
 //! and routing never reads it.
+//!
+//! # Why a shard has one owner
+//!
+//! 1. The [`state`] machine grants a shard or a name to one session at a time, and each grant has a
+//!    higher epoch than the last.
+//! 2. A grant ends when it is released, or when its session is closed. A node releases a shard only
+//!    after its activations have ended or hold locks of their own ([`shards`]), and closes its session
+//!    only after it has revoked the lease ([`session`]). The [`leader`] closes a session only after
+//!    the lease has run out on its holder.
+//! 3. An activation checks the lease that it started with before each message, reply and send
+//!    ([`grant`](crate::actor::grant)). An expired lease never becomes valid again.
+//!
+//! This assumes that clocks drift by at most 1 % ([`lease`]), and that there is one log ([`recovery`]).
+//! A node can also be paused between a check and its effect. So the recipient of a remote call
+//! rejects an epoch below the highest that it has seen, and the store fences a durable grain's write.
 
 mod founding;
 mod ids;

@@ -127,6 +127,7 @@ impl Control {
                     (copy.has_replica(), copy.log, copy.term, copy.epoch)
                 });
             }
+            // The lost voters may have granted epochs that no copy shows. The gap stays above them.
             self.found(recoveries + 1, epoch + EPOCH_GAP, best.catalog)
                 .await
                 .map_err(|error| RecoveryError::Storage(error.0))

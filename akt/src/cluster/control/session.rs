@@ -88,6 +88,8 @@ impl Sessions {
     /// Opens one session after another, and calls `lost` after each.
     pub(crate) async fn run(&self, lost: impl Fn()) {
         self.needed.notified().await;
+        // Each attempt has its own generation, because the leader could otherwise count the lease
+        // from an earlier attempt than this node does.
         for generation in time::unix_micros().. {
             self.control.membership.until_withdrawn(false).await;
             let (queue, queued) = mpsc::unbounded_channel();
@@ -102,6 +104,7 @@ impl Sessions {
             );
             let withdrawn = Box::pin(self.control.membership.until_withdrawn(true));
             let has_withdrawn = matches!(select(serving, withdrawn).await, Either::Right(_));
+            // The next `Open` frees this session's shards at once, so its actors must stop first.
             session.lease.revoke();
             session.shards.retain(|_| false);
             if self.is_closed.load(Ordering::Relaxed) {
@@ -173,6 +176,23 @@ fn expiry(length: LeaseLength) -> u64 {
     time::boot_micros() + length.micros()
 }
 
+/// Waits for an operation, and adds those queued behind it up to the limits of a batch.
+async fn next_batch(queued: &mut mpsc::UnboundedReceiver<Queued>) -> Vec<Queued> {
+    let mut batch = Vec::new();
+    let mut bytes = 0;
+    let mut next = queued.recv().await;
+    while let Some((op, done)) = next {
+        bytes += op.bytes();
+        batch.push((op, done));
+        next = if batch.len() < BATCH_OPS && bytes < BATCH_BYTES {
+            queued.try_recv().ok()
+        } else {
+            None
+        };
+    }
+    batch
+}
+
 impl Session {
     /// Queues an operation. `done` is dropped if the session ends first.
     pub(super) fn submit(&self, op: Op, done: impl FnOnce(Outcome) + Send + 'static) {
@@ -225,20 +245,8 @@ impl Session {
     /// Commits the queued operations in batches, until the log no longer has this session.
     async fn commit(&self, mut queued: mpsc::UnboundedReceiver<Queued>) {
         for number in 1.. {
-            let mut ops = Vec::new();
-            let mut callbacks = Vec::new();
-            let mut bytes = 0;
-            let mut next = queued.recv().await;
-            while let Some((op, done)) = next {
-                bytes += op.bytes();
-                ops.push(op);
-                callbacks.push(done);
-                next = if ops.len() < BATCH_OPS && bytes < BATCH_BYTES {
-                    queued.try_recv().ok()
-                } else {
-                    None
-                };
-            }
+            let (ops, callbacks): (Vec<_>, Vec<_>) =
+                next_batch(&mut queued).await.into_iter().unzip();
             if ops.iter().any(|op| {
                 matches!(
                     op,

@@ -280,6 +280,7 @@ impl State {
 
     /// Returns one outcome per operation, or none if the command was ignored.
     pub(super) fn apply(&mut self, term: TermNumber, index: u64, command: Command) -> Vec<Outcome> {
+        // The base never decreases, so each command has a higher epoch than all before it.
         let Some(epoch) = self.base.map(|base| base + index) else {
             if let Command::Init { base, catalog } = command {
                 self.base = Some(base);
@@ -305,36 +306,42 @@ impl State {
                 session,
                 number,
                 ops,
-            } => {
-                let Some(mut record) = self.sessions.remove(&session) else {
-                    return Vec::new();
-                };
-                if number > record.last_batch {
-                    record.last_batch = number;
-                    record.outcomes = ops
-                        .into_iter()
-                        .map(|op| self.run(Holder { session, epoch }, op))
-                        .collect();
-                }
-                self.sessions
-                    .entry(session)
-                    .or_insert(record)
-                    .outcomes
-                    .clone()
-            }
-            Command::Import { epoch, mut catalog } => {
-                catalog.names.append(&mut self.catalog.names);
-                catalog.schedules.append(&mut self.catalog.schedules);
-                self.catalog = catalog;
-                if self.base < Some(epoch + EPOCH_GAP / 2) {
-                    self.base = Some(epoch + EPOCH_GAP);
-                }
+            } => self.run_batch(Holder { session, epoch }, number, ops),
+            Command::Import { epoch, catalog } => {
+                self.import(epoch, catalog);
                 Vec::new()
             }
             Command::Init { .. } | Command::Close { .. } => Vec::new(),
         }
     }
 
+    /// Returns no outcomes if the session is closed, so a previous holder can change nothing.
+    fn run_batch(&mut self, holder: Holder, number: u64, ops: Vec<Op>) -> Vec<Outcome> {
+        let Some(mut record) = self.sessions.remove(&holder.session) else {
+            return Vec::new();
+        };
+        // A session waits for one batch at a time, so it can need only the last outcomes again.
+        if number > record.last_batch {
+            record.last_batch = number;
+            record.outcomes = ops.into_iter().map(|op| self.run(holder, op)).collect();
+        }
+        let outcomes = record.outcomes.clone();
+        self.sessions.insert(holder.session, record);
+        outcomes
+    }
+
+    /// Adds the entries of a log that has reached `epoch`. This log's own entries take precedence.
+    fn import(&mut self, epoch: Epoch, mut catalog: Catalog) {
+        catalog.names.append(&mut self.catalog.names);
+        catalog.schedules.append(&mut self.catalog.schedules);
+        self.catalog = catalog;
+        // Raising the base ends every session, so further copies of that log must not raise it again.
+        if self.base < Some(epoch + EPOCH_GAP / 2) {
+            self.base = Some(epoch + EPOCH_GAP);
+        }
+    }
+
+    /// A retry returns the same session, and a delayed command cannot replace a newer one.
     fn open(&mut self, epoch: Epoch, node: NodeId, generation: u64, lease: LeaseLength) -> Outcome {
         if let Some((&existing, record)) =
             self.sessions.iter().find(|(_, record)| record.node == node)
@@ -362,6 +369,7 @@ impl State {
         Ok(epoch)
     }
 
+    /// Frees everything that the session holds. Its holder must have stopped relying on the lease.
     fn close(&mut self, session: SessionId) {
         self.sessions.remove(&session);
         self.shards.retain(|_, holder| holder.session != session);
@@ -374,6 +382,7 @@ impl State {
 
     fn run(&mut self, holder: Holder, op: Op) -> Outcome {
         let session = holder.session;
+        // This is what gives a shard or a grain one holder at a time.
         if let Some(rejection) = self.blocked(session, &op) {
             return Err(rejection);
         }
@@ -390,6 +399,7 @@ impl State {
                     .count += 1
             }
             Op::ReleaseGrain(grain) => self.release_grain(session, grain)?,
+            // The epoch keeps a late release from freeing a newer grant to the same session.
             Op::Release { shard, epoch }
                 if self.shards.get(&shard) == Some(&Holder { session, epoch }) =>
             {
@@ -425,6 +435,7 @@ impl State {
             }
             Op::Unschedule(name) => _ = schedules.remove(&name).ok_or(Rejection::Conflict)?,
             Op::Tick { name, due, next } => {
+                // Of two leaders that claim the same tick, only the first finds `due`.
                 schedules
                     .get_mut(&name)
                     .filter(|entry| entry.1 == due)

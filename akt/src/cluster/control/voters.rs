@@ -219,22 +219,7 @@ impl Leader {
         // A leader that removed itself would leave the log without one until the next election.
         let must_hand_over = wanted.insert(me) || !candidates.contains(&me);
         for id in wanted.difference(&current) {
-            let added = raft
-                .add_learner(*id, EmptyNode::new(), false)
-                .await
-                .ok()?
-                .log_id;
-            let has_caught_up = |metrics: &openraft::RaftMetrics<_>| {
-                metrics
-                    .replication
-                    .as_ref()
-                    .and_then(|matched| *matched.get(id)?)
-                    >= Some(added)
-            };
-            raft.wait(None)
-                .metrics(has_caught_up, "a new voter catches up")
-                .await
-                .ok()?;
+            self.catch_up(*id).await?;
         }
         if config.get_joint_config()[..] != [wanted.clone()] {
             tracing::info!(voters = wanted.len(), "changing the control log's voters");
@@ -249,17 +234,48 @@ impl Leader {
                 .await
                 .ok()?;
         }
-        // A withdrawn leader cannot reach some member, and a transfer to that one would be lost.
+        if must_hand_over && let Some(successor) = self.successor(control, &candidates, &wanted) {
+            raft.trigger().transfer_leader(successor).await.ok()?;
+            return None;
+        }
+        Some(())
+    }
+
+    /// Replicates the log to a future voter. Commits could stall if it counted toward a majority first.
+    async fn catch_up(&self, id: VoterId) -> Option<()> {
+        let raft = &self.replica.raft;
+        let added = raft
+            .add_learner(id, EmptyNode::new(), false)
+            .await
+            .ok()?
+            .log_id;
+        let has_caught_up = |metrics: &openraft::RaftMetrics<_>| {
+            metrics
+                .replication
+                .as_ref()
+                .and_then(|matched| *matched.get(&id)?)
+                >= Some(added)
+        };
+        raft.wait(None)
+            .metrics(has_caught_up, "a new voter catches up")
+            .await
+            .ok()?;
+        Some(())
+    }
+
+    /// Chooses the next leader, preferring a voter that responds. A withdrawn leader cannot reach some
+    /// member, and a transfer to that one would be lost.
+    fn successor(
+        &self,
+        control: &Control,
+        candidates: &[VoterId],
+        voters: &BTreeSet<VoterId>,
+    ) -> Option<VoterId> {
         let responds = |id: &&VoterId| {
             let node = control.member(**id);
             node.is_some_and(|node| !self.replica.responses.is_missing(node))
         };
-        let mut voters = candidates.iter().filter(|id| wanted.contains(id));
-        let successor = voters.find(responds).or(candidates.first());
-        if let Some(successor) = successor.filter(|_| must_hand_over) {
-            raft.trigger().transfer_leader(*successor).await.ok()?;
-            return None;
-        }
-        Some(())
+        let mut preferred = candidates.iter().filter(|id| voters.contains(id));
+        preferred.find(responds).or(candidates.first()).copied()
     }
 }
