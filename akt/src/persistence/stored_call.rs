@@ -74,9 +74,41 @@ pub(crate) struct Requester {
     pub(crate) token: u64,
 }
 
-/// The encoded reply to a stored call. Otherwise, whether the handler's changes were committed, and
-/// why there is no reply.
-pub(crate) type Response = Result<Bytes, (bool, String)>;
+/// The encoded reply to a stored call.
+pub(crate) type Response = Result<Bytes, CallFailure>;
+
+/// Why a stored call has no reply.
+pub(crate) enum CallFailure {
+    /// The call had no effect.
+    NotHandled(String),
+    /// The handler's changes were committed.
+    ReplyLost(String),
+}
+
+/// A [`CallFailure`] in the stored calls of `respond`: whether the call was handled, and the reason.
+pub(crate) type StoredFailure = (bool, String);
+
+impl CallFailure {
+    pub(super) fn new(is_handled: bool, reason: String) -> Self {
+        if is_handled {
+            Self::ReplyLost(reason)
+        } else {
+            Self::NotHandled(reason)
+        }
+    }
+
+    #[cfg(feature = "saga")]
+    pub(crate) fn from_stored((is_handled, reason): StoredFailure) -> Self {
+        Self::new(is_handled, reason)
+    }
+
+    pub(crate) fn into_stored(self) -> StoredFailure {
+        match self {
+            Self::NotHandled(reason) => (false, reason),
+            Self::ReplyLost(reason) => (true, reason),
+        }
+    }
+}
 
 impl StoredCall {
     pub(crate) fn new(method: MethodId, body: Bytes) -> Self {
@@ -112,9 +144,10 @@ impl StoredCall {
         Ok(Self::new(call.method, call.body.clone()))
     }
 
-    /// Returns a call of the handler `respond(token: u64, response: Response)`.
+    /// Returns a call of the handler `respond(token: u64, response: Result<Bytes, StoredFailure>)`.
     pub(crate) fn respond(token: u64, response: Response) -> Result<Self, StoreError> {
         static ARGUMENTS: Arguments = Arguments::new(&["token", "response"]);
+        let response = response.map_err(CallFailure::into_stored);
         Self::named("respond", &ARGUMENTS, &(token, response))
     }
 

@@ -29,7 +29,7 @@ use crate::actor::meter::Measure;
 use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::Entity;
-use crate::persistence::stored_call::Response;
+use crate::persistence::stored_call::{CallFailure, StoredFailure};
 use crate::system::{ActorSystem, SystemExt};
 
 const REMINDER: &str = "wake";
@@ -109,11 +109,17 @@ impl<S: Saga> Host<S> {
 
     /// Receives the response to a durable send, or the outcome of a task.
     #[handler]
-    pub fn respond(&mut self, token: u64, response: Response, ctx: &mut Ctx<Self>) {
+    pub fn respond(
+        &mut self,
+        token: u64,
+        response: Result<Bytes, StoredFailure>,
+        ctx: &mut Ctx<Self>,
+    ) {
+        let response = response.map_err(CallFailure::from_stored);
         self.record(token, response.map_err(AttemptError::from), ctx);
     }
 
-    /// Receives a task's final error, which a [`Response`] cannot express.
+    /// Receives a task's final error, which a [`CallFailure`] cannot express.
     #[handler]
     pub fn fail(&mut self, token: u64, reason: String, ctx: &mut Ctx<Self>) {
         self.record(token, Err(AttemptError::Final(reason)), ctx);
@@ -266,7 +272,10 @@ impl<S: Saga> Host<S> {
         pipe.tell(move |me, outcome| match outcome.unwrap_or_else(failed) {
             Err(AttemptError::Final(reason)) => me.fail(token, reason),
             Err(AttemptError::Unknown(reason)) => me.give_up(token, reason),
-            outcome => me.respond(token, outcome.map_err(Into::into)),
+            outcome => {
+                let response = outcome.map_err(CallFailure::from);
+                me.respond(token, response.map_err(CallFailure::into_stored))
+            }
         });
     }
 }

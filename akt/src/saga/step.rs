@@ -21,7 +21,7 @@ use crate::grain::Grains;
 use crate::grain::transaction::Begin;
 use crate::persistence::format::{self, named_call};
 use crate::persistence::store::EntityId;
-use crate::persistence::stored_call::StoredCall;
+use crate::persistence::stored_call::{CallFailure, StoredCall};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, MethodId, Wire, stable_id};
 
@@ -58,22 +58,22 @@ pub(super) enum AttemptError {
     Unknown(String),
 }
 
-// Stored calls of the `respond` handler hold the error as a pair, which must keep its encoding.
-impl From<(bool, String)> for AttemptError {
-    fn from((took_effect, reason): (bool, String)) -> Self {
-        if took_effect {
-            Self::ResultLost(reason)
-        } else {
-            Self::Failed(reason)
+impl From<CallFailure> for AttemptError {
+    fn from(failure: CallFailure) -> Self {
+        match failure {
+            CallFailure::NotHandled(reason) => Self::Failed(reason),
+            CallFailure::ReplyLost(reason) => Self::ResultLost(reason),
         }
     }
 }
 
-impl From<AttemptError> for (bool, String) {
+impl From<AttemptError> for CallFailure {
     fn from(error: AttemptError) -> Self {
         match error {
-            AttemptError::Failed(reason) | AttemptError::Final(reason) => (false, reason),
-            AttemptError::ResultLost(reason) | AttemptError::Unknown(reason) => (true, reason),
+            AttemptError::Failed(reason) | AttemptError::Final(reason) => Self::NotHandled(reason),
+            AttemptError::ResultLost(reason) | AttemptError::Unknown(reason) => {
+                Self::ReplyLost(reason)
+            }
         }
     }
 }

@@ -22,7 +22,7 @@ use crate::base::limits::{
 use crate::persistence::format::REMINDER_PREFIX;
 use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
-use crate::persistence::stored_call::{Callback, ReplyTo, StoredCall};
+use crate::persistence::stored_call::{CallFailure, Callback, ReplyTo, StoredCall};
 use crate::persistence::{FailedCall, expiry};
 use crate::wire::inspect::{Composite, TEXT_BYTES, describe};
 use crate::wire::{AlignedBuffer, EncodeError, MethodId};
@@ -50,7 +50,8 @@ impl Entity {
         state.wakes_successor = true;
         match StoredCall::decode(&record.data).map(|call| call.reply_to) {
             Ok(ReplyTo::Requester(to)) => {
-                let response = self.response_record(state, to, Err((false, reason)));
+                let response =
+                    self.response_record(state, to, Err(CallFailure::NotHandled(reason)));
                 state.pending.delete(record.name);
                 state.pending.put(response);
             }

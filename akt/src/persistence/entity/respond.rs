@@ -10,7 +10,7 @@ use crate::actor::durable::Gate;
 use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::persistence::format;
 use crate::persistence::store::Record;
-use crate::persistence::stored_call::{Requester, Response, StoredCall};
+use crate::persistence::stored_call::{CallFailure, Requester, Response, StoredCall};
 use crate::wire::{AlignedBuffer, EncodeError};
 
 impl Entity {
@@ -29,13 +29,14 @@ impl Entity {
         to: Requester,
         response: Response,
     ) -> Record {
-        let is_handled = !matches!(response, Err((false, _)));
+        let is_handled = !matches!(response, Err(CallFailure::NotHandled(_)));
         let mut send = |response| {
             let call = StoredCall::respond(to.token, response)?;
             self.send_record(state, to.sender.clone(), call)
         };
         let sent = send(response);
-        let explain = |error: StoreError| send(Err((is_handled, error.to_string())));
+        let explain =
+            |error: StoreError| send(Err(CallFailure::new(is_handled, error.to_string())));
         let Ok(record) = sent.or_else(explain) else {
             unreachable!("invariant: an encoding error is smaller than a record");
         };
@@ -64,13 +65,13 @@ impl ReplySink for Responder {
         encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
     ) {
         let reply = self.entity.system.enter(|| format::encode_with(encode));
-        self.send(reply.map_err(|error| (true, error.to_string())));
+        self.send(reply.map_err(|error| CallFailure::ReplyLost(error.to_string())));
     }
 
     fn fault(self: Box<Self>, fault: AskFault) {
         let is_refusal =
             fault.not_delivered() || matches!(fault, AskFault::Decode(_) | AskFault::Refused(_));
         let is_handled = !is_refusal || self.entity.step() > self.step;
-        self.send(Err((is_handled, fault.to_string())));
+        self.send(Err(CallFailure::new(is_handled, fault.to_string())));
     }
 }
