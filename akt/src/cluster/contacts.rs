@@ -284,7 +284,7 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::cluster::proto::{Observation, Phase};
+    use crate::cluster::proto::{Heartbeat, Observation, Phase};
     use crate::remote::NodeId;
 
     const SECOND: Duration = Duration::from_secs(1);
@@ -315,7 +315,10 @@ mod tests {
                 name: "1".into(),
                 metadata: Arc::default(),
                 phase: Phase::Joining,
-                heartbeat: (1, tick.into()),
+                heartbeat: Heartbeat {
+                    generation: 1,
+                    count: tick.into(),
+                },
                 founding: lower,
                 health: None,
             };

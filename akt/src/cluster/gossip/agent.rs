@@ -16,7 +16,7 @@ use super::Wire;
 use crate::base::is_simulated;
 use crate::base::{limits, time};
 use crate::cluster::member::Metadata;
-use crate::cluster::proto::{Founding, Health, Observation, Phase};
+use crate::cluster::proto::{Founding, Health, Heartbeat, Observation, Phase};
 use crate::remote::NodeId;
 
 /// The prefix of metadata keys.
@@ -284,6 +284,9 @@ fn observation(id: &ChitchatId, state: &NodeState, known: &mut Known) -> Option<
             _ => Founding::Unknown,
         },
         health: state.get(KEY_HEALTH).map(Health::parse),
-        heartbeat: (id.generation_id, state.heartbeat().into()),
+        heartbeat: Heartbeat {
+            generation: id.generation_id,
+            count: state.heartbeat().into(),
+        },
     })
 }

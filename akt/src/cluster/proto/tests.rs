@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Detection, Join, Observation, Phase, Verdict, View};
+use super::{Detection, Heartbeat, Join, Observation, Phase, Verdict, View};
 use crate::cluster::event::MemberEvent;
 use crate::cluster::member::MemberStatus;
 use crate::remote::NodeId;
@@ -92,7 +92,10 @@ impl World {
                 node,
                 name: name(node),
                 phase,
-                heartbeat: (1, if beating { self.beats } else { 1 }),
+                heartbeat: Heartbeat {
+                    generation: 1,
+                    count: if beating { self.beats } else { 1 },
+                },
             })
             .collect();
         self.view.handle_observations(self.now, &observations);

@@ -57,8 +57,13 @@ impl Phase {
     }
 }
 
-/// The gossip generation and heartbeat counter. Increases while the node is running.
-pub(crate) type Heartbeat = (u64, u64);
+/// Increases while the node is running. The generation is compared first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Heartbeat {
+    /// The gossip generation.
+    pub(crate) generation: u64,
+    pub(crate) count: u64,
+}
 
 /// A snapshot of one node's gossiped state.
 #[derive(Debug, Clone)]

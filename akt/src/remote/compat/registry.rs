@@ -71,7 +71,12 @@ impl Protocols {
     pub(crate) fn served(&self) -> Vec<Announced> {
         let known = self.known.read();
         let served = known.iter().filter(|(_, known)| known.served);
-        served.map(|(id, known)| (*id, known.fingerprint)).collect()
+        served
+            .map(|(id, known)| Announced {
+                id: *id,
+                fingerprint: known.fingerprint,
+            })
+            .collect()
     }
 
     /// This node's version of a protocol, if it knows it.

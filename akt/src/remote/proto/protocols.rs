@@ -7,8 +7,14 @@ use std::collections::HashMap;
 
 use crate::{base::limits, remote::proto::handshake::Input};
 
-/// The stable id of a protocol's name, and the fingerprint over all its methods.
-pub(crate) type Announced = (u64, u64);
+/// A protocol that a node serves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Announced {
+    /// The stable ID of its name.
+    pub(crate) id: u64,
+    /// The [`fingerprint`] over all its methods.
+    pub(crate) fingerprint: u64,
+}
 
 /// The id of a method and the fingerprint of its types.
 pub(crate) type Method = (u32, u32);
@@ -28,7 +34,7 @@ pub(crate) fn encode(protocols: &[Announced], out: &mut Vec<u8>) {
         .get(..limits::REMOTE_PROTOCOLS)
         .unwrap_or(protocols);
     put_count(protocols.len(), out);
-    for (id, fingerprint) in protocols {
+    for Announced { id, fingerprint } in protocols {
         out.extend_from_slice(&id.to_le_bytes());
         out.extend_from_slice(&fingerprint.to_le_bytes());
     }
@@ -45,7 +51,12 @@ pub(super) fn read(input: &mut Input<'_>) -> Option<Vec<Announced>> {
         return None;
     }
     (0..count)
-        .map(|_| Some((input.u64()?, input.u64()?)))
+        .map(|_| {
+            Some(Announced {
+                id: input.u64()?,
+                fingerprint: input.u64()?,
+            })
+        })
         .collect()
 }
 
@@ -134,13 +145,14 @@ pub(crate) struct Theirs {
 impl Theirs {
     /// Replaces the protocols after a handshake, since the peer may have restarted.
     pub(crate) fn greeted(&mut self, protocols: Vec<Announced>) {
-        self.served = protocols.into_iter().collect();
+        let protocols = protocols.into_iter();
+        self.served = protocols.map(|it| (it.id, it.fingerprint)).collect();
     }
 
     /// Adds announced protocols. An incarnation serves one version of each, so existing entries are
     /// kept. Nothing is removed, because a queued frame may be older than the handshake.
     pub(crate) fn announced(&mut self, protocols: Vec<Announced>) {
-        for (id, fingerprint) in protocols {
+        for Announced { id, fingerprint } in protocols {
             if self.served.len() >= limits::REMOTE_PROTOCOLS {
                 return;
             }

@@ -225,7 +225,7 @@ fn hello(port: u16) -> Hello {
         format: format_id(),
         node: node(port, 77),
         cluster: "flights".into(),
-        protocols: vec![(1, 2), (3, 4)],
+        protocols: super::protocols::announced([(1, 2), (3, 4)]),
     }
 }
 

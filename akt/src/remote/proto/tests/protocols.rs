@@ -1,7 +1,12 @@
 //! Tests for protocol announcements, fingerprints and mismatch reporting.
 
 use crate::base::limits;
-use crate::remote::proto::protocols::{self, Difference, Found, Theirs};
+use crate::remote::proto::protocols::{self, Announced, Difference, Found, Theirs};
+
+pub(super) fn announced(pairs: impl IntoIterator<Item = (u64, u64)>) -> Vec<Announced> {
+    let protocol = |(id, fingerprint)| Announced { id, fingerprint };
+    pairs.into_iter().map(protocol).collect()
+}
 
 #[test]
 fn lookup_replies_round_trip_and_truncated_ones_are_rejected() {
@@ -30,9 +35,7 @@ fn lookup_replies_round_trip_and_truncated_ones_are_rejected() {
 #[test]
 fn lists_of_protocols_are_bounded() {
     let mut bytes = Vec::new();
-    let list: Vec<_> = (0..limits::REMOTE_PROTOCOLS as u64 + 1)
-        .map(|id| (id, 1))
-        .collect();
+    let list = announced((0..limits::REMOTE_PROTOCOLS as u64 + 1).map(|id| (id, 1)));
     protocols::encode(&list, &mut bytes);
     assert_eq!(
         protocols::decode(&bytes).as_deref(),
@@ -62,7 +65,7 @@ fn the_fingerprint_of_a_protocol_covers_every_method_in_any_order() {
 fn a_difference_is_reported_once_for_each_version() {
     let ours = |id| (id < 3).then_some(id * 10);
     let mut theirs = Theirs::default();
-    theirs.greeted(vec![(1, 10), (2, 99), (7, 1)]);
+    theirs.greeted(announced([(1, 10), (2, 99), (7, 1)]));
     let difference = Difference {
         id: 2,
         ours: 20,
@@ -70,7 +73,7 @@ fn a_difference_is_reported_once_for_each_version() {
     };
     assert_eq!(theirs.differing(ours), [difference]);
     assert_eq!(theirs.differing(ours), []);
-    theirs.announced(vec![(1, 11), (2, 98), (0, 5)]);
+    theirs.announced(announced([(1, 11), (2, 98), (0, 5)]));
     let added = Difference {
         id: 0,
         ours: 0,
@@ -81,13 +84,13 @@ fn a_difference_is_reported_once_for_each_version() {
         [added],
         "what a run said first stays"
     );
-    theirs.greeted(vec![(1, 11), (2, 99)]);
+    theirs.greeted(announced([(1, 11), (2, 99)]));
     let restarted = Difference {
         id: 1,
         ours: 10,
         theirs: 11,
     };
     assert_eq!(theirs.differing(ours), [restarted], "another run");
-    theirs.announced((100..10_000).map(|id| (id, 0)).collect());
+    theirs.announced(announced((100..10_000).map(|id| (id, 0))));
     assert_eq!(theirs.served(), limits::REMOTE_PROTOCOLS);
 }
