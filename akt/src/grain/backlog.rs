@@ -2,24 +2,20 @@
 
 use std::any::Any;
 use std::fmt::Display;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
-
-use bytes::Bytes;
 
 use crate::actor::StoreError;
-use crate::actor::WhenFull;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::cell::services::{Handoff, Owner};
 use crate::actor::reply::unhandled;
-use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StopReason};
-use crate::base::time;
+use crate::actor::{InboundCall, SendFault, StopReason};
 use crate::grain::activation::Parcel;
 use crate::grain::entry::Entry;
 use crate::grain::handoff::AnyEntry;
 use crate::grain::host::Host;
 use crate::grain::spec::Grain;
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
+use crate::wire::AlignedBuffer;
 
 /// Receives what an activation leaves behind.
 pub(super) struct SlotHandoff<G: Grain> {
@@ -139,38 +135,13 @@ pub(super) fn migration_failed(entry: &dyn AnyEntry, error: &dyn Display) {
 }
 
 /// Follows a batch of messages, and requests the next batch when the activation reaches it.
-///
-/// It is an expired call, so it passes through any mailbox and protocol without reaching a handler,
-/// and its sink is called in the activation's own turn.
-pub(super) struct FeedMarker<G: Grain>(Weak<Entry<G>>);
-
-impl<G: Grain> FeedMarker<G> {
-    pub(super) fn call(entry: &Arc<Entry<G>>) -> InboundCall {
-        InboundCall {
-            method: MethodId(0),
-            fingerprint: 0,
-            body: Bytes::new(),
-            form: Encoding::Archived,
-            hops: 0,
-            sink: Some(Box::new(Self(Arc::downgrade(entry)))),
-            deadline: Some(time::now()),
-            when_full: WhenFull::Reject,
-            outsider: crate::actor::Caller::INTERNAL,
-            extras: None,
-        }
-    }
-}
-
-impl<G: Grain> ReplySink for FeedMarker<G> {
-    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {}
-
-    fn fault(self: Box<Self>, _: AskFault) {}
-
-    fn late(self: Box<Self>) {
-        if let Some(entry) = self.0.upgrade()
+pub(super) fn feed_marker<G: Grain>(entry: &Arc<Entry<G>>) -> InboundCall {
+    let entry = Arc::downgrade(entry);
+    InboundCall::marker(move || {
+        if let Some(entry) = entry.upgrade()
             && let Some(host) = entry.host.upgrade()
         {
             host.feed(&entry);
         }
-    }
+    })
 }

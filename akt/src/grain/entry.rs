@@ -26,6 +26,10 @@ use crate::grain::target::GrainTarget;
 use crate::remote::NodeId;
 use crate::wire::KeyBytes;
 
+/// Replaces the generation of an activation that must be killed. A fence never reaches it, and it
+/// shares the field so that the check before each message reads only one.
+const SUPERSEDED: u32 = u32::MAX;
+
 pub(super) struct Entry<G: Grain> {
     pub(super) slot: Slot<Live<G::Protocol>, Parcel<G::Protocol>>,
     pub(super) key: G::Key,
@@ -35,7 +39,7 @@ pub(super) struct Entry<G: Grain> {
     is_strict: bool,
     pub(super) shard: Mutex<Option<Arc<ShardLock>>>,
     current: Mutex<Option<AnyRef>>,
-    /// The fence's generation when the activation was created.
+    /// The fence's generation when the activation was created, 0 if it is strict, or [`SUPERSEDED`].
     pub(super) generation: AtomicU32,
     /// Consecutive activations that ended before handling a message.
     pub(super) failed_starts: AtomicU32,
@@ -114,7 +118,7 @@ impl<G: Grain> Owner for Entry<G> {
     }
 
     fn mark_stale(&self) {
-        self.generation.fetch_sub(1, Ordering::Relaxed);
+        self.generation.store(SUPERSEDED, Ordering::Relaxed);
     }
 
     #[cfg(feature = "persistence")]

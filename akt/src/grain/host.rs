@@ -27,7 +27,7 @@ use crate::base::{is_simulated, limits};
 use crate::cluster::control::Shard;
 use crate::grain::activation::{Fault, Live, Parcel};
 use crate::grain::admission::{Entrance, attach};
-use crate::grain::backlog::{FeedMarker, migration_failed};
+use crate::grain::backlog::{feed_marker, migration_failed};
 use crate::grain::entry::Entry;
 use crate::grain::eviction::{Rules, Tracker};
 use crate::grain::handoff::{AnyEntry, ViewEpoch, resolve};
@@ -495,7 +495,7 @@ impl<G: Grain> Host<G> {
 /// Has [`Host::feed`] called when the activation has handled everything that is now in its mailbox.
 fn mark<G: Grain>(entry: &Arc<Entry<G>>, live: &Live<G::Protocol>) {
     // This fails only if the activation has ended, and then its successor gets a new marker.
-    drop(live.hand_over(Parcel::Call(FeedMarker::call(entry))));
+    drop(live.hand_over(Parcel::Call(feed_marker(entry))));
 }
 
 fn sweep_one<G: Grain>(entry: &Entry<G>) {

@@ -9,7 +9,7 @@ use dashmap::DashMap;
 use futures_util::FutureExt;
 use tokio::sync::watch;
 
-use crate::actor::{AnyRef, InboundCall, SendFault, StopKind};
+use crate::actor::{AnyRef, InboundCall, SendFault};
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
@@ -22,7 +22,7 @@ use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, reject_unknown_kind};
 use crate::grain::spec::{Grain, kind_of};
 use crate::grain::{handoff, keep_alive, named};
-use crate::remote::{InboundGrain, NAMED, NodeId, STOP};
+use crate::remote::{InboundGrain, NAMED, NodeId, requested_stop};
 use crate::system::{ActorSystem, Phase};
 use std::net::SocketAddr;
 
@@ -302,8 +302,7 @@ impl Service {
         if host.is_none() && self.is_foreign(from) {
             // Only the host knows whether the grain's home is a third datacenter.
             call.hops = call.hops.max(FOREIGN_HOPS - 1);
-        } else if call.method == STOP {
-            let how = StopKind::from_code(call.fingerprint);
+        } else if let Some(how) = requested_stop(&call) {
             match &host {
                 Some(host) => host.stop(key, how),
                 None => self.router.stop(kind, key, how),

@@ -202,7 +202,7 @@ impl Journal {
             return encryption.wrap(store).await;
         }
         let marker = EntityId::new(super::format::ENCRYPTION_KIND, Vec::new());
-        if store.due(&marker, 0, 1).await?.is_empty() {
+        if super::listing::first(&*store, &marker, 1).await?.is_empty() {
             return Ok(store);
         }
         let detail = "the store is encrypted; configure `encryption` with its keys";

@@ -35,6 +35,7 @@ pub(crate) mod format;
 pub(crate) mod journal;
 mod key_record;
 mod keyed;
+pub(crate) mod listing;
 mod restore;
 mod source;
 pub mod store;

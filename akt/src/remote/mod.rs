@@ -67,7 +67,9 @@ pub use quic::identity::{Identity, IdentityError};
 pub use refs::actor::{NarrowReference, Reference};
 #[cfg(feature = "cluster")]
 pub(crate) use refs::actor::{read_address, system as reference_system, write_reference};
-pub(crate) use refs::grain::{NAMED, STOP, hash_of, stop_call, unread_path, untyped_reference};
+pub(crate) use refs::grain::{
+    NAMED, hash_of, requested_stop, stop_call, unread_path, untyped_reference,
+};
 pub(crate) use refs::qualified::{QUALIFIED, qualify, unqualify};
 pub use stats::RemoteStats;
 pub use transport::{ParseTransportError, Transport};

@@ -1,8 +1,7 @@
 //! The list of suspended sagas, which each saga updates in the transaction that changes its state.
 //!
-//! The entries are records of one entity per kind, which is never activated. An entry is listed
-//! while it has a due time. A saga cannot delete another entity's record, so it clears the entry,
-//! and an expiry task deletes it later.
+//! There is one [`listing`] per kind. A saga cannot delete another entity's record, so it clears its
+//! entry, and an expiry task deletes it later.
 
 use bytes::Bytes;
 
@@ -12,6 +11,7 @@ use crate::persistence::data::Page;
 use crate::persistence::expiry;
 use crate::persistence::format::SUSPENDED_SAGAS_KIND;
 use crate::persistence::journal::{Journal, bounded, inspectable};
+use crate::persistence::listing;
 use crate::persistence::store::{EntityId, Record, RecordId};
 use crate::system::ActorSystem;
 
@@ -23,18 +23,17 @@ fn owner(kind: &str) -> EntityId {
 
 /// Returns the records that add a saga to the list, or remove it.
 pub(super) fn update(kind: &str, id: &str, is_suspended: bool) -> Vec<Record> {
-    let mut entry = Record {
+    let name = [PREFIX, id.as_bytes()].concat().into();
+    if is_suspended {
+        return vec![listing::entry(owner(kind), name)];
+    }
+    let cleared = Record {
         entity: owner(kind),
-        name: [PREFIX, id.as_bytes()].concat().into(),
-        data: Bytes::new(),
+        name,
+        data: Bytes::from_static(expiry::CLEARED),
         due: None,
     };
-    if !is_suspended {
-        entry.data = Bytes::from_static(expiry::CLEARED);
-        return vec![entry, expiry::suspended_sagas_task(kind, id)];
-    }
-    entry.due = Some(0);
-    vec![entry]
+    vec![cleared, expiry::suspended_sagas_task(kind, id)]
 }
 
 /// Returns the first `limit` IDs, in order.
@@ -45,7 +44,8 @@ pub(crate) async fn suspended(
 ) -> Result<Vec<String>, StoreError> {
     let journal = Journal::of(system);
     let owner = owner(kind);
-    let read = bounded(async { journal.connect().await?.store.due(&owner, 0, limit).await });
+    let read =
+        bounded(async { listing::first(&*journal.connect().await?.store, &owner, limit).await });
     let entries = read.await.map_err(StoreError::unwritten)?;
     Ok(ids(&entries))
 }

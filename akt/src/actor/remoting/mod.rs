@@ -2,6 +2,8 @@
 
 pub(super) mod codec;
 pub(crate) mod loopback;
+#[cfg(feature = "cluster")]
+mod marker;
 pub(super) mod method;
 pub(super) mod name;
 pub(crate) mod transport;

@@ -9,14 +9,14 @@ use tokio::time::Instant;
 use super::host::Hosted;
 use super::target::CHECK;
 use super::{Directory, root};
-use crate::actor::{ActorPath, InboundCall, SendFault, StopKind, WhenFull};
+use crate::actor::{ActorPath, InboundCall, SendFault, WhenFull};
 use crate::base::backoff::Backoff;
 use crate::base::{limits, time};
 use crate::cluster::control::state::Op;
 use crate::dispatch::task;
 use crate::grain::handoff::View;
 use crate::grain::router::refuse_call;
-use crate::remote::{NAMED, NodeId, STOP};
+use crate::remote::{NAMED, NodeId, requested_stop};
 
 /// The age at which a route that is in use is checked in the background.
 const REFRESH: Duration = Duration::from_secs(10);
@@ -128,9 +128,9 @@ impl Directory {
         let Some(actor) = actor else {
             return Err((SendFault::NoSuchActor, call));
         };
-        if call.method == STOP {
+        if let Some(how) = requested_stop(&call) {
             if actor.remote_name().is_some() {
-                actor.stop(StopKind::from_code(call.fingerprint));
+                actor.stop(how);
             }
         } else if call.method == CHECK {
             let mut names = actor
@@ -259,7 +259,7 @@ impl Directory {
     async fn forget_if_stopped(&self, name: &str) {
         let is_stop = |held: &mut VecDeque<(String, InboundCall)>| {
             held.front()
-                .is_some_and(|(path, call)| path == name && call.method == STOP)
+                .is_some_and(|(path, call)| path == name && requested_stop(call).is_some())
         };
         if self.with_held(name, is_stop) == Some(true)
             && let Ok(session) = self.coordinator().sessions.get().await

@@ -25,6 +25,7 @@ use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::unavailable;
+use crate::persistence::listing;
 use crate::persistence::store::{
     Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
     SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome,
@@ -82,12 +83,9 @@ impl Encrypted {
             let mut write = Write::new(entity.clone(), found.epoch, found.sequence);
             let state = Some(format::encode(&self.inner.id())?);
             write.snapshot = Some(Snapshot { state, event: 0 });
-            write.put.push(Record {
-                entity: entity.clone(),
-                name: ENCRYPTION_KIND.into(),
-                data: Bytes::new(),
-                due: Some(0),
-            });
+            write
+                .put
+                .push(listing::entry(entity.clone(), ENCRYPTION_KIND.into()));
             if self.commit(vec![write]).await? == [WriteOutcome::Committed] {
                 return Ok(());
             }

@@ -196,14 +196,20 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
 /// The grain kind that stands for cluster-wide names. The key is the actor's path below `/user`.
 pub(crate) const NAMED: u64 = stable_id("akt.cluster.name");
 
-/// A reserved method that stops a grain or named actor. The fingerprint is the stop kind.
-pub(crate) const STOP: MethodId = MethodId::of("akt.remote.stop");
+/// A reserved method that stops a grain or named actor. It has no types to check, so its stop kind is
+/// sent in the fingerprint field. Only [`stop_call`] and [`requested_stop`] rely on that.
+pub(in crate::remote) const STOP: MethodId = MethodId::of("akt.remote.stop");
 
 pub(crate) fn stop_call(how: StopKind) -> InboundCall {
     let mut call = Way::new(Encoding::Named).into_call();
     call.method = STOP;
     call.fingerprint = how.code();
     call
+}
+
+/// Returns the kind of stop that `call` requests, or `None` if it is not a [`stop_call`].
+pub(crate) fn requested_stop(call: &InboundCall) -> Option<StopKind> {
+    (call.method == STOP).then(|| StopKind::from_code(call.fingerprint))
 }
 
 pub(crate) fn untyped_reference<P: WireProtocol>(
