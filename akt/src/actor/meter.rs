@@ -32,41 +32,17 @@ const SLOTS: usize = 2 * METRIC_SERIES;
 /// 2^64 divided by the golden ratio. Its multiples are evenly spread and have no short period.
 const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// An event that a subsystem counts or times, with one label.
+/// An event that a subsystem counts or times, with one label. Each subsystem declares its own as
+/// associated constants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[allow(dead_code, reason = "most subsystems are optional")]
-pub(crate) enum Measure {
-    ActorFailure,
-    ActorReinstatement,
-    ActorRestart,
-    AdmissionDelay,
-    CallError,
-    CallPostponed,
-    CallRefused,
-    CrdtAntiEntropyRound,
-    CrdtBytesReceived,
-    CrdtQuorumFailure,
-    CrdtRead,
-    CrdtWrite,
-    DeadLetter,
-    GrainActivation,
-    GrainEvictionForLimit,
-    GrainEvictionForMemory,
-    GrainEvictionForPolicy,
-    GrainForward,
-    GrainMove,
-    GrainRebalance,
-    KeyReuse,
-    LeaseLoss,
-    Relocation,
-    Saga,
-    StateMismatch,
-    StoreError,
-    StoreLoad,
-    StoreWrite,
-    TopicDrop,
-    TopicPublish,
-    WorkerBlocked,
+pub(crate) struct Measure(usize);
+
+impl Measure {
+    /// `name` must be unique among the measures. It is not exported.
+    #[allow(clippy::cast_possible_truncation, reason = "a hash")]
+    pub(crate) const fn new(name: &str) -> Self {
+        Self(crate::wire::stable_id(name) as usize)
+    }
 }
 
 /// The series of one system.
@@ -144,9 +120,7 @@ impl Meter {
     }
 
     fn measure(&self, measure: Measure, label: &'static str) -> &Stripe {
-        let (_, series) = self
-            .measures
-            .find(measure as usize, || Some(measure), label);
+        let (_, series) = self.measures.find(measure.0, || Some(measure), label);
         series.stripe()
     }
 

@@ -28,6 +28,7 @@ mod event;
 pub(crate) mod grant;
 mod macro_support;
 mod mailbox;
+mod measures;
 mod message;
 pub(crate) mod meter;
 pub(crate) mod metrics;

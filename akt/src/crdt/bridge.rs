@@ -267,7 +267,7 @@ impl Driver {
 
     fn serve_exchange(&self, from: NodeId, chunk: &[u8]) -> Exchanged {
         let system = self.cluster.system();
-        system.count(Measure::CrdtBytesReceived, "", chunk.len());
+        system.count(Measure::CRDT_BYTES_RECEIVED, "", chunk.len());
         self.with(|core| {
             let mut callers = self.bridges.callers.lock();
             let new = || (Foreign::new(system.random()), time::now());
@@ -338,7 +338,7 @@ impl Driver {
         let reply = reply.ok().filter(|reply| reply.gateway == gateway)?;
         self.cluster
             .system()
-            .count(Measure::CrdtBytesReceived, "", reply.chunk.len());
+            .count(Measure::CRDT_BYTES_RECEIVED, "", reply.chunk.len());
         self.with(|core| {
             core.replica.roster.bytes_sent += sent as u64;
             outgoing.with(|session| {

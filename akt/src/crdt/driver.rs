@@ -225,7 +225,7 @@ impl Driver {
             });
             if !self.is_client {
                 let system = self.cluster.system();
-                system.count(Measure::CrdtAntiEntropyRound, "", 1);
+                system.count(Measure::CRDT_ANTI_ENTROPY_ROUND, "", 1);
             }
         }
     }
@@ -324,7 +324,7 @@ impl Service for Driver {
 
     fn receive(&self, from: NodeId, chunk: &[u8]) -> Option<Vec<u8>> {
         let system = self.cluster.system();
-        system.count(Measure::CrdtBytesReceived, "", chunk.len());
+        system.count(Measure::CRDT_BYTES_RECEIVED, "", chunk.len());
         self.with(|core| {
             if core.links.contains_key(&from) {
                 core.replica.receive(from, chunk);

@@ -13,6 +13,7 @@ mod builder;
 mod driver;
 mod error;
 mod key;
+mod measures;
 mod proto;
 mod replicator;
 mod snapshot;

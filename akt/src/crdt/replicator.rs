@@ -119,7 +119,7 @@ impl Replicator {
                 .update(&core.replica, key.name(), &delta);
             Ok::<_, CrdtError>(result)
         })?;
-        self.reach(Measure::CrdtWrite, Operation::Write, key.name(), level)
+        self.reach(Measure::CRDT_WRITE, Operation::Write, key.name(), level)
             .await?;
         Ok(result)
     }
@@ -151,7 +151,7 @@ impl Replicator {
                 Err(error) => Err(error),
             }
         })?;
-        self.reach(Measure::CrdtWrite, Operation::Write, key.name(), level)
+        self.reach(Measure::CRDT_WRITE, Operation::Write, key.name(), level)
             .await
     }
 
@@ -183,7 +183,7 @@ impl Replicator {
             self.host.refresh();
             self.driver.request(read, self.driver.timeout).await?;
         }
-        self.reach(Measure::CrdtRead, Operation::Read, name, level)
+        self.reach(Measure::CRDT_READ, Operation::Read, name, level)
             .await
     }
 
@@ -228,7 +228,7 @@ impl Replicator {
         .await;
         local
             .and(others)
-            .inspect_err(|_| system.count(Measure::CrdtQuorumFailure, "", 1))
+            .inspect_err(|_| system.count(Measure::CRDT_QUORUM_FAILURE, "", 1))
     }
 
     /// Subscribes to a key's local value, starting with the current one if the key exists.

@@ -277,7 +277,7 @@ impl<G: Grain> Host<G> {
     fn count_refused(&self, calls: usize) {
         if calls > 0 {
             let system = self.router.system();
-            system.count(Measure::CallRefused, kind_of::<G>().text, calls);
+            system.count(Measure::CALL_REFUSED, kind_of::<G>().text, calls);
         }
     }
 }
@@ -333,7 +333,7 @@ impl<G: Grain> Waiter for QueuedGrain<G> {
             && let Remaining::Calls(_) = host.shed(&self.entry, || true, TimeBudget::is_spent)
         {
             let system = host.router.system();
-            system.time(Measure::AdmissionDelay, kind_of::<G>().text, since);
+            system.time(Measure::ADMISSION_DELAY, kind_of::<G>().text, since);
             host.resume(&self.entry, self.claimed, Entrance::Admitted(permit));
         }
     }

@@ -344,7 +344,7 @@ impl<G: Grain> Host<G> {
             entry.is_passivating.store(false, Ordering::Relaxed);
             Live::spawn(self.router.system(), grain, Arc::clone(entry) as _, grant)
         });
-        self.count(Measure::GrainActivation, live.is_ok());
+        self.count(Measure::GRAIN_ACTIVATION, live.is_ok());
         live.map_err(|fault| {
             self.active.fetch_sub(1, Ordering::Relaxed);
             drop(entry.admission.take_permit());
@@ -411,7 +411,7 @@ impl<G: Grain> Host<G> {
 
     /// Handles the end of an activation.
     pub(super) fn ended(&self, entry: &Arc<Entry<G>>) {
-        self.count(Measure::GrainMove, entry.is_moving.load(Ordering::Relaxed));
+        self.count(Measure::GRAIN_MOVE, entry.is_moving.load(Ordering::Relaxed));
         // It may have been stopped before its load.
         drop(entry.admission.take_permit());
         self.resume(entry, None, Entrance::ACCEPTED);

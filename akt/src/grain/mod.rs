@@ -38,6 +38,7 @@ mod host;
 pub(crate) mod inspect;
 mod keep_alive;
 mod kind;
+mod measures;
 pub(crate) mod named;
 mod pace;
 mod proto;

@@ -109,7 +109,7 @@ impl Router {
         match self.remote() {
             Some(remote) if call.hops < limits::GRAIN_HOPS => {
                 remote.forward(owner.addr, kind, key, call)?;
-                self.system().count(Measure::GrainForward, "", 1);
+                self.system().count(Measure::GRAIN_FORWARD, "", 1);
                 Ok(())
             }
             _ => Err((SendFault::GrainMoving, call)),

@@ -23,6 +23,7 @@ pub mod delivery;
 #[doc(hidden)]
 pub mod fn_actor;
 mod gather;
+mod measures;
 pub mod retry;
 pub mod router;
 pub mod throttle;

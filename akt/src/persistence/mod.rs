@@ -36,6 +36,7 @@ pub(crate) mod journal;
 mod key_record;
 mod keyed;
 pub(crate) mod listing;
+mod measures;
 mod restore;
 mod source;
 pub mod store;

@@ -108,7 +108,7 @@ impl RestoreDetector {
             "the store went back in time and lost committed changes, as after a restore or a \
              failover to a lagging replica; reloading the affected entities"
         );
-        system.count(Measure::StoreError, "restore", 1);
+        system.count(Measure::STORE_ERROR, "restore", 1);
     }
 }
 

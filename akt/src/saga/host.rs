@@ -35,6 +35,10 @@ use crate::system::{ActorSystem, SystemExt};
 const REMINDER: &str = "wake";
 const EXPIRY_REMINDER: &str = "expire";
 
+impl Measure {
+    pub(crate) const SAGA: Self = Self::new("saga");
+}
+
 /// Each kind is renamed to its [`Saga::NAME`].
 #[grain(key = String, name = "akt.Saga", idle = "10s", durable)]
 pub struct Host<S: Saga> {
@@ -307,7 +311,7 @@ fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaSt
             return;
         }
         if before == SagaStatus::NotStarted {
-            system.count(Measure::Saga, "started", 1);
+            system.count(Measure::SAGA, "started", 1);
         }
         match &after {
             SagaStatus::NotStarted | SagaStatus::Running(_) | SagaStatus::Compensating(_) => return,
@@ -316,7 +320,7 @@ fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaSt
             }
             _ => {}
         }
-        system.count(Measure::Saga, after.name(), 1);
+        system.count(Measure::SAGA, after.name(), 1);
     };
     Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
 }

@@ -175,7 +175,7 @@ impl Owner for Core {
 
     fn blocked(&self, address: usize, worker: usize, since: Duration) {
         if let Some(meter) = self.metering.meter() {
-            meter.count(Measure::WorkerBlocked, "", 1);
+            meter.count(Measure::WORKER_BLOCKED, "", 1);
         }
         self.handler_blocks(address, worker, since);
     }
@@ -184,7 +184,7 @@ impl Owner for Core {
 impl Services for Core {
     fn dead_letter(&self, letter: DeadLetter) {
         if let Some(meter) = self.metering.meter() {
-            meter.count(Measure::DeadLetter, letter.reason.label(), 1);
+            meter.count(Measure::DEAD_LETTER, letter.reason.label(), 1);
         }
         self.dead_letter_sink.post(letter);
     }

@@ -16,6 +16,7 @@ mod eviction;
 mod extensions;
 mod handle;
 mod inspect;
+mod measures;
 mod metering;
 mod names;
 mod roots;

@@ -124,18 +124,18 @@ const ACTORS: &[Definition] = metrics! {
         => |s| single(s.stats.passivated as f64);
     Counter akt_actor_failures_total(kind)
         "Panics and other failures, whether or not a restart followed."
-        => |s| s.count_by_kind(Measure::ActorFailure);
+        => |s| s.count_by_kind(Measure::ACTOR_FAILURE);
     Counter akt_actor_restarts_total(kind) "Restarts."
-        => |s| s.count_by_kind(Measure::ActorRestart);
+        => |s| s.count_by_kind(Measure::ACTOR_RESTART);
     Counter akt_actor_reinstatements_total(kind) "Suspended actors that were reinstated."
-        => |s| s.count_by_kind(Measure::ActorReinstatement);
+        => |s| s.count_by_kind(Measure::ACTOR_REINSTATEMENT);
     Counter akt_dead_letters_total(reason) "Messages that reached no handler."
-        => |s| s.counts(Measure::DeadLetter, DeadLetterReason::ALL.map(DeadLetterReason::label));
+        => |s| s.counts(Measure::DEAD_LETTER, DeadLetterReason::ALL.map(DeadLetterReason::label));
     Gauge akt_workers() "Workers of the default dispatcher."
         => |s| single(s.system.workers() as f64);
     Counter akt_workers_blocked_total()
         "Handlers that the watchdog reported for blocking a worker."
-        => |s| s.count(Measure::WorkerBlocked);
+        => |s| s.count(Measure::WORKER_BLOCKED);
     Gauge akt_timers() "Pending timers and timeouts."
         => |s| single(s.stats.alarms as f64);
     Gauge akt_schedules() "Active schedules."
@@ -147,10 +147,10 @@ const ACTORS: &[Definition] = metrics! {
         => |s| single(s.stats.uptime.as_secs_f64());
     Counter akt_topic_published_total()
         "Messages published on this node, to local and cluster topics."
-        => |s| s.count(Measure::TopicPublish);
+        => |s| s.count(Measure::TOPIC_PUBLISH);
     Counter akt_topic_dropped_total()
         "Copies of published messages that were dropped for a subscriber or node."
-        => |s| s.count(Measure::TopicDrop);
+        => |s| s.count(Measure::TOPIC_DROP);
 };
 
 #[cfg(feature = "remote")]
@@ -208,16 +208,16 @@ const CLUSTER: &[Definition] = metrics! {
         => |s| s.exposed(|stats: ClusterStats| stats.has_disk_failed.into());
     Counter akt_cluster_leases_lost_total()
         "Times that this node lost its lease and stopped its strict grains and cluster-wide actors."
-        => |s| s.count(Measure::LeaseLoss);
+        => |s| s.count(Measure::LEASE_LOSS);
     Counter akt_cluster_relocations_total(outcome)
         "Attempts by this leader to restart a cluster-wide actor on another node, ok or failed."
-        => |s| s.counts(Measure::Relocation, ["ok", "failed"]);
+        => |s| s.counts(Measure::RELOCATION, ["ok", "failed"]);
     Gauge akt_grains(kind) "Active grains."
         => |s| labeled(grains(s).into_iter().map(|(kind, count)| (kind, count as f64)));
     Counter akt_grain_activations_total(kind) "Grains activated."
-        => |s| s.counts(Measure::GrainActivation, grains(s).into_keys());
+        => |s| s.counts(Measure::GRAIN_ACTIVATION, grains(s).into_keys());
     Counter akt_grain_moves_total(kind) "Grains that stopped here to move to another node."
-        => |s| s.counts(Measure::GrainMove, grains(s).into_keys());
+        => |s| s.counts(Measure::GRAIN_MOVE, grains(s).into_keys());
     Counter akt_grain_evictions_total(kind, reason)
         "Grains evicted because of `max_active`, `memory` or the system's `policy`."
         => evictions;
@@ -226,10 +226,10 @@ const CLUSTER: &[Definition] = metrics! {
         => |s| labeled(Grains::of(s.system).map(|grains| ("", grains.memory_pressure())));
     Histogram akt_grain_rebalance_duration_seconds()
         "Time that this node took to release its grains after a membership change."
-        => |s| s.durations(Measure::GrainRebalance);
+        => |s| s.durations(Measure::GRAIN_REBALANCE);
     Counter akt_grain_forwarded_calls_total()
         "Calls from other nodes that were passed on to the current owner."
-        => |s| s.count(Measure::GrainForward);
+        => |s| s.count(Measure::GRAIN_FORWARD);
     Counter akt_grain_fences_total()
         "Times that this node discarded all of its grains because it was paused, declared down or withdrawn."
         => |s| labeled(Grains::of(s.system).map(|grains| ("", grains.fences().into())));
@@ -239,31 +239,31 @@ const CLUSTER: &[Definition] = metrics! {
 const PERSISTENCE: &[Definition] = metrics! {
     Histogram akt_store_load_duration_seconds(kind)
         "Time to load a durable actor, including queueing and event replay."
-        => |s| s.durations(Measure::StoreLoad);
+        => |s| s.durations(Measure::STORE_LOAD);
     Histogram akt_store_write_duration_seconds(kind)
         "Time to commit one durable actor's changes, including queueing."
-        => |s| s.durations(Measure::StoreWrite);
+        => |s| s.durations(Measure::STORE_WRITE);
     Histogram akt_admission_delay_seconds(kind)
         "Time that a durable grain waited for admission to a saturated store."
-        => |s| s.durations_like(Measure::AdmissionDelay, Measure::StoreLoad);
+        => |s| s.durations_like(Measure::ADMISSION_DELAY, Measure::STORE_LOAD);
     Counter akt_admission_refusals_total(kind)
         "Calls to durable grains that were refused because they could not meet their deadline."
-        => |s| s.count_by_kind(Measure::CallRefused);
+        => |s| s.count_by_kind(Measure::CALL_REFUSED);
     Counter akt_state_mismatches_total(outcome)
         "Stored states of another release: unknown fields dropped, and snapshots replayed or loaded with defaults."
-        => |s| s.counts(Measure::StateMismatch, ["dropped", "replayed", "defaulted"]);
+        => |s| s.counts(Measure::STATE_MISMATCH, ["dropped", "replayed", "defaulted"]);
     Counter akt_idempotency_keys_reused_total(kind)
         "Calls that reused an idempotency key with other arguments."
-        => |s| s.count_by_kind(Measure::KeyReuse);
+        => |s| s.count_by_kind(Measure::KEY_REUSE);
     Counter akt_durable_call_errors_total(kind)
         "Reminders and durable sends whose handler returned an error."
-        => |s| s.count_by_kind(Measure::CallError);
+        => |s| s.count_by_kind(Measure::CALL_ERROR);
     Counter akt_durable_calls_postponed_total(kind)
         "Reminders and durable sends that were postponed, because their handler panicked or could not be called."
-        => |s| s.count_by_kind(Measure::CallPostponed);
+        => |s| s.count_by_kind(Measure::CALL_POSTPONED);
     Counter akt_store_errors_total(operation)
         "Failed loads and writes, and skipped snapshots. A conflict is a write by a superseded activation, and a restore is a store that went back in time."
-        => |s| s.counts(Measure::StoreError, ["load", "write", "conflict", "snapshot", "restore"]);
+        => |s| s.counts(Measure::STORE_ERROR, ["load", "write", "conflict", "snapshot", "restore"]);
 };
 
 #[cfg(all(feature = "cluster", feature = "persistence"))]
@@ -279,7 +279,7 @@ const BACKLOG: &[Definition] = metrics! {
 #[cfg(feature = "saga")]
 const SAGA: &[Definition] = metrics! {
     Counter akt_sagas_total(event) "Sagas that started, ended or were suspended."
-        => |s| s.counts(Measure::Saga, ["started", "completed", "compensated", "suspended", "abandoned"]);
+        => |s| s.counts(Measure::SAGA, ["started", "completed", "compensated", "suspended", "abandoned"]);
     Gauge akt_sagas_suspended() "Sagas that wait for an operator, of the kinds that this node hosts."
         => suspended_sagas;
 };
@@ -329,19 +329,19 @@ const CRDT: &[Definition] = metrics! {
     Gauge akt_crdt_diverged_keys() "Shared keys that cannot be merged with another datacenter's copy."
         => |s| s.exposed(|stats: ReplicatorStats| stats.diverged as u64);
     Counter akt_crdt_reads_total(scope) "Reads, local or coordinated with other replicas."
-        => |s| s.counts(Measure::CrdtRead, ["local", "coordinated"]);
+        => |s| s.counts(Measure::CRDT_READ, ["local", "coordinated"]);
     Counter akt_crdt_writes_total(scope)
         "Updates and deletions, local or coordinated with other replicas."
-        => |s| s.counts(Measure::CrdtWrite, ["local", "coordinated"]);
+        => |s| s.counts(Measure::CRDT_WRITE, ["local", "coordinated"]);
     Counter akt_crdt_quorum_failures_total()
         "Coordinated reads and writes that did not reach enough replicas."
-        => |s| s.count(Measure::CrdtQuorumFailure);
+        => |s| s.count(Measure::CRDT_QUORUM_FAILURE);
     Counter akt_crdt_anti_entropy_rounds_total() "Anti-entropy rounds started."
-        => |s| s.count(Measure::CrdtAntiEntropyRound);
+        => |s| s.count(Measure::CRDT_ANTI_ENTROPY_ROUND);
     Counter akt_crdt_sent_bytes_total() "Bytes sent to other replicas."
         => |s| s.exposed(|stats: ReplicatorStats| stats.bytes_sent);
     Counter akt_crdt_received_bytes_total() "Bytes received from other replicas."
-        => |s| s.count(Measure::CrdtBytesReceived);
+        => |s| s.count(Measure::CRDT_BYTES_RECEIVED);
     Counter akt_crdt_dropped_total()
         "Protocol messages that were malformed or did not fit a queue."
         => |s| s.exposed(|stats: ReplicatorStats| stats.dropped);
@@ -454,9 +454,9 @@ fn grains(scrape: &Scrape<'_>) -> std::collections::BTreeMap<&'static str, usize
 fn evictions(scrape: &Scrape<'_>) -> Rows {
     let mut rows = Rows::new();
     for (reason, measure) in [
-        ("max_active", Measure::GrainEvictionForLimit),
-        ("memory", Measure::GrainEvictionForMemory),
-        ("policy", Measure::GrainEvictionForPolicy),
+        ("max_active", Measure::GRAIN_EVICTION_FOR_LIMIT),
+        ("memory", Measure::GRAIN_EVICTION_FOR_MEMORY),
+        ("policy", Measure::GRAIN_EVICTION_FOR_POLICY),
     ] {
         for ([kind, _], count) in scrape.counts(measure, grains(scrape).into_keys()) {
             rows.push(([kind, reason.into()], count));

@@ -38,7 +38,7 @@ impl Turn {
             Decision::Wait => self.put_back(message, origin),
             Decision::Refuse => {
                 self.release_permit(origin.permit);
-                self.base().count(Measure::CallRefused);
+                self.base().count(Measure::CALL_REFUSED);
                 refuse_overloaded(message);
             }
         }

@@ -343,7 +343,7 @@ impl Base {
             .restarts
             .fetch_add(1, Ordering::Relaxed);
         self.services().tally(self.uid, Tally::Restarted);
-        self.count(Measure::ActorRestart);
+        self.count(Measure::ACTOR_RESTART);
     }
 
     /// How often the actor was restarted.
@@ -359,7 +359,7 @@ impl Base {
             .failures
             .fetch_add(1, Ordering::Relaxed);
         self.services().tally(self.uid, Tally::Failed);
-        self.count(Measure::ActorFailure);
+        self.count(Measure::ACTOR_FAILURE);
     }
 
     /// How often the actor has failed.

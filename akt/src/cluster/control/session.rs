@@ -22,6 +22,10 @@ const BATCH_BYTES: usize = 128 * 1024;
 /// How long a call waits for a new lease after the previous one has expired.
 const REOPEN_WAIT: Duration = Duration::from_secs(1);
 
+impl Measure {
+    pub(crate) const LEASE_LOSS: Self = Self::new("lease_loss");
+}
+
 type Queued = (Op, Box<dyn FnOnce(Outcome) + Send>);
 
 /// One generation of this node's lease.
@@ -113,7 +117,7 @@ impl Sessions {
             tracing::warn!(
                 "lease lost; stopping strict grains and cluster-wide actors on this node"
             );
-            self.control.system.count(Measure::LeaseLoss, "", 1);
+            self.control.system.count(Measure::LEASE_LOSS, "", 1);
             lost();
             // The lease is revoked, so the other nodes need not wait for it to expire.
             if has_withdrawn {

@@ -39,9 +39,9 @@ enum Reason {
 impl Reason {
     fn measure(self) -> Measure {
         match self {
-            Self::MaxActive => Measure::GrainEvictionForLimit,
-            Self::Memory => Measure::GrainEvictionForMemory,
-            Self::Policy => Measure::GrainEvictionForPolicy,
+            Self::MaxActive => Measure::GRAIN_EVICTION_FOR_LIMIT,
+            Self::Memory => Measure::GRAIN_EVICTION_FOR_MEMORY,
+            Self::Policy => Measure::GRAIN_EVICTION_FOR_POLICY,
         }
     }
 

@@ -65,7 +65,7 @@ struct Rebalance<'a>(&'a Coordinator, Instant);
 impl Drop for Rebalance<'_> {
     fn drop(&mut self) {
         let system = self.0.cluster.system();
-        system.time(Measure::GrainRebalance, "", self.1);
+        system.time(Measure::GRAIN_REBALANCE, "", self.1);
     }
 }
 

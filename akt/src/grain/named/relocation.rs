@@ -93,7 +93,7 @@ async fn find_host(
         let placed = directory.place(nodes, request).await;
         let outcome = if placed.is_ok() { "ok" } else { "failed" };
         let system = directory.coordinator().cluster.system();
-        system.count(Measure::Relocation, outcome, 1);
+        system.count(Measure::RELOCATION, outcome, 1);
         let Err(error) = placed else {
             return;
         };

@@ -124,9 +124,9 @@ impl<M: Clone + Send + 'static> Topic<M> {
     /// Counts a message, and the other nodes for which it was dropped.
     pub(crate) fn count_published(&self, dropped: usize) {
         self.inner.published.fetch_add(1, Ordering::Relaxed);
-        self.system.count(Measure::TopicPublish, "", 1);
+        self.system.count(Measure::TOPIC_PUBLISH, "", 1);
         if dropped > 0 {
-            self.system.count(Measure::TopicDrop, "", dropped);
+            self.system.count(Measure::TOPIC_DROP, "", dropped);
             self.inner
                 .dropped
                 .fetch_add(dropped as u64, Ordering::Relaxed);
@@ -200,7 +200,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
     #[cold]
     fn missed(&self, subscriber: &Subscriber<M>, fault: &SendFault) {
         subscriber.count_dropped();
-        self.system.count(Measure::TopicDrop, "", 1);
+        self.system.count(Measure::TOPIC_DROP, "", 1);
         self.inner.dropped.fetch_add(1, Ordering::Relaxed);
         let reason = match fault {
             SendFault::MailboxFull => DeadLetterReason::MailboxFull,

@@ -141,7 +141,7 @@ impl Entity {
 
 impl Waiter for Entity {
     fn admit(self: Arc<Self>, permit: Permit, since: Instant) {
-        self.time(Measure::AdmissionDelay, since);
+        self.time(Measure::ADMISSION_DELAY, since);
         self.end_wait(Progress::Granted(permit));
     }
 

@@ -116,7 +116,7 @@ impl Entity {
                     if result.is_ok() {
                         permit.succeed(Operation::Write);
                     }
-                    self.time(Measure::StoreWrite, start);
+                    self.time(Measure::STORE_WRITE, start);
                     self.written(result, last_step);
                     has_written = true;
                 }
@@ -379,9 +379,9 @@ impl Entity {
             let error = self.named(&error);
             if error.kind() == StoreErrorKind::Superseded {
                 tracing::warn!(%error, "dropping a superseded activation");
-                self.system.count(Measure::StoreError, "conflict", 1);
+                self.system.count(Measure::STORE_ERROR, "conflict", 1);
             } else {
-                self.system.count(Measure::StoreError, "write", 1);
+                self.system.count(Measure::STORE_ERROR, "write", 1);
             }
             self.state.lock().failure = Some((error, last_step));
             return self.actor.wake();

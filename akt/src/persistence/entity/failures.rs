@@ -80,7 +80,7 @@ impl Entity {
             "postponing a reminder or durable send"
         );
         self.system
-            .count(Measure::CallPostponed, self.actor.type_name(), 1);
+            .count(Measure::CALL_POSTPONED, self.actor.type_name(), 1);
         record.due = Some(self.now() + millis(delay));
         record
     }
@@ -198,7 +198,7 @@ impl ReplySink for ErrorSink {
                     error = %failure.text,
                     "a reminder or durable send returned an error"
                 );
-                system.count(Measure::CallError, kind, 1);
+                system.count(Measure::CALL_ERROR, kind, 1);
             }
         };
         entity.hold(step, Output::Run(Box::new(report)));

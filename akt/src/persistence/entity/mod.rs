@@ -450,7 +450,7 @@ impl Entity {
     /// interval later, and no event is deleted until one succeeds.
     fn skip_snapshot(&self, event: u64, error: &StoreError) {
         tracing::warn!(entity = %self.path(), event, %error, "skipping a snapshot");
-        self.system.count(Measure::StoreError, "snapshot", 1);
+        self.system.count(Measure::STORE_ERROR, "snapshot", 1);
         self.state.lock().snapshot_event = event;
     }
 
@@ -492,9 +492,9 @@ impl Gate for Entity {
         Box::pin(async move {
             let start = time::now();
             let loaded = self.load(fields).await;
-            self.time(Measure::StoreLoad, start);
+            self.time(Measure::STORE_LOAD, start);
             loaded.map_err(|error| {
-                self.system.count(Measure::StoreError, "load", 1);
+                self.system.count(Measure::STORE_ERROR, "load", 1);
                 let error = self.named(&error).unwritten();
                 self.state.lock().failure = Some((error.clone(), 0));
                 error

@@ -144,7 +144,7 @@ impl Entity {
     }
 
     fn note_mismatch(&self, outcome: &'static str, count: usize) {
-        self.system.count(Measure::StateMismatch, outcome, count);
+        self.system.count(Measure::STATE_MISMATCH, outcome, count);
     }
 }
 

@@ -429,7 +429,7 @@ impl Turn {
         }
         let base = self.base();
         base.suspended.store(false, Ordering::Release);
-        base.count(Measure::ActorReinstatement);
+        base.count(Measure::ACTOR_REINSTATEMENT);
         base.event(|path, uid| Lifecycle::Reinstated { path, uid });
         self.touch_idle();
         let Some(extras) = self.extras_if_any() else {

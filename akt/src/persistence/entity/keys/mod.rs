@@ -181,7 +181,7 @@ impl Entity {
     fn key_reused(&self, key: &Key, checks_arguments: bool) -> Result<(), StoreError> {
         let method = key.handler.name;
         self.system
-            .count(Measure::KeyReuse, self.actor.type_name(), 1);
+            .count(Measure::KEY_REUSE, self.actor.type_name(), 1);
         if checks_arguments || self.options.check_arguments {
             let detail = format!("`{method}` has already handled this key");
             return Err(self.named(&StoreError::new(StoreErrorKind::KeyReused, detail)));
