@@ -168,8 +168,10 @@ impl<A: Actor> VTableOf<A> {
 }
 
 impl CellVTable {
+    #[inline]
     pub(super) fn is_durable(&self) -> bool {
-        self.durable.is_some()
+        // Only the persistence layer can create a `Durability`, so other builds omit these paths.
+        cfg!(feature = "persistence") && self.durable.is_some()
     }
 
     #[cfg_attr(not(debug_assertions), inline(always))]

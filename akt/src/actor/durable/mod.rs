@@ -3,6 +3,9 @@
 //! A durable actor runs in *steps*: one handler, hook or callback each, numbered from 1. A step
 //! either commits or rolls back as a whole. Its replies and messages are held by the activation's
 //! [`Gate`] until the store has confirmed that step and all earlier ones.
+//!
+//! The module exists without the `persistence` feature, because public errors and the code that is
+//! generated for every actor name its types. No actor is durable then, and no step has a ticket.
 
 #![cfg_attr(not(feature = "persistence"), allow(dead_code))]
 
