@@ -44,9 +44,9 @@ pub use crate::wire::{
     CodedResolver, DecodeError, Directly, FieldWriter, GrainKey, HashKey, Json, KeyError,
     KeyFields, KeyReader, KeyWriter, Lends, Lent, MessageCodec, Method, MethodId, NamedError,
     NamedReader, NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Protobuf,
-    Schema, SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire,
-    assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of, put_coded,
-    resolve_coded, serialize_coded, stable_id, stored_part_of, take_coded, text,
+    RequiresSchema, Schema, SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter,
+    ViaCodec, Wire, assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of,
+    put_coded, resolve_coded, serialize_coded, stable_id, stored_part_of, take_coded, text,
 };
 #[cfg(not(feature = "cluster"))]
 pub use no_grain::{Grain, GrainReference, GrainSpec};

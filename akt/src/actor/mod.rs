@@ -103,9 +103,9 @@ pub(crate) use stream::Values;
 pub use stream::{StreamClosed, StreamError, StreamSender, Streaming, TrySendError};
 pub use traits::{Actor, ActorSpec, Handles, HookError, HookEvent, HookResult, Protocol, TypedRef};
 
-// The name in 0.1.0 and 0.1.1.
+// The name in 0.1.0 and 0.1.1. With a renamed re-export, rustc would show it in errors.
 #[doc(hidden)]
-pub use remoting::codec::RequiresSerializable as TravelsBetweenNodes;
+pub type TravelsBetweenNodes<R, T> = RequiresSerializable<R, T>;
 
 // Support for generated code.
 #[doc(hidden)]

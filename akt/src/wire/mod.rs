@@ -52,7 +52,7 @@ pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWrit
 #[cfg(feature = "persistence")]
 pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
 pub(crate) use schema::WireType;
-pub use schema::{FieldWriter, Schema, SchemaWriter, Travels, VariantWriter};
+pub use schema::{FieldWriter, RequiresSchema, Schema, SchemaWriter, VariantWriter};
 pub use times::UnixTime;
 pub use view::{Archived, ReadInPlace, View};
 
@@ -78,3 +78,7 @@ pub use self::{
 // Names from version 0.1.0.
 #[doc(hidden)]
 pub use self::Encoding as Form;
+
+// The name in 0.1.0 and 0.1.1. With a renamed re-export, rustc would show it in errors.
+#[doc(hidden)]
+pub type Travels<T> = RequiresSchema<T>;

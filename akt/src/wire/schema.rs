@@ -80,7 +80,7 @@ pub trait Schema:
 /// Asserts that `T` is serializable. Generated code uses it once per field, so that the error
 /// points at the user's type.
 #[derive(Debug)]
-pub struct Travels<T: Schema>(core::marker::PhantomData<fn() -> T>);
+pub struct RequiresSchema<T: Schema>(core::marker::PhantomData<fn() -> T>);
 
 /// The kinds of description entries. The discriminants are part of every fingerprint and must never
 /// change.

@@ -88,7 +88,7 @@ fn field_checks(model: &Message, valid: bool) -> TokenStream {
         let (declared, _, clause) = generics::split(&parameters::described(model));
         let checks = fields.iter().map(|(conditions, field)| {
             let ty = &field.described_ty;
-            let checks = around(quote!(#akt::Travels), &TokenStream::new(), ty);
+            let checks = around(quote!(#akt::RequiresSchema), &TokenStream::new(), ty);
             (ty.clone(), quote!(#conditions #checks))
         });
         let is_generic = !model.generics.params.is_empty();

@@ -124,8 +124,8 @@ where
 }
 const _: () = {
     struct __Inner<T: ::core::marker::Send + 'static>(
-        ::akt::__private::Travels<u32>,
-        ::akt::__private::Travels<
+        ::akt::__private::RequiresSchema<u32>,
+        ::akt::__private::RequiresSchema<
             <T as ::akt::__private::ViaCodec<::akt::__private::Json>>::Sent,
         >,
     )

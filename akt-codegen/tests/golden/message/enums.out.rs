@@ -1,8 +1,8 @@
 const __ShapeTravels: ::core::primitive::bool = {
     struct __Plain(
-        ::akt::__private::Travels<u32>,
+        ::akt::__private::RequiresSchema<u32>,
         #[cfg(feature = "squares")]
-        ::akt::__private::Travels<u32>,
+        ::akt::__private::RequiresSchema<u32>,
     );
     use ::akt::__private::NotTravelling as _;
     let __all = true;
@@ -237,10 +237,10 @@ impl ::akt::__private::Message for Shape {
 }
 #[cfg(unix)]
 const __PlaceTravels: ::core::primitive::bool = {
-    struct __Plain(::akt::__private::Travels<String>);
+    struct __Plain(::akt::__private::RequiresSchema<String>);
     struct __Inner(
         #[cfg(feature = "machines")]
-        ::akt::__private::Travels<
+        ::akt::__private::RequiresSchema<
             <SystemTime as ::akt::__private::StandIn<
                 { ::akt::__private::is_time!(SystemTime) },
             >>::Sent,

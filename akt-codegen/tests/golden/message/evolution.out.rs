@@ -1,11 +1,11 @@
 const __TransferTravels: ::core::primitive::bool = {
     struct __Plain(
-        ::akt::__private::Travels<u64>,
-        ::akt::__private::Travels<u64>,
-        ::akt::__private::Travels<String>,
+        ::akt::__private::RequiresSchema<u64>,
+        ::akt::__private::RequiresSchema<u64>,
+        ::akt::__private::RequiresSchema<String>,
     );
     struct __Inner(
-        ::akt::__private::Travels<
+        ::akt::__private::RequiresSchema<
             <Option<
                 SystemTime,
             > as ::akt::__private::StandIn<
@@ -292,7 +292,10 @@ impl ::akt::__private::Message for Transfer {
     const NAME: &'static ::core::primitive::str = "bank.Transfer";
 }
 const __KindTravels: ::core::primitive::bool = {
-    struct __Plain(::akt::__private::Travels<bool>, ::akt::__private::Travels<u8>);
+    struct __Plain(
+        ::akt::__private::RequiresSchema<bool>,
+        ::akt::__private::RequiresSchema<u8>,
+    );
     use ::akt::__private::NotTravelling as _;
     let __all = true;
     let __all = __all && ::akt::__private::TravelProbe::<bool>::TRAVELS;

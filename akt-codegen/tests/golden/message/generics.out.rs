@@ -1,6 +1,6 @@
 const _: () = {
     struct __Inner<T: Clone, const N: usize>(
-        ::akt::__private::Travels<[T; N]>,
+        ::akt::__private::RequiresSchema<[T; N]>,
     )
     where
         T: Ord + ::akt::__private::Schema;
@@ -139,7 +139,7 @@ where
     );
 }
 const _: () = {
-    struct __Inner<const N: usize>(::akt::__private::Travels<[u8; N]>);
+    struct __Inner<const N: usize>(::akt::__private::RequiresSchema<[u8; N]>);
 };
 struct Code<const N: usize>([u8; N]);
 const _: () = {
@@ -264,9 +264,9 @@ const _: () = {
         V: ::akt::__private::Schema,
         O: ::core::marker::Send + 'static + ::core::marker::Sync,
     >(
-        ::akt::__private::Travels<HashMap<K, Vec<V>>>,
-        ::akt::__private::Travels<BTreeSet<(K, u8)>>,
-        ::akt::__private::Travels<PhantomData<O>>,
+        ::akt::__private::RequiresSchema<HashMap<K, Vec<V>>>,
+        ::akt::__private::RequiresSchema<BTreeSet<(K, u8)>>,
+        ::akt::__private::RequiresSchema<PhantomData<O>>,
     )
     where
         (K, u8): ::akt::__private::OrdKey;

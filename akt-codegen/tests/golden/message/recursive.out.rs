@@ -1,8 +1,8 @@
 const __ExprTravels: ::core::primitive::bool = {
-    struct __Plain(::akt::__private::Travels<i64>);
+    struct __Plain(::akt::__private::RequiresSchema<i64>);
     struct __Inner(
-        ::akt::__private::Travels<Box<Expr>>,
-        ::akt::__private::Travels<Box<Expr>>,
+        ::akt::__private::RequiresSchema<Box<Expr>>,
+        ::akt::__private::RequiresSchema<Box<Expr>>,
     );
     use ::akt::__private::NotTravelling as _;
     let __all = true;

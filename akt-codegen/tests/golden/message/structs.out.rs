@@ -1,6 +1,9 @@
 const __TransferTravels: ::core::primitive::bool = {
-    struct __Plain(::akt::__private::Travels<AccountId>);
-    struct __Inner(#[cfg(feature = "notes")] ::akt::__private::Travels<Option<String>>);
+    struct __Plain(::akt::__private::RequiresSchema<AccountId>);
+    struct __Inner(
+        #[cfg(feature = "notes")]
+        ::akt::__private::RequiresSchema<Option<String>>,
+    );
     use ::akt::__private::NotTravelling as _;
     let __all = true;
     let __all = __all && ::akt::__private::TravelProbe::<AccountId>::TRAVELS;
@@ -188,7 +191,10 @@ impl ::akt::__private::Message for Transfer {
     );
 }
 const __PairTravels: ::core::primitive::bool = {
-    struct __Plain(other::__private::Travels<u64>, other::__private::Travels<[u8; 4]>);
+    struct __Plain(
+        other::__private::RequiresSchema<u64>,
+        other::__private::RequiresSchema<[u8; 4]>,
+    );
     use other::__private::NotTravelling as _;
     let __all = true;
     let __all = __all && other::__private::TravelProbe::<u64>::TRAVELS;
@@ -463,7 +469,7 @@ impl ::akt::__private::Message for Unit {
     );
 }
 const __RowsTravels: ::core::primitive::bool = {
-    struct __Inner(::akt::__private::Travels<Vec<u32>>);
+    struct __Inner(::akt::__private::RequiresSchema<Vec<u32>>);
     use ::akt::__private::NotTravelling as _;
     let __all = true;
     let __all = __all && ::akt::__private::TravelProbe::<Vec<u32>>::TRAVELS;
