@@ -180,11 +180,11 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         let inside = current::is_inside();
         let mut reentrant = false;
         if const { P::MANNERS || P::DECLARED } {
-            let (message, manner) = self.target.manner_of(self.message);
+            let (message, options) = self.target.options_of(self.message);
             self.message = message;
-            reentrant = inside && manner.reentrant;
-            if manner.timeout_ms > 0 && own_deadline.is_none() {
-                ask.ends_after(Duration::from_millis(manner.timeout_ms.into()));
+            reentrant = inside && options.reentrant;
+            if options.timeout_ms > 0 && own_deadline.is_none() {
+                ask.ends_after(Duration::from_millis(options.timeout_ms.into()));
             }
         }
         if cfg!(feature = "persistence")

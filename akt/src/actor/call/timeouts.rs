@@ -52,7 +52,7 @@ impl Timeouts {
     }
 
     /// How the actor treats a call of a method, as far as that is known here.
-    pub(crate) fn manner(&self, method: &str) -> HandlerOptions {
+    pub(crate) fn options(&self, method: &str) -> HandlerOptions {
         let mut all = self.0.iter().flat_map(|all| all.iter());
         let timeout = all.find(|timeout| timeout.name == method);
         HandlerOptions {

@@ -79,7 +79,7 @@ impl<A: Actor> Ctx<A> {
         if work.stashed() >= limit {
             return Err(StashFull(Box::new(message)));
         }
-        // Otherwise, a stranger's call would return from the stash as the actor's own.
+        // Otherwise, an external caller's call would return from the stash as the actor's own.
         let message = if caller.is_internal() {
             message
         } else {

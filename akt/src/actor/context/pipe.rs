@@ -190,9 +190,9 @@ impl<A: Actor> Ctx<A> {
         let target = target.clone();
         // A grain's `ctx.this()` can outlive the activation that created it.
         let asked = target.local().filter(|actor| !actor.is_stopped());
-        let (message, manner) = target.manner_of(message);
+        let (message, options) = target.options_of(message);
         let is_known = asked.is_some();
-        let reentrant = manner.reentrant;
+        let reentrant = options.reentrant;
         let send = move |reply: Reply<T, E>, mut message: P| -> Sent {
             if let Some(slot) = place(&mut message) {
                 *slot = reply;

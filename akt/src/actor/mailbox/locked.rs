@@ -363,8 +363,8 @@ fn passes(message: &dyn AnyMessage) -> bool {
         Some(Signal::Terminated(_)) => false,
         Some(Signal::Timer(_)) => true,
         None => {
-            let manner = message.options();
-            manner.reentrant || manner.states != u64::MAX || message.is_special()
+            let options = message.options();
+            options.reentrant || options.states != u64::MAX || message.is_special()
         }
     }
 }

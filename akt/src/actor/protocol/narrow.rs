@@ -429,7 +429,7 @@ where
 
     fn options_source(&self) -> OptionsSource<'_, C::Messages> {
         if P::MANNERS {
-            OptionsSource::Of(manner_of::<P, C>)
+            OptionsSource::Of(options_of::<P, C>)
         } else {
             OptionsSource::Own
         }
@@ -466,12 +466,12 @@ fn narrowed<P: Implements<C>, C: Contract + ?Sized>(message: P) -> C::Messages {
 }
 
 /// Returns the message and the options of its handler, translating a protocol message to find them.
-fn manner_of<P: Implements<C>, C: Contract + ?Sized>(
+fn options_of<P: Implements<C>, C: Contract + ?Sized>(
     message: C::Messages,
 ) -> (C::Messages, HandlerOptions) {
     let message = widened::<P, C>(message);
-    let manner = message.manner();
-    (narrowed::<P, C>(message), manner)
+    let options = message.manner();
+    (narrowed::<P, C>(message), options)
 }
 
 #[cold]

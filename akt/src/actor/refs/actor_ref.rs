@@ -427,13 +427,13 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Returns the message and the options of its handler, translating a protocol message to find
     /// them.
-    pub(in crate::actor) fn manner_of(&self, message: P) -> (P, HandlerOptions) {
-        let manner = match self.options_source() {
+    pub(in crate::actor) fn options_of(&self, message: P) -> (P, HandlerOptions) {
+        let options = match self.options_source() {
             OptionsSource::Own => message.manner(),
-            OptionsSource::Of(manner_of) => return manner_of(message),
-            OptionsSource::Within(timeouts) => timeouts.manner(message.method()),
+            OptionsSource::Of(options_of) => return options_of(message),
+            OptionsSource::Within(timeouts) => timeouts.options(message.method()),
         };
-        (message, manner)
+        (message, options)
     }
 
     #[inline]

@@ -351,20 +351,20 @@ impl Turn {
 
     /// Returns `true` if a message can be handled now. `place` is its sequence number, or 0 if it
     /// was never deferred.
-    pub(super) fn admits(&mut self, manner: HandlerOptions, place: u64) -> bool {
+    pub(super) fn admits(&mut self, options: HandlerOptions, place: u64) -> bool {
         if self.vtable().takes_all {
             return true;
         }
         let state = self.engine().state;
-        (manner.states >> state) & 1 == 1
-            && (manner.reentrant || !self.is_exclusive())
-            && (!manner.later || !self.waits_for_capacity(place))
-            && (!manner.blocking || self.may_block())
+        (options.states >> state) & 1 == 1
+            && (options.reentrant || !self.is_exclusive())
+            && (!options.later || !self.waits_for_capacity(place))
+            && (!options.blocking || self.may_block())
     }
 
     /// Returns `true` for a non-reentrant message that arrived after a drain began.
-    pub(super) fn is_late(&mut self, manner: HandlerOptions, place: u64) -> bool {
-        place == 0 && !manner.reentrant && self.drains_past()
+    pub(super) fn is_late(&mut self, options: HandlerOptions, place: u64) -> bool {
+        place == 0 && !options.reentrant && self.drains_past()
     }
 
     /// Returns `true` if a deferred-reply message must wait for in-flight capacity, or behind older
@@ -378,11 +378,11 @@ impl Turn {
     pub(super) fn defer_message(
         &mut self,
         message: Box<dyn AnyMessage>,
-        manner: HandlerOptions,
+        options: HandlerOptions,
         origin: Origin,
     ) {
         let state = self.engine().state;
-        let is_late = self.is_late(manner, origin.place);
+        let is_late = self.is_late(options, origin.place);
         let place = origin.place;
         let mut kept = self.keep(message, origin);
         if is_late {
@@ -390,12 +390,12 @@ impl Turn {
             work.late.push(kept);
             return self.publish_waiting();
         }
-        if (manner.states >> state) & 1 == 1 && !manner.reentrant && self.is_exclusive() {
+        if (options.states >> state) & 1 == 1 && !options.reentrant && self.is_exclusive() {
             let work = self.extras().work.get_or_insert_default();
             work.deferred.push(kept);
             return self.publish_waiting();
         }
-        if (manner.states >> state) & 1 == 1 && manner.later && self.waits_for_capacity(place) {
+        if (options.states >> state) & 1 == 1 && options.later && self.waits_for_capacity(place) {
             let work = self.extras().work.get_or_insert_default();
             work.later.push(kept);
             // There may be capacity for the oldest one.
@@ -403,11 +403,11 @@ impl Turn {
             return self.publish_waiting();
         }
         self.release_permit(kept.origin.permit.take());
-        if (manner.states >> state) & 1 == 1 {
+        if (options.states >> state) & 1 == 1 {
             self.keep_for_thread(kept);
             return;
         }
-        let reason = match manner.otherwise {
+        let reason = match options.otherwise {
             WrongStatePolicy::Stash => {
                 let limit = self.stash_limit();
                 let work = self.extras().work.get_or_insert_default();
@@ -426,7 +426,7 @@ impl Turn {
         let method = message.method();
         self.tick_ends(kept.origin.timer);
         let was_asked = refused(AskFault::Rejected(name.into()), || drop(message));
-        if !was_asked || manner.otherwise != WrongStatePolicy::Reject {
+        if !was_asked || options.otherwise != WrongStatePolicy::Reject {
             let base = self.base();
             let letter = DeadLetter::new(base.path(), base.uid, method, reason);
             base.services().dead_letter(letter);
