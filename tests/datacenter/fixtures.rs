@@ -9,6 +9,7 @@ use akt::node::NodeBuilder;
 use akt::prelude::*;
 use akt::remote::{ActorKind, Spawnable};
 use akt_tests::harness::Network;
+pub use akt_tests::support::eventually;
 
 pub const PATIENCE: Duration = Duration::from_secs(60);
 pub const PHRASE: &str = "datacenters";
@@ -160,18 +161,6 @@ pub async fn within<F: IntoFuture>(future: F) -> F::Output {
     tokio::time::timeout(PATIENCE, future)
         .await
         .expect("timed out")
-}
-
-pub async fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool) {
-    let mut ticks = tokio::time::interval(Duration::from_millis(20));
-    let wait = async {
-        while !holds().await {
-            ticks.tick().await;
-        }
-    };
-    tokio::time::timeout(PATIENCE, wait)
-        .await
-        .unwrap_or_else(|_| panic!("timed out waiting for {what}"));
 }
 
 pub async fn until(what: &str, holds: impl Fn() -> bool) {

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use akt::actor::{StreamError, StreamSender, Streaming, TrySendError};
 use akt::testkit::TestKit;
 use akt::wire::{CodecError, MessageCodec};
+use akt_tests::support::until;
 use futures_util::{StreamExt, stream};
 
 use super::*;
@@ -178,16 +179,6 @@ async fn source(
     let local = node.system.spawn(source).name("source").await?;
     let distant = soon(from.remote.lookup::<Source>(node.addr(), "source")).await?;
     Ok((local, sent, distant))
-}
-
-async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let waiting = async {
-        while !holds() {
-            tokio::task::yield_now().await;
-        }
-    };
-    let held = tokio::time::timeout(DEADLINE, waiting).await;
-    held.unwrap_or_else(|_| panic!("in {DEADLINE:?}: {what}"));
 }
 
 #[tokio::test]

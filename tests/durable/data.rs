@@ -11,6 +11,7 @@ use akt::persistence::StoreSource;
 use akt::persistence::data::{DataError, DataStream, StoredEntity};
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{EntityId, Snapshot, Write, WriteOutcome};
+use akt_tests::support::eventually;
 use futures_util::TryStreamExt;
 use serde_json::{Value, json};
 
@@ -110,17 +111,6 @@ async fn overwrite(store: &dyn Store, id: EntityId, change: impl FnOnce(&mut Wri
     assert_eq!(outcomes, [WriteOutcome::Committed]);
 }
 
-/// Repeats `read` until it returns `true`.
-pub async fn eventually(mut read: impl AsyncFnMut() -> bool) {
-    let mut ticks = tokio::time::interval(Duration::from_millis(20));
-    let wait = async {
-        while !read().await {
-            ticks.tick().await;
-        }
-    };
-    tokio::time::timeout(secs(60), wait).await.unwrap();
-}
-
 async fn lists_without_fencing(node: &Node) {
     let lists = node.stored::<List>();
     let keys = (0..300).map(|number| format!("many-{number}"));
@@ -213,13 +203,13 @@ async fn retries_and_drops_a_poison_message(node: &Node) {
         let calls = all(stored.calls()).await;
         calls.iter().any(|call| call.failures >= count)
     };
-    eventually(async || has_failed(1).await).await;
+    eventually("the first failure", async || has_failed(1).await).await;
     let (key, call) = all(node.stored::<List>().calls()).await.remove(0);
     assert_eq!(key, "poisoned");
     assert!(call.is_failing() && call.sent.is_some() && call.method == Some("push"));
     assert_eq!(call.arguments.as_deref(), Some("item: 13"));
     stored.retry_call(call.id).await.unwrap();
-    eventually(async || has_failed(2).await).await;
+    eventually("the second failure", async || has_failed(2).await).await;
     stored.drop_call(call.id).await.unwrap();
     assert_eq!(all(stored.calls()).await, []);
     let again = stored.drop_call(call.id).await;
@@ -289,7 +279,10 @@ async fn encrypted(url: &str) -> Backend {
 async fn expires(backend: &Backend) {
     let kind = GrainKind::<List>::default().expire_after(Duration::from_millis(300));
     let node = backend.builder().grain_kind(kind).start().await.unwrap();
-    eventually(async || all(node.stored::<List>().keys("")).await.is_empty()).await;
+    eventually("the expiry", async || {
+        all(node.stored::<List>().keys("")).await.is_empty()
+    })
+    .await;
     node.shutdown().await;
 }
 
@@ -520,7 +513,10 @@ async fn backlog_metrics_reach_the_end_of_a_large_kind() {
     })
     .await
     .unwrap();
-    eventually(async || metric(&node, "akt_durable_calls_waiting") == 10_500).await;
+    eventually("the backlog metric", async || {
+        metric(&node, "akt_durable_calls_waiting") == 10_500
+    })
+    .await;
 }
 
 #[tokio::test(start_paused = true)]

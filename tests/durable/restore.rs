@@ -1,8 +1,7 @@
 //! A database that is restored under a running node.
 
-use akt_tests::support::Warnings;
+use akt_tests::support::{Warnings, eventually};
 
-use crate::data::eventually;
 use crate::fixtures::*;
 
 const BACK_UP: &str = "CREATE TABLE saved AS SELECT * FROM akt_entities";
@@ -44,7 +43,7 @@ async fn check_reloads(url: &str, execute: impl AsyncFn(&str)) {
 
     // Nothing is written, so only the periodic check can notice.
     execute(RESTORE).await;
-    eventually(async || metric(&node, RESTORES) == 1).await;
+    eventually("the restore metric", async || metric(&node, RESTORES) == 1).await;
     assert_eq!(strict.get().await, Ok(1));
     assert_eq!(changed.items().await, Ok(vec![1]));
     assert_eq!(created.items().await, Ok(vec![]));
@@ -68,12 +67,18 @@ async fn check_reloads(url: &str, execute: impl AsyncFn(&str)) {
     strict.set(3).await.unwrap();
     changed.push(5).await.unwrap();
     changed.stop();
-    eventually(async || node.grains().count_by_kind()["List"] < 3).await;
+    eventually("a discarded activation", async || {
+        node.grains().count_by_kind()["List"] < 3
+    })
+    .await;
     execute(RESTORE).await;
     for _ in 0..5 {
         changed.push(6).await.unwrap();
     }
-    eventually(async || metric(&node, RESTORES) > before).await;
+    eventually("the restore metric", async || {
+        metric(&node, RESTORES) > before
+    })
+    .await;
     assert_eq!(strict.get().await, Ok(1));
     node.shutdown().await;
 }

@@ -105,6 +105,18 @@ pub async fn until(what: &str, condition: impl Fn() -> bool) {
     }
 }
 
+/// Checks `condition` every 20 ms until it holds. Unlike [`until`], this lets virtual time advance.
+pub async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
+    let mut ticks = tokio::time::interval(Duration::from_millis(20));
+    let wait = async {
+        while !condition().await {
+            ticks.tick().await;
+        }
+    };
+    let held = tokio::time::timeout(DEADLINE, wait).await;
+    assert!(held.is_ok(), "timed out waiting for {what}");
+}
+
 /// Runs all ready work without advancing virtual time.
 pub async fn settle() {
     for _ in 0..200 {
