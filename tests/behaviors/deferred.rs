@@ -12,13 +12,13 @@ use akt_tests::support::{
 const SECOND: Duration = Duration::from_secs(1);
 
 #[actor(reentrancy = all)]
-struct Asker {
+struct Requester {
     log: Log,
     gate: GateRef,
 }
 
 #[handlers]
-impl Asker {
+impl Requester {
     #[handler]
     pub fn request(&mut self, number: u32, ctx: &mut Ctx<Self>) {
         let gate = self.gate.clone();
@@ -77,15 +77,15 @@ impl Asker {
 }
 
 /// Returns a requesting actor, the latch of the gate that it asks, and its log.
-async fn asker(system: &ActorSystem) -> (AskerRef, Latch, Log) {
-    asker_with(system, MailboxKind::Unbounded).await
+async fn caller(system: &ActorSystem) -> (RequesterRef, Latch, Log) {
+    caller_with(system, MailboxKind::Unbounded).await
 }
 
-async fn asker_with(system: &ActorSystem, mailbox: MailboxKind) -> (AskerRef, Latch, Log) {
+async fn caller_with(system: &ActorSystem, mailbox: MailboxKind) -> (RequesterRef, Latch, Log) {
     let (latch, log) = (Latch::default(), Log::default());
     let gate = gate(system, &latch).await;
     let own = log.clone();
-    let factory = move || Asker {
+    let factory = move || Requester {
         log: own.clone(),
         gate: gate.clone(),
     };
@@ -96,7 +96,7 @@ async fn asker_with(system: &ActorSystem, mailbox: MailboxKind) -> (AskerRef, La
 #[test]
 fn reply_from_before_restart_is_discarded() {
     on_every_runtime(|system| async move {
-        let (actor, latch, log) = asker(&system).await;
+        let (actor, latch, log) = caller(&system).await;
         soon(actor.request(1)).await.unwrap();
         assert_eq!(soon(actor.panic()).await, Err(AskError::Panicked));
         soon(actor.request(2)).await.unwrap();
@@ -109,7 +109,7 @@ fn reply_from_before_restart_is_discarded() {
 #[test]
 fn a_request_ends_at_the_deadline_that_it_inherits() {
     in_virtual_time(|system| async move {
-        let (actor, _latch, log) = asker(&system).await;
+        let (actor, _latch, log) = caller(&system).await;
         let context = MessageContext::new().within(3 * SECOND);
         let asked = context.scope(async { soon(actor.request(1)).await });
         asked.await.unwrap();
@@ -166,7 +166,7 @@ fn timer_fired_before_restart_does_not_trigger_its_successor() {
 }
 
 /// Returns how many messages the mailbox accepts when the actor has time to dequeue them.
-async fn fill(actor: &AskerRef, most: usize) -> usize {
+async fn fill(actor: &RequesterRef, most: usize) -> usize {
     let mut taken = 0;
     for note in 0..most {
         taken += usize::from(actor.note(note.to_string()).tell().is_ok());
@@ -191,7 +191,7 @@ fn a_bound_is_exact_while_messages_wait_for_an_exclusive_request() {
             (MailboxKind::Fair { capacity: Some(4) }, 4),
         ];
         for (mailbox, capacity) in bounds {
-            let (actor, latch, log) = asker_with(&system, mailbox).await;
+            let (actor, latch, log) = caller_with(&system, mailbox).await;
             for round in 1..=2 {
                 soon(actor.request_exclusively()).await.unwrap();
                 assert_eq!(fill(&actor, 20).await, capacity, "{mailbox:?}");
@@ -211,7 +211,7 @@ fn a_bound_is_exact_while_messages_wait_for_an_exclusive_request() {
 #[test]
 fn messages_that_wait_inside_count_as_waiting() {
     on_every_runtime(|system| async move {
-        let (actor, latch, log) = asker(&system).await;
+        let (actor, latch, log) = caller(&system).await;
         let waiting = || actor.stats().unwrap().mailbox;
         soon(actor.request_exclusively()).await.unwrap();
         for number in 0..5 {
@@ -229,7 +229,7 @@ fn messages_that_wait_inside_count_as_waiting() {
 #[test]
 fn deferred_messages_keep_capacity_across_restart() {
     in_virtual_time(|system| async move {
-        let (actor, _latch, log) = asker_with(&system, MailboxKind::bounded(3)).await;
+        let (actor, _latch, log) = caller_with(&system, MailboxKind::bounded(3)).await;
         soon(actor.request_exclusively()).await.unwrap();
         assert_eq!(fill(&actor, 2).await, 2);
         assert_eq!(soon(actor.panic()).await, Err(AskError::Panicked));
@@ -241,13 +241,13 @@ fn deferred_messages_keep_capacity_across_restart() {
 }
 
 #[test]
-fn a_mailbox_that_drops_the_oldest_keeps_its_bound_behind_an_exclusive_request() {
+fn drop_oldest_mailbox_stays_bounded_during_an_exclusive_request() {
     in_virtual_time(|system| async move {
         let mailbox = MailboxKind::Bounded {
             capacity: 3,
             overflow: Overflow::DropOldest,
         };
-        let (actor, latch, log) = asker_with(&system, mailbox).await;
+        let (actor, latch, log) = caller_with(&system, mailbox).await;
         soon(actor.request_exclusively()).await.unwrap();
         assert_eq!(fill(&actor, 20).await, 20, "it refuses nothing");
         assert_eq!(system.dead_letter_count(), 17);
@@ -263,7 +263,7 @@ fn a_drain_ends_behind_an_exclusive_request_and_handles_nothing_newer() {
     in_virtual_time(|system| async move {
         for capacity in [None, Some(8)] {
             let mailbox = capacity.map_or(MailboxKind::Unbounded, MailboxKind::bounded);
-            let (actor, latch, log) = asker_with(&system, mailbox).await;
+            let (actor, latch, log) = caller_with(&system, mailbox).await;
             let letters = system.dead_letter_count();
             actor.request_exclusively().tell().unwrap();
             actor.note("before".into()).tell().unwrap();
@@ -283,13 +283,13 @@ fn a_drain_ends_behind_an_exclusive_request_and_handles_nothing_newer() {
 }
 
 #[test]
-fn ticks_that_wait_for_an_exclusive_request_are_few_and_can_be_cancelled() {
+fn ticks_behind_an_exclusive_request_are_bounded_and_cancelable() {
     in_virtual_time(|system| async move {
         for (catch_up, ticks) in [
             (MissedTickPolicy::Skip, 1),
             (MissedTickPolicy::Each { max: 3 }, 3),
         ] {
-            let (actor, latch, log) = asker(&system).await;
+            let (actor, latch, log) = caller(&system).await;
             soon(actor.request_exclusively()).await.unwrap();
             soon(actor.tick_every(SECOND, catch_up)).await.unwrap();
             for _ in 0..10 {
@@ -302,7 +302,7 @@ fn ticks_that_wait_for_an_exclusive_request_are_few_and_can_be_cancelled() {
             assert_eq!(log.count("tick"), ticks + 1, "it goes on");
             soon(actor.cancel_tick()).await.unwrap();
         }
-        let (actor, latch, log) = asker(&system).await;
+        let (actor, latch, log) = caller(&system).await;
         for once in [true, false] {
             soon(actor.request_exclusively()).await.unwrap();
             if once {

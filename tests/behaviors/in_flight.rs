@@ -130,7 +130,7 @@ fn messages_waiting_at_in_flight_limit_keep_capacity() {
 }
 
 #[test]
-fn a_restart_and_a_drain_lose_no_message_that_waits_at_the_limit() {
+fn restart_and_drain_keep_messages_waiting_at_the_limit() {
     in_virtual_time(|system| async move {
         let (actor, latch, log) = busy(&system, MailboxKind::Unbounded).await;
         let asks: Vec<_> = (0..5)

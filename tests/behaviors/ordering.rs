@@ -183,7 +183,7 @@ fn drain_at_in_flight_limit_handles_no_newer_messages() {
 }
 
 #[test]
-fn a_callback_of_a_timer_waits_for_an_exclusive_request_as_messages_do() {
+fn timer_callback_waits_for_an_exclusive_request() {
     in_virtual_time(|system| async move {
         let (patient, latch, log) = patient(&system).await;
         let gate = gate(&system, &latch).await;
@@ -311,7 +311,7 @@ fn interval_continues_when_actor_resumes_after_panic() {
 }
 
 #[test]
-fn an_actor_that_fails_while_it_is_to_be_restarted_is_restarted_once() {
+fn failure_during_a_pending_restart_restarts_once() {
     in_virtual_time(|system| async move {
         let (log, latch) = (Log::default(), Latch::default());
         let own = latch.clone();

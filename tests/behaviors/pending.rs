@@ -202,7 +202,7 @@ fn a_full_stash_gives_the_message_back() {
 }
 
 #[test]
-fn the_stash_survives_a_restart_and_goes_to_the_dead_letters_at_the_end() {
+fn stash_survives_restart_and_is_dead_lettered_on_stop() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let factory = {
@@ -437,7 +437,7 @@ fn pipes_end_with_their_actor_and_its_restart() {
 }
 
 #[test]
-fn a_value_that_panics_when_it_is_dropped_does_no_harm_as_an_outcome() {
+fn panic_in_an_outcome_drop_is_contained() {
     #[actor]
     struct Bomber(Log);
 

@@ -156,7 +156,7 @@ fn kind_is_placed_only_on_nodes_that_host_it() {
 }
 
 #[test]
-fn a_tell_that_the_owner_does_not_take_is_a_dead_letter_there() {
+fn refused_tell_is_a_dead_letter_on_the_owner() {
     let owner = Node::start("owner", &[], |grains| {
         grains.register_with::<Rare>(|_| panic!("planned"))
     });
@@ -238,7 +238,7 @@ fn shutdown_hands_the_grains_over() {
 }
 
 #[test]
-fn all_nodes_may_shut_down_at_once_and_none_waits_for_the_others() {
+fn concurrent_shutdown_of_all_nodes_does_not_block() {
     let nodes = three(counters);
     for key in 0..60 {
         nodes[0]

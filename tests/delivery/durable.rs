@@ -399,7 +399,7 @@ impl Tree {
 }
 
 #[test]
-fn a_message_that_cannot_be_stored_is_given_back_and_the_others_go_on() {
+fn unstorable_message_is_returned_without_blocking_others() {
     let file = File::new("unstorable");
     let path = file.0.clone();
     process(|system| async move {

@@ -53,7 +53,7 @@ fn a_confirmation_comes_after_the_handler_and_not_before() {
 }
 
 #[test]
-fn a_consumer_that_panics_and_restarts_gets_the_message_again_before_the_next() {
+fn restarted_consumer_gets_the_failed_message_first() {
     in_virtual_time(|system| async move {
         let plan = Plan::failing(2, 2, true);
         let depot = depot(&system, &plan).await;

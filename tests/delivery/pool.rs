@@ -27,7 +27,7 @@ fn every_job_is_done_once_by_some_worker() {
 }
 
 #[test]
-fn jobs_of_a_worker_that_is_killed_in_the_middle_go_to_others() {
+fn killed_worker_jobs_are_reassigned() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
         let (stuck, free) = (Plan::waiting(&latch), Plan::new());

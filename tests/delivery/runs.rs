@@ -19,7 +19,7 @@ async fn run(system: &ActorSystem, depot: &DepotRef) -> Producer<Parcel> {
 }
 
 #[test]
-fn a_run_that_follows_at_once_outlives_the_goodbye_of_the_one_before() {
+fn new_incarnation_survives_the_goodbye_of_the_old() {
     on_every_runtime(|system| async move {
         let plan = Plan::new();
         let depot = depot(&system, &plan).await;

@@ -385,23 +385,23 @@ fn runtime_shutdown_terminates_actors_and_fails_outside_asks() {
     akt_tests::support::quiet_planned_panics();
     for runtime in [one_thread(), threads(1), threads(2)] {
         let island = runtime.block_on(castaways());
-        let asker = |actor: &PlainRef| {
+        let caller = |actor: &PlainRef| {
             let ask = actor.count().into_future();
             thread(move || outside(ask))
         };
         // The single-threaded runtime is not running, so these messages stay queued.
         let before: Vec<_> = [&island.suspended, &island.sleeping]
             .into_iter()
-            .map(asker)
+            .map(caller)
             .collect();
-        let queued = asker(&island.queued);
+        let queued = caller(&island.queued);
         let stopped = {
             let idle = island.idle.clone();
             thread(move || outside(idle.stopped()))
         };
         drop(runtime);
-        for asker in before {
-            assert_eq!(asker.join().unwrap(), Err(AskError::Stopped));
+        for caller in before {
+            assert_eq!(caller.join().unwrap(), Err(AskError::Stopped));
         }
         let answer = queued.join().unwrap();
         assert!(
@@ -411,7 +411,7 @@ fn runtime_shutdown_terminates_actors_and_fails_outside_asks() {
         assert_eq!(stopped.join().unwrap().reason, StopReason::Killed);
         for actor in [&island.idle, &island.queued, &island.child] {
             assert!(actor.is_stopped());
-            assert_eq!(asker(actor).join().unwrap(), Err(AskError::Stopped));
+            assert_eq!(caller(actor).join().unwrap(), Err(AskError::Stopped));
             actor.count().tell().unwrap_err();
         }
         let mut dropped = island.log.all();

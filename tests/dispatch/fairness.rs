@@ -149,7 +149,7 @@ fn work_scheduled_by_handler_does_not_wait_for_resumed_caller() {
             system.spawn(Member).await.unwrap(),
             system.spawn(Member).await.unwrap(),
         );
-        let asker = task(async move {
+        let caller = task(async move {
             for _ in 0..2_000 {
                 let flag = Arc::new(AtomicBool::new(false));
                 let raised = Arc::clone(&flag);
@@ -162,7 +162,7 @@ fn work_scheduled_by_handler_does_not_wait_for_resumed_caller() {
                 }
             }
         });
-        soon(asker).await;
+        soon(caller).await;
         soon(system.shutdown()).await;
     });
 }

@@ -183,8 +183,8 @@ fn a_caller_runs_an_inline_handler_of_an_idle_actor() {
             }
         });
         soon(asks).await;
-        let (asker, other) = (spawn(&system).await, spawn(&system).await);
-        let asks = async { while !asker.place_of(other.clone()).await.unwrap() {} };
+        let (caller, other) = (spawn(&system).await, spawn(&system).await);
+        let asks = async { while !caller.place_of(other.clone()).await.unwrap() {} };
         soon(asks).await;
         soon(system.shutdown()).await;
     });
@@ -252,7 +252,7 @@ fn endless_ask_loop_yields() {
     // With one thread, an actor that never yields would starve all others.
     threads(1).block_on(async {
         let system = ActorSystem::new("endless").unwrap();
-        let (actor, asker, third) = (
+        let (actor, caller, third) = (
             spawn(&system).await,
             spawn(&system).await,
             spawn(&system).await,
@@ -275,13 +275,13 @@ fn endless_ask_loop_yields() {
         soon(other).await;
         for _ in 0..10 {
             let flag = Arc::new(AtomicBool::new(false));
-            let endless = asker
+            let endless = caller
                 .ask_until(actor.clone(), Arc::clone(&flag))
                 .into_future();
             third.raise(flag).tell().unwrap();
             soon(endless).await.unwrap();
             let flag = Arc::new(AtomicBool::new(false));
-            let endless = asker.ask_until_by(middle.clone(), actor.clone(), Arc::clone(&flag));
+            let endless = caller.ask_until_by(middle.clone(), actor.clone(), Arc::clone(&flag));
             let endless = endless.into_future();
             third.raise(flag).tell().unwrap();
             soon(endless).await.unwrap();
@@ -310,7 +310,7 @@ fn non_yielding_sender_does_not_starve_actor() {
 }
 
 #[test]
-fn a_task_that_tells_an_actor_and_computes_does_not_keep_it_from_running() {
+fn busy_sender_task_does_not_starve_the_recipient() {
     threads(3).block_on(async {
         let system = ActorSystem::new("computes").unwrap();
         let actor = spawn(&system).await;
@@ -412,7 +412,7 @@ fn caller_does_not_run_intermediate_actors_inline() {
 fn caller_that_computes_between_asks_yields() {
     threads(1).block_on(async {
         let system = ActorSystem::new("steps").unwrap();
-        let (asker, other) = (spawn(&system).await, spawn(&system).await);
+        let (caller, other) = (spawn(&system).await, spawn(&system).await);
         let turns = Arc::new(AtomicU64::new(0));
         let seen = Arc::clone(&turns);
         let foreign = task(async move {
@@ -422,7 +422,9 @@ fn caller_that_computes_between_asks_yields() {
                 tokio::task::yield_now().await;
             }
         });
-        let steps = soon(asker.steps(other, turns).into_future()).await.unwrap();
+        let steps = soon(caller.steps(other, turns).into_future())
+            .await
+            .unwrap();
         // tokio's budget is 128 operations.
         assert!(steps <= 128, "{steps} steps in a row");
         soon(foreign).await;
@@ -493,9 +495,9 @@ fn handler_blocking_on_ask_does_not_block_callee() {
     threads(2).block_on(async {
         let system = ActorSystem::builder("blocks").watchdog(None);
         let system = system.start().unwrap();
-        let (asker, other) = (spawn(&system).await, spawn(&system).await);
+        let (caller, other) = (spawn(&system).await, spawn(&system).await);
         for count in 1..=100 {
-            let asked = asker.count_blocking(other.clone()).into_future();
+            let asked = caller.count_blocking(other.clone()).into_future();
             assert_eq!(soon(asked).await, Ok(count));
         }
         soon(system.shutdown()).await;
@@ -507,7 +509,7 @@ fn handlers_have_the_runtime_of_their_system_wherever_they_are_asked() {
     threads(2).block_on(async {
         let own = tokio::runtime::Handle::current().id();
         let system = ActorSystem::new("runtime").unwrap();
-        let (actor, asker) = (spawn(&system).await, spawn(&system).await);
+        let (actor, caller) = (spawn(&system).await, spawn(&system).await);
         let asks = task(async move {
             for _ in 0..ASKS {
                 assert_eq!(actor.runtime().await, Ok(own));
@@ -516,7 +518,7 @@ fn handlers_have_the_runtime_of_their_system_wherever_they_are_asked() {
                 let there = actor.clone();
                 let asked = tokio::task::block_in_place(|| outside(there.runtime()));
                 assert_eq!(asked, Ok(own));
-                assert_eq!(asker.runtime_from_within(actor.clone()).await, Ok(own));
+                assert_eq!(caller.runtime_from_within(actor.clone()).await, Ok(own));
             }
         });
         soon(asks).await;

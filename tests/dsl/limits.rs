@@ -64,7 +64,7 @@ async fn waited(oracle: &OracleRef, own: Option<Duration>) -> Duration {
 }
 
 #[tokio::test]
-async fn the_limit_of_a_handler_is_known_to_other_nodes_that_have_the_protocol() -> TestResult {
+async fn handler_timeout_applies_to_remote_protocol_callers() -> TestResult {
     let (here, there, third) = (node().await?, node().await?, node().await?);
     there.system.spawn(Sphinx).name("sphinx").await?;
     third.system.spawn(Sphinx).name("clerk").await?;

@@ -400,7 +400,7 @@ impl Hermit {
 }
 
 #[test]
-fn the_report_of_an_actor_has_the_ids_by_which_other_nodes_call_it() {
+fn actor_report_lists_remote_method_ids() {
     let (till, ledger) = (akt::report::<Till>(), akt::report::<dyn Ledger>());
     assert!(till.is_remote && ledger.is_remote);
     assert!(ledger.type_name.ends_with("ledger::Ledger"), "{ledger}");

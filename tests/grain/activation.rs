@@ -355,7 +355,7 @@ async fn idle_grain_is_passivated_and_reactivated_with_fresh_state() {
 }
 
 #[test]
-fn grains_leave_memory_though_the_runtime_is_gone_on_which_they_were_started() {
+fn grains_passivate_after_their_starting_runtime_is_gone() {
     let runtime = virtual_time();
     let system = runtime.block_on(async { ActorSystem::new("solo").unwrap() });
     let start = async || {
@@ -482,7 +482,7 @@ async fn a_failed_start_fails_the_calls_and_the_next_one_tries_again() {
 }
 
 #[tokio::test]
-async fn a_grain_that_stops_itself_in_its_start_hook_is_not_started_for_ever() {
+async fn stop_in_the_start_hook_does_not_reactivate_forever() {
     let (system, grains) = single_node(|grains| grains.register::<Unwilling>());
     let unwilling = system.grain::<Unwilling>(1);
     let asks: Vec<_> = (0..200).map(|_| unwilling.answer().into_future()).collect();
@@ -497,7 +497,7 @@ async fn a_grain_that_stops_itself_in_its_start_hook_is_not_started_for_ever() {
 }
 
 #[tokio::test]
-async fn a_grain_that_is_always_stopped_before_its_first_message_is_given_up() {
+async fn activation_retries_end_if_no_message_is_handled() {
     let (system, grains) =
         single_node(|grains| grains.register::<Reluctant>().register::<Hopeless>());
     let asks = [

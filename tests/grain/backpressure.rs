@@ -182,7 +182,7 @@ impl Quitter {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_grain_that_ends_after_each_message_handles_all_of_them_in_order() {
+async fn grain_that_stops_after_each_message_keeps_order() {
     const LINES_TOLD: u32 = 5_000;
     let (system, grains) = single_node(|grains| grains.register::<Quitter>());
     let quitter = system.grain::<Quitter>(1);

@@ -38,13 +38,13 @@ impl Battery {
 }
 
 #[actor(reentrancy = all)]
-struct Asker {
+struct Requester {
     battery: BatteryRef,
     latch: Latch,
 }
 
 #[handlers]
-impl Asker {
+impl Requester {
     #[handler]
     pub fn ask_and_cancel(&mut self, ctx: &mut Ctx<Self>) -> bool {
         let asked = ctx.request(self.battery.shell());
@@ -72,12 +72,12 @@ fn abandoned_reply_may_panic_on_drop() {
             dropped: Arc::clone(&dropped),
         };
         let battery = system.spawn(battery).await.unwrap();
-        let asker = Asker {
+        let caller = Requester {
             battery,
             latch: latch.clone(),
         };
         // Without a factory, any failure would terminate the actor.
-        let asker = system.spawn(asker).await.unwrap();
+        let caller = system.spawn(caller).await.unwrap();
         let other = system
             .spawn(Battery {
                 latch: latch.clone(),
@@ -85,24 +85,24 @@ fn abandoned_reply_may_panic_on_drop() {
             })
             .await
             .unwrap();
-        assert_eq!(soon(asker.ask_and_cancel()).await, Ok(true));
+        assert_eq!(soon(caller.ask_and_cancel()).await, Ok(true));
         latch.reached().await;
         latch.open(1);
         until("it went off", || dropped.load(Ordering::Acquire) == 1).await;
         assert_eq!(
-            soon(asker.answer()).await,
+            soon(caller.answer()).await,
             Ok(7),
-            "the asker has not failed"
+            "the caller has not failed"
         );
         // Repeat while the actor is suspended in a handler.
-        assert_eq!(soon(asker.ask_and_cancel()).await, Ok(true));
+        assert_eq!(soon(caller.ask_and_cancel()).await, Ok(true));
         latch.reached().await;
-        let waits = asker.wait().into_future();
+        let waits = caller.wait().into_future();
         latch.reached().await;
         latch.open(2);
         assert_eq!(soon(waits).await, Ok(()));
         until("it went off", || dropped.load(Ordering::Acquire) == 2).await;
-        assert_eq!(soon(asker.answer()).await, Ok(7));
+        assert_eq!(soon(caller.answer()).await, Ok(7));
         other.stop();
         soon(other.stopped()).await;
     });
@@ -280,7 +280,7 @@ impl Shelter {
 }
 
 #[test]
-fn errors_that_panic_when_they_are_dropped_keep_no_actor_from_its_end() {
+fn panic_in_an_error_drop_does_not_block_termination() {
     quiet_planned_panics();
     threads(2).block_on(soon(async {
         let system = ActorSystem::new("test").unwrap();

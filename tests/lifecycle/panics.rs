@@ -376,7 +376,7 @@ fn callers_waker_may_panic() {
 }
 
 #[test]
-fn wakers_may_be_used_after_the_end_and_be_the_last_to_go() {
+fn wakers_can_outlive_their_actor() {
     on_every_runtime(|system| async move {
         let (actor, _, log) = grenade(Where::Nowhere);
         let wakers = Arc::clone(&actor.wakers);
@@ -537,7 +537,7 @@ impl Mortal {
 }
 
 #[test]
-fn an_error_that_panics_when_it_is_dropped_keeps_no_actor_in_memory() {
+fn panic_in_an_error_drop_does_not_leak_the_actor() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let parent = system.spawn(Mortal { log: log.clone() }).await.unwrap();

@@ -106,7 +106,7 @@ fn guest() -> (Guest, Log, Latch) {
 }
 
 #[test]
-fn an_idle_actor_leaves_after_its_time_by_its_stop_hook_and_says_why() {
+fn idle_passivation_runs_the_stop_hook_with_its_reason() {
     in_virtual_time(|system| async move {
         let events = system
             .events()

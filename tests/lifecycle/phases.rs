@@ -99,7 +99,7 @@ fn after_the_start_an_actor_is_visible_before_its_first_message() {
 }
 
 #[test]
-fn a_start_that_fails_is_tried_again_with_fresh_state_after_growing_pauses() {
+fn failed_start_retries_with_fresh_state_and_backoff() {
     testkit::run(async |kit| {
         let (log, bad) = (Log::default(), Arc::new(AtomicU32::new(2)));
         let factory = {

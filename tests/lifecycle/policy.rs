@@ -514,7 +514,7 @@ fn a_failure_that_reaches_the_top_may_shut_the_system_down() {
 }
 
 #[test]
-fn restarts_in_a_row_are_made_with_growing_pauses_in_which_messages_wait() {
+fn consecutive_restarts_back_off_and_keep_messages() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let second = Duration::from_secs(1);
@@ -570,7 +570,7 @@ fn an_actor_that_pauses_before_a_restart_can_be_stopped_at_once() {
 }
 
 #[test]
-fn an_actor_that_failed_too_often_may_wait_suspended_until_it_is_reinstated() {
+fn exhausted_restarts_can_suspend_until_reinstated() {
     on_every_runtime(|system| async move {
         let worker = system
             .spawn_with(worker("it", &Log::default()))

@@ -250,7 +250,7 @@ fn an_actor_that_is_stopped_killed_or_fails_does_not_come_back() {
 }
 
 #[test]
-fn an_actor_can_be_stopped_while_it_is_not_in_memory_or_leaves() {
+fn passivated_or_passivating_actor_can_be_stopped() {
     in_virtual_time(|system| async move {
         let world = World::default();
         let dormant = cart(&system, &world).await;
@@ -387,7 +387,7 @@ fn evicted_actor_is_reactivated() {
 }
 
 #[test]
-fn a_system_that_shuts_down_lets_go_of_actors_that_would_come_back() {
+fn shutdown_releases_reactivatable_actors() {
     virtual_time().block_on(async {
         let system = ActorSystem::new("test").unwrap();
         let world = World::default();

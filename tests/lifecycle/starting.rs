@@ -175,7 +175,7 @@ fn messages_to_an_actor_that_fails_to_start_are_answered() {
 }
 
 #[test]
-fn a_stop_during_the_start_waits_for_it_and_a_kill_does_not() {
+fn stop_waits_for_the_start_hook_but_kill_does_not() {
     on_every_runtime(|system| async move {
         let (actor, log, latch) = starter(How::Wait);
         let actor = system.spawn(actor).start().unwrap();

@@ -244,7 +244,7 @@ fn asks_racing_termination_all_complete() {
         let rounds = if cfg!(akt_sanitize) { 20 } else { 100 };
         for round in 0..rounds {
             let actor = system.spawn(answers().0).await.unwrap();
-            let asker = {
+            let caller = {
                 let actor = actor.clone();
                 task(async move {
                     let mut answered = 0;
@@ -272,7 +272,7 @@ fn asks_racing_termination_all_complete() {
                 1 => actor.kill(),
                 _ => actor.drain(),
             }
-            soon(asker).await;
+            soon(caller).await;
             soon(actor.stopped()).await;
         }
     });
@@ -305,7 +305,7 @@ fn actors_ask_each_other() {
 fn asks_come_from_other_runtimes_and_threads() {
     on_every_runtime(|system| async move {
         let actor = system.spawn(answers().0).await.unwrap();
-        let askers: Vec<_> = (0..3)
+        let callers: Vec<_> = (0..3)
             .map(|_| {
                 let actor = actor.clone();
                 thread(move || {
@@ -317,9 +317,9 @@ fn asks_come_from_other_runtimes_and_threads() {
                 })
             })
             .collect();
-        for asker in askers {
-            until("the asker is through", || asker.is_finished()).await;
-            asker.join().unwrap();
+        for caller in callers {
+            until("the caller has finished", || caller.is_finished()).await;
+            caller.join().unwrap();
         }
     });
 }

@@ -296,14 +296,14 @@ fn baggage_is_bounded_in_entries_and_in_bytes() {
 
 /// Asks along a given chain of actors.
 #[actor]
-struct Asker {
+struct Requester {
     latch: Latch,
 }
 
 #[handlers]
-impl Asker {
+impl Requester {
     #[handler]
-    pub async fn ask(&mut self, way: Vec<AskerRef>) -> Result<u32, AskError> {
+    pub async fn ask(&mut self, way: Vec<RequesterRef>) -> Result<u32, AskError> {
         let Some((next, rest)) = way.split_first() else {
             return Ok(1);
         };
@@ -322,11 +322,11 @@ impl Asker {
     }
 
     #[handler]
-    pub async fn ask_all(&mut self, of: Vec<AskerRef>) -> usize {
+    pub async fn ask_all(&mut self, of: Vec<RequesterRef>) -> usize {
         let mut answers = 0;
         let asks: Vec<_> = of
             .iter()
-            .map(|asker| asker.ask(Vec::new()).into_future())
+            .map(|caller| caller.ask(Vec::new()).into_future())
             .collect();
         for ask in asks {
             answers += usize::from(ask.await.is_ok());
@@ -335,22 +335,22 @@ impl Asker {
     }
 }
 
-async fn askers(system: &ActorSystem, count: usize) -> Vec<AskerRef> {
-    let mut askers = Vec::new();
+async fn callers(system: &ActorSystem, count: usize) -> Vec<RequesterRef> {
+    let mut callers = Vec::new();
     for number in 0..count {
-        let asker = Asker {
+        let caller = Requester {
             latch: Latch::default(),
         };
-        let spawn = system.spawn(asker).name(format!("asker-{number}"));
-        askers.push(spawn.await.unwrap());
+        let spawn = system.spawn(caller).name(format!("caller-{number}"));
+        callers.push(spawn.await.unwrap());
     }
-    askers
+    callers
 }
 
 #[test]
 fn deadlocking_ask_fails_immediately_with_the_cycle() {
     on_every_runtime(|system| async move {
-        let all = askers(&system, 3).await;
+        let all = callers(&system, 3).await;
         let way = vec![all[1].clone(), all[2].clone(), all[0].clone()];
         let before = Instant::now();
         let error = soon(all[0].ask(way)).await.unwrap_err();
@@ -359,16 +359,16 @@ fn deadlocking_ask_fails_immediately_with_the_cycle() {
         let AskError::Handler(AskError::Deadlock(circle)) = error else {
             panic!("{error}");
         };
-        let expected = "/user/asker-2 → /user/asker-0 → /user/asker-1 → /user/asker-2";
+        let expected = "/user/caller-2 → /user/caller-0 → /user/caller-1 → /user/caller-2";
         assert_eq!(&*circle, expected);
         assert_eq!(
             soon(all[0].ask(Vec::new())).await,
             Ok(1),
             "nobody waits any more"
         );
-        for asker in &all {
-            asker.stop();
-            soon(asker.stopped()).await;
+        for caller in &all {
+            caller.stop();
+            soon(caller.stopped()).await;
         }
     });
 }
@@ -376,7 +376,7 @@ fn deadlocking_ask_fails_immediately_with_the_cycle() {
 #[test]
 fn a_deadlock_is_found_without_any_time_going_by() {
     in_virtual_time(|system| async move {
-        let all = askers(&system, 3).await;
+        let all = callers(&system, 3).await;
         let before = tokio::time::Instant::now();
         // Virtual time advances only when all tasks are idle, which a timer-based detector would
         // need.
@@ -393,12 +393,12 @@ fn a_deadlock_is_found_without_any_time_going_by() {
 #[test]
 fn self_ask_is_a_deadlock() {
     on_every_runtime(|system| async move {
-        let all = askers(&system, 1).await;
+        let all = callers(&system, 1).await;
         let error = soon(all[0].ask(vec![all[0].clone()])).await.unwrap_err();
         let AskError::Handler(AskError::Deadlock(circle)) = error else {
             panic!("{error}");
         };
-        assert_eq!(&*circle, "/user/asker-0 → /user/asker-0");
+        assert_eq!(&*circle, "/user/caller-0 → /user/caller-0");
         all[0].stop();
         soon(all[0].stopped()).await;
     });
@@ -407,7 +407,7 @@ fn self_ask_is_a_deadlock() {
 #[test]
 fn acyclic_asks_are_not_a_deadlock() {
     on_every_runtime(|system| async move {
-        let all = askers(&system, 4).await;
+        let all = callers(&system, 4).await;
         // A diamond: two paths lead to the same actor.
         let busy = all[3].clone();
         let left = {
@@ -419,9 +419,9 @@ fn acyclic_asks_are_not_a_deadlock() {
         assert_eq!(soon(left).await, Ok(3));
         let many = soon(all[0].ask_all(vec![all[1].clone(), all[2].clone(), all[3].clone()])).await;
         assert_eq!(many, Ok(3));
-        for asker in &all {
-            asker.stop();
-            soon(asker.stopped()).await;
+        for caller in &all {
+            caller.stop();
+            soon(caller.stopped()).await;
         }
     });
 }
@@ -430,8 +430,8 @@ fn acyclic_asks_are_not_a_deadlock() {
 fn ask_after_reply_is_not_a_deadlock() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
-        let one = askers(&system, 1).await.remove(0);
-        let two = Asker {
+        let one = callers(&system, 1).await.remove(0);
+        let two = Requester {
             latch: latch.clone(),
         };
         let two = system.spawn(two).await.unwrap();
@@ -457,7 +457,7 @@ fn ask_after_reply_is_not_a_deadlock() {
 #[test]
 fn two_actors_that_ask_each_other_at_the_same_time_are_freed() {
     on_every_runtime(|system| async move {
-        let all = askers(&system, 2).await;
+        let all = callers(&system, 2).await;
         for _ in 0..50 {
             let (one, two) = (all[0].clone(), all[1].clone());
             let there = task({
@@ -473,9 +473,9 @@ fn two_actors_that_ask_each_other_at_the_same_time_are_freed() {
                 }
             }
         }
-        for asker in &all {
-            asker.stop();
-            soon(asker.stopped()).await;
+        for caller in &all {
+            caller.stop();
+            soon(caller.stopped()).await;
         }
     });
 }

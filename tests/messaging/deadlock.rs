@@ -154,7 +154,7 @@ fn a_refused_request_through_a_router_is_not_handled() {
 }
 
 #[test]
-fn a_request_of_an_actor_to_itself_through_a_router_is_not_handled() {
+fn self_request_through_a_router_is_not_handled() {
     on_every_runtime(|system| async move {
         let friends = friends(&system).await;
         let itself = router(&system, &friends[0]);

@@ -31,7 +31,7 @@ impl Clerk {
 }
 
 #[test]
-fn a_call_is_sent_after_its_time_with_its_context_or_is_cancelled() {
+fn delayed_call_keeps_its_context_and_can_be_canceled() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let clerk = system.spawn(Clerk(log.clone())).await.unwrap();

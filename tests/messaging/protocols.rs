@@ -169,7 +169,7 @@ fn a_narrowed_reference_is_equal_to_others_of_the_same_actor() {
 }
 
 #[test]
-fn an_ask_by_a_narrowed_reference_times_out_and_can_be_given_up() {
+fn narrowed_ask_times_out_and_can_be_canceled() {
     in_virtual_time(|system| async move {
         let (actor, _, latch) = account();
         let account = system.spawn(actor).await.unwrap();

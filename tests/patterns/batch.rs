@@ -133,7 +133,7 @@ fn dropping_a_batch_drops_its_calls_and_so_does_a_panic() {
 }
 
 #[test]
-fn tells_stop_at_the_first_that_is_not_taken_and_give_back_the_rest() {
+fn tells_stop_at_the_first_refusal_and_return_the_rest() {
     in_virtual_time(|system| async move {
         let (actor, log) = moody(&system).await;
         let error = tell_all((0..5).map(|number| actor.double(number))).unwrap_err();

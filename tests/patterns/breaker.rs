@@ -47,7 +47,7 @@ fn handler_error_does_not_open_breaker() {
 }
 
 #[test]
-fn faults_open_it_an_open_one_sends_nothing_and_one_probe_closes_it() {
+fn breaker_opens_on_faults_and_closes_after_a_probe() {
     in_virtual_time(|system| async move {
         let (actor, log) = moody(&system).await;
         let gone = gone(&system).await;

@@ -332,7 +332,7 @@ async fn blow_up(system: &ActorSystem, site: Site) {
 }
 
 #[test]
-fn a_panic_in_any_hook_timer_pipe_or_callback_harms_only_its_actor() {
+fn panic_in_any_callback_affects_only_its_actor() {
     in_virtual_time(|system| async move {
         for site in [
             Site::Factory,

@@ -68,9 +68,9 @@ impl Echo {
 }
 
 /// Sends asks, cancels some, and checks that each reply matches its ask.
-async fn asks(echo: EchoRef, other: EchoRef, mut dice: Seeded, asker: u64) {
+async fn asks(echo: EchoRef, other: EchoRef, mut dice: Seeded, caller: u64) {
     for round in 0..ROUNDS {
-        let token = asker * 1_000_000 + round;
+        let token = caller * 1_000_000 + round;
         let kept = echo.kept(token).into_future();
         let ask = match dice.below(4) {
             0 => echo.late(token).into_future(),
@@ -94,19 +94,19 @@ async fn asks(echo: EchoRef, other: EchoRef, mut dice: Seeded, asker: u64) {
 }
 
 #[test]
-fn no_reply_is_lost_or_given_to_another_asker() {
+fn replies_are_never_lost_or_misrouted() {
     let seed = Seeded::new().below(u64::from(u32::MAX));
     on_every_runtime(|system| async move {
         let echo = system.spawn(Echo::default()).await.unwrap();
         let other = system.spawn(Echo::default()).await.unwrap();
-        let askers: Vec<_> = (0..6)
-            .map(|asker| {
-                let dice = Seeded::from(seed + asker);
-                task(asks(echo.clone(), other.clone(), dice, asker))
+        let callers: Vec<_> = (0..6)
+            .map(|caller| {
+                let dice = Seeded::from(seed + caller);
+                task(asks(echo.clone(), other.clone(), dice, caller))
             })
             .collect();
-        for asker in askers {
-            soon(asker).await;
+        for caller in callers {
+            soon(caller).await;
         }
         // Queued, running and deferred asks all complete when the actor stops.
         let mut open: Vec<_> = (0..20)

@@ -61,7 +61,7 @@ fn a_replacement_has_the_keys_of_the_one_before() {
 }
 
 #[test]
-fn a_key_of_one_that_ended_goes_to_the_next_and_the_others_stay() {
+fn only_keys_of_a_stopped_routee_move() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = Router::<Worker, _>::group(&system).consistent_hash();

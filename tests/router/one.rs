@@ -189,7 +189,7 @@ impl<P: Protocol> TellAgain<P> for ActorRef<P> {
 }
 
 #[test]
-fn a_full_routee_is_passed_over_and_senders_wait_only_when_all_are_full() {
+fn full_routee_is_skipped_until_all_are_full() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 2).routees(|spawn| spawn.mailbox(MailboxKind::bounded(2)));

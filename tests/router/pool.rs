@@ -20,7 +20,7 @@ fn names<K>(router: &Router<Worker, K>) -> Vec<String> {
 }
 
 #[test]
-fn routees_are_children_of_one_supervisor_with_names_that_do_not_come_again() {
+fn routees_share_a_supervisor_and_never_reuse_names() {
     on_every_runtime(|system| async move {
         let shop = Shop::default();
         let workers = pool(&system, 2).spawn_with(shop.factory()).await.unwrap();

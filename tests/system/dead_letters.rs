@@ -82,7 +82,7 @@ fn unhandled_and_late_messages_are_dead_letters() {
                 ("first", DeadLetterReason::Stopped),
                 ("first", DeadLetterReason::Stopped)
             ],
-            "an ask that fails is told to its asker only"
+            "an ask that fails is reported only to its caller"
         );
         assert_eq!(system.dead_letter_count(), 4);
         assert_eq!(letters.missed(), 0);
@@ -109,7 +109,7 @@ impl Clerk {
 }
 
 #[test]
-fn a_dead_letter_names_the_actor_that_sent_it_or_set_its_schedule() {
+fn dead_letter_names_its_sender_or_scheduler() {
     in_virtual_time(|system| async move {
         let letters = system.dead_letters(16);
         let clerk = system.spawn(Clerk).name("clerk").await.unwrap();

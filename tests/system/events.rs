@@ -406,7 +406,7 @@ fn full_dead_letter_subscriber_causes_no_more_dead_letters() {
 }
 
 #[test]
-fn a_filter_that_makes_dead_letters_of_its_own_is_not_asked_about_those() {
+fn dead_letter_filter_is_not_called_recursively() {
     in_virtual_time(|system| async move {
         let gone = system.spawn(DeadLetterSink).await.unwrap();
         gone.kill();

@@ -176,7 +176,7 @@ fn handling_times_are_measured_where_that_was_asked_for() {
 }
 
 #[test]
-fn a_measured_actor_keeps_order_and_states_and_leaves_when_it_is_idle() {
+fn metrics_preserve_order_states_and_passivation() {
     in_virtual_time(|system| async move {
         let idle = Passivation::Idle(SECOND);
         let desk = Desk::default();
@@ -407,7 +407,7 @@ fn each_message_has_a_span_if_the_system_says_so() {
 }
 
 #[test]
-fn a_message_whose_argument_panics_when_it_is_shown_is_handled_without_a_span() {
+fn panicking_debug_argument_only_skips_the_span() {
     struct Shy;
     impl Debug for Shy {
         fn fmt(&self, _: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

@@ -74,7 +74,7 @@ fn names_follow_the_rules() {
 }
 
 #[test]
-fn a_nameless_actor_has_a_path_of_its_own_and_is_not_found() {
+fn unnamed_actor_has_a_unique_path_but_no_lookup() {
     on_every_runtime(|system| async move {
         let first = system.spawn(Plain).await.unwrap();
         let second = system.spawn(Plain).await.unwrap();
@@ -150,7 +150,7 @@ impl Drop for Narcissus {
 }
 
 #[test]
-fn an_actor_that_has_ended_is_not_found_while_its_state_is_still_dropped() {
+fn stopped_actor_is_not_found_while_its_state_drops() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let actor = Narcissus {

@@ -191,7 +191,7 @@ fn a_schedule_pauses_resumes_and_is_found_by_its_name() {
 }
 
 #[test]
-fn a_single_message_whose_time_passes_in_a_pause_is_sent_after_it() {
+fn one_shot_due_during_a_pause_fires_on_resume() {
     in_virtual_time(|system| async move {
         let office = Office::open(system.clone()).await;
         let call = office.clerk.note("it".to_owned());
@@ -274,7 +274,7 @@ fn invalid_schedule_is_rejected() {
 }
 
 #[test]
-fn a_schedule_ends_with_its_actor_and_a_single_message_becomes_a_dead_letter() {
+fn stopped_target_ends_schedules_and_dead_letters_one_shots() {
     in_virtual_time(|system| async move {
         let office = Office::open(system.clone()).await;
         let letters = system.dead_letters(16);

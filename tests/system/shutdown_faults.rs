@@ -83,7 +83,7 @@ async fn with_flaw(system: &ActorSystem, flaw: impl FnOnce(&ActorSystem)) -> Shu
 }
 
 #[test]
-fn an_error_whose_text_or_drop_panics_is_the_failure_of_its_hook() {
+fn panic_in_error_display_or_drop_fails_the_hook() {
     in_virtual_time(|system| async move {
         let report = with_flaw(&system, |system| {
             let speechless = ShutdownHook::new("speechless", || async { Err::<(), _>(Speechless) });
@@ -113,7 +113,7 @@ fn armed(name: &'static str) -> ShutdownHook {
 }
 
 #[test]
-fn a_hook_whose_drop_panics_stops_nothing_whether_it_was_run_or_not() {
+fn panic_in_a_hook_drop_is_contained() {
     in_virtual_time(|system| async move {
         let past = Phase::named("past");
         let report = with_flaw(&system, |system| {

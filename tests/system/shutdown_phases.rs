@@ -280,7 +280,7 @@ fn a_hook_is_tried_again_with_growing_pauses() {
 }
 
 #[test]
-fn a_hook_that_takes_too_long_is_dropped_and_the_next_one_runs() {
+fn timed_out_hook_is_dropped_and_the_next_runs() {
     with(std::convert::identity, |system| async move {
         let log = Log::default();
         note(&system, Phase::DRAIN, "after", &log);

@@ -235,7 +235,7 @@ fn seeded_order_is_independent_of_earlier_spawns() {
 }
 
 #[test]
-fn by_hand_each_turn_is_one_message_of_the_actor_that_is_chosen() {
+fn manual_turn_handles_one_message_of_the_chosen_actor() {
     TestKit::builder().manual_stepping().run(async |kit| {
         let log = Log::default();
         let one = kit.spawn(player(1, &log)).name("one").start().unwrap();

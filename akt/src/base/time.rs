@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_stamp_tells_how_long_ago_it_was_whichever_clock_was_noted_first() {
+    async fn stamp_age_is_independent_of_clock_order() {
         assert_eq!(size_of::<Option<Stamp>>(), 8);
         let begin = now();
         sleep(HOUR * 100).await;

@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_an_activation_hands_back_knows_how_often_it_was_passed_on() {
+    fn returned_call_keeps_its_hop_count() {
         let call = InboundCall {
             method: MethodId::of("inbound"),
             fingerprint: 0,

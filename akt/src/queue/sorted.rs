@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn of_each_sender_a_mark_comes_last_and_what_is_first_comes_first() {
+    fn fair_queue_orders_marks_per_sender_and_front_pushes_first() {
         let mut queue = Fair::new();
         for (sender, value) in [(1, 'a'), (1, 'b'), (2, 'x')] {
             queue.push(sender, value);

@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_budget_that_is_renewed_again_and_again_makes_longer_and_longer_pauses() {
+    fn renewed_restart_budget_keeps_growing_the_backoff() {
         let start = now();
         let mut budget = Budget::default();
         let restart = Restart::limit(1, Duration::from_secs(10));

@@ -518,7 +518,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_and_a_failure_that_panic_both_do_not_end_the_process() {
+    fn panics_in_both_port_and_failure_do_not_abort() {
         struct Bomb;
         impl Drop for Bomb {
             fn drop(&mut self) {

@@ -172,7 +172,7 @@ mod modelled {
             let reply = sender.join().unwrap();
             assert!(
                 !cancel_signal.hangs(),
-                "the asker has gone and the bell did not ring"
+                "the caller has gone and the waker was not called"
             );
             assert!(reply.is_abandoned());
         });

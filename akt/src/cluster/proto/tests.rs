@@ -157,7 +157,7 @@ fn a_joining_node_counts_when_it_says_it_is_up() {
 }
 
 #[test]
-fn a_node_that_says_itself_that_it_is_up_is_believed_at_once() {
+fn self_reported_up_node_is_accepted_at_once() {
     let mut world = World::new().up().with(node(1, 1));
     world.set(node(1, 1), Phase::Joining, true);
     world.view.handle_up(world.now, node(1, 1));

@@ -404,7 +404,7 @@ mod tests {
         assert_eq!(told, [(0, 7), (1, 8)]);
         callers[0].begin(2, 8);
         assert_eq!(look(2 * SECOND).len(), 1);
-        assert!(watch.is_stuck(), "an asker that goes on is no worker");
+        assert!(watch.is_stuck(), "a caller that continues is not a worker");
     }
 
     #[test]

@@ -76,7 +76,7 @@ mod tests {
     use crate::dispatch::runnable::dummy::{Dummy, Witness};
 
     #[test]
-    fn a_blocking_turn_is_had_here_when_there_is_no_thread_for_it() {
+    fn blocking_turn_runs_in_place_without_a_thread() {
         type Turn = Box<dyn FnOnce() + Send>;
         let owner = Arc::new(Witness::default());
         let weak: Weak<dyn Owner> = Arc::<Witness>::downgrade(&owner);

@@ -261,7 +261,7 @@ fn new_activation_receives_backlog_in_ordered_batches() {
 }
 
 #[test]
-fn an_activation_that_ends_while_it_is_fed_leaves_its_portion_before_the_rest() {
+fn activation_stopping_mid_batch_keeps_backlog_order() {
     let (slot, new) = fed();
     assert_eq!(kind(&send_far(&slot, MANY)), "waiting");
     new.end();

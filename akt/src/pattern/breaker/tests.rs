@@ -193,7 +193,7 @@ fn the_end_of_time_overflows_nothing() {
 
 /// Checks the invariants over random sequences of operations.
 #[test]
-fn probes_are_never_more_than_set_and_an_open_circuit_lets_nothing_through() {
+fn probes_are_bounded_and_an_open_circuit_admits_nothing() {
     for seed in 0..200 {
         let mut rng = Rng::seeded(seed);
         let mut circuit = machine(|config| {

@@ -256,14 +256,14 @@ fn shuttle_caller_may_run_actor_inline() {
         let [first, second] = clerks;
         let first = first.await.unwrap();
         let second = second.await.unwrap();
-        let askers = [0, 1].map(|asker| {
+        let callers = [0, 1].map(|caller| {
             let first = first.clone();
             let second = second.clone();
             task::spawn(async move {
                 let mut last = 0;
                 for _ in 0..ASKS {
                     // From a task, and from inside of a handler.
-                    let count = if asker == 0 {
+                    let count = if caller == 0 {
                         first.count().await.unwrap()
                     } else {
                         second.count_of(first.clone()).await.unwrap().unwrap()
@@ -273,8 +273,8 @@ fn shuttle_caller_may_run_actor_inline() {
                 }
             })
         });
-        for asker in askers {
-            asker.await.unwrap();
+        for caller in callers {
+            caller.await.unwrap();
         }
         assert_eq!(first.count().await, Ok(2 * ASKS + 1));
     });
@@ -287,7 +287,7 @@ fn shuttle_concurrent_asks_get_replies() {
         let [first, second] = clerks;
         let first = first.await.unwrap();
         let second = second.await.unwrap();
-        let askers = [0, 1].map(|_| {
+        let callers = [0, 1].map(|_| {
             let first = first.clone();
             let second = second.clone();
             task::spawn(async move {
@@ -299,8 +299,8 @@ fn shuttle_concurrent_asks_get_replies() {
                 }
             })
         });
-        for asker in askers {
-            asker.await.unwrap();
+        for caller in callers {
+            caller.await.unwrap();
         }
     });
 }
@@ -308,7 +308,7 @@ fn shuttle_concurrent_asks_get_replies() {
 #[test]
 fn shuttle_inline_actor_runs_despite_late_poll() {
     check(|system| async move {
-        let askers = [0, 1].map(|_| {
+        let callers = [0, 1].map(|_| {
             let system = system.clone();
             task::spawn(async move {
                 let log = Log::default();
@@ -325,8 +325,8 @@ fn shuttle_inline_actor_runs_despite_late_poll() {
                 }
             })
         });
-        for asker in askers {
-            asker.await.unwrap();
+        for caller in callers {
+            caller.await.unwrap();
         }
     });
 }

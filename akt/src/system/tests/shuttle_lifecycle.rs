@@ -96,7 +96,7 @@ fn shuttle_children_end_before_their_parent_whenever_they_come() {
     check(|system| async move {
         let log = Log::default();
         let parent = system.spawn(Clerk::new(&log)).await.unwrap();
-        let askers = [0, 1].map(|_| {
+        let callers = [0, 1].map(|_| {
             let parent = parent.clone();
             task::spawn(async move {
                 let child = parent.child().await.ok().flatten()?;
@@ -115,8 +115,8 @@ fn shuttle_children_end_before_their_parent_whenever_they_come() {
             parent.kill();
         }
         parent.stopped().await;
-        for asker in askers {
-            if let Some(child) = asker.await.unwrap() {
+        for caller in callers {
+            if let Some(child) = caller.await.unwrap() {
                 assert!(child.as_actor_ref().is_stopped());
             }
         }
@@ -156,7 +156,7 @@ fn shuttle_shutdown_releases_all_waiters() {
         let [first, second] = clerks;
         let first = first.await.unwrap();
         let second = second.await.unwrap();
-        let asker = task::spawn({
+        let caller = task::spawn({
             let first = first.clone();
             let second = second.clone();
             async move {
@@ -176,7 +176,7 @@ fn shuttle_shutdown_releases_all_waiters() {
             }
         });
         system.shutdown().await;
-        asker.await.unwrap();
+        caller.await.unwrap();
         spawner.await.unwrap();
         assert_eq!(Arc::strong_count(&log.0), 1, "every state was dropped");
     });
@@ -225,10 +225,10 @@ fn shuttle_runtime_shutdown_terminates_actors() {
             })
             .await
             .unwrap();
-        let askers = [0, 1].map(|asker| {
+        let callers = [0, 1].map(|caller| {
             let [first, second] = clerks.clone();
             task::spawn(async move {
-                let _ = if asker == 0 {
+                let _ = if caller == 0 {
                     first.count().await.ok()
                 } else {
                     first.count_of(second.clone()).await.ok().flatten()
@@ -238,8 +238,8 @@ fn shuttle_runtime_shutdown_terminates_actors() {
             })
         });
         drop(island);
-        for asker in askers {
-            asker.await.unwrap();
+        for caller in callers {
+            caller.await.unwrap();
         }
         assert_eq!(system.top_level_actors(), 0);
         assert_eq!(Arc::strong_count(&log.0), 1, "every state was dropped");

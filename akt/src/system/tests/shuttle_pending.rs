@@ -297,13 +297,13 @@ fn shuttle_blocking_turn_is_exclusive() {
         const ASKS: u64 = 3;
         let log = Log::default();
         let clerk = system.spawn(Clerk::new(&log)).await.unwrap();
-        let askers = [0, 1].map(|asker| {
+        let callers = [0, 1].map(|caller| {
             let clerk = clerk.clone();
             task::spawn(async move {
                 let mut last = 0;
                 for number in 0..ASKS {
-                    clerk.note(asker, number).tell().unwrap();
-                    let asked = if number % 2 == asker {
+                    clerk.note(caller, number).tell().unwrap();
+                    let asked = if number % 2 == caller {
                         clerk.compute().await
                     } else {
                         clerk.count().await
@@ -314,8 +314,8 @@ fn shuttle_blocking_turn_is_exclusive() {
                 }
             })
         });
-        for asker in askers {
-            asker.await.unwrap();
+        for caller in callers {
+            caller.await.unwrap();
         }
         assert_eq!(clerk.count().await, Ok(2 * ASKS + 1));
         assert_eq!([log.of(0), log.of(1)], [ALL, ALL]);

@@ -363,7 +363,7 @@ fn loom_cell_an_ask_races_the_kill_and_is_always_answered() {
         model.run_all();
         match now(&mut receiver) {
             Some(Ok(7) | Err(AskError::Stopped | AskError::NoReply)) => {}
-            other => panic!("the asker got {other:?}"),
+            other => panic!("the caller got {other:?}"),
         }
         assert!(model.actor.is_stopped());
     });

@@ -308,7 +308,7 @@ fn loom_waking_worker_sees_unnotified_work() {
         let mut worker = Sleeper::new(0);
         assert!(worker.poll(&model).is_pending());
         model.schedule();
-        let asker = {
+        let caller = {
             let model = Arc::clone(&model);
             thread::spawn(move || {
                 model.queued.fetch_add(1, Ordering::Relaxed);
@@ -316,7 +316,7 @@ fn loom_waking_worker_sees_unnotified_work() {
             })
         };
         let mut done = worker.work(&model);
-        asker.join().unwrap();
+        caller.join().unwrap();
         if done < 2 {
             let woken = worker.task.0.load(Ordering::Acquire);
             assert_eq!(woken, 2, "the worker sleeps beside work");

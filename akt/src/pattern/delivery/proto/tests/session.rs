@@ -235,7 +235,7 @@ fn parts_of_two_runs_never_make_one_message() {
 }
 
 #[test]
-fn a_queue_that_has_lost_messages_is_noticed_by_whatever_the_consumer_has() {
+fn consumer_position_reveals_queue_data_loss() {
     let now = time::now();
     let none = || report(1, 1, 0, 10);
     let five = || Ranges::ascending([5]);

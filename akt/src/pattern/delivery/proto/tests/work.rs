@@ -84,7 +84,7 @@ fn a_job_that_always_fails_is_given_up_after_its_attempts() {
 }
 
 #[test]
-fn jobs_of_a_stopped_worker_go_to_others_at_once_and_cost_no_attempt() {
+fn stopped_worker_jobs_are_reassigned_without_an_attempt() {
     let now = time::now();
     let mut queue = queue(2);
     queue.add_worker(A, 2);
