@@ -97,6 +97,8 @@ impl Runner {
             if ranges.is_empty() {
                 return Ok(None);
             }
+            // The store runs the statements only if each offset is still at the start of its range. So
+            // if two nodes both believe that they own a slice, only one commits each event.
             let change = ProjectionChange::Advance(ranges);
             // After an error, the next reload shows whether the commit took effect.
             match self.record.save(&*self.store, change, statements).await? {
