@@ -21,6 +21,9 @@ pub const METRIC_FAST_HANDLER: Duration = Duration::from_micros(20);
 /// Metrics time one in this many calls of a [fast](METRIC_FAST_HANDLER) handler.
 pub const METRIC_SAMPLE_PERIOD: u64 = 16;
 
+/// Replaces [`METRIC_SAMPLE_PERIOD`] while a thread calls a handler over 100,000 times per second.
+pub const METRIC_BUSY_SAMPLE_PERIOD: u64 = 256;
+
 /// Maximum number of actors that a metrics scrape scans itself. More are scanned in the background.
 pub const METRIC_INLINE_SCAN: u64 = 20_000;
 

@@ -20,7 +20,7 @@ use super::message::AnyMessage;
 use crate::actor::cell::observation::{Handling, InSpan, Running};
 use crate::actor::cell::services::HomeServices;
 use crate::actor::cell::turn::Turn;
-use crate::actor::meter::Measure;
+use crate::actor::meter::{Counter, Measure};
 use crate::actor::metrics::{ActorStats, MetricsLevel};
 use crate::base::time;
 
@@ -149,18 +149,45 @@ impl Observer {
     }
 }
 
+/// Saves a turn the lookup of a handler's counter for each message.
+#[derive(Clone, Copy)]
+pub(super) struct CachedCounter {
+    method: &'static str,
+    /// Borrowed from the system's meter, which the actor keeps alive. It must not leave the turn.
+    counter: Counter<'static>,
+}
+
 impl Turn {
     /// Counts a message and returns `true`, unless it needs more: timing, a span or a search.
     #[inline(never)]
     pub(super) fn count_plain(&mut self, method: &'static str) -> bool {
-        if self.observer().is_some() || self.base().clocked().is_some() {
+        if self.observer().is_some() {
             return false;
         }
-        let base = self.base();
+        match self.counter {
+            Some(cached) if std::ptr::eq(cached.method, method) => cached.counter.count_untimed(),
+            _ => self
+                .find_counter(method)
+                .is_some_and(Counter::count_untimed),
+        }
+    }
+
+    /// Returns `None` if each message needs timing or a span, which is fixed when an actor spawns.
+    #[inline(never)]
+    #[allow(unsafe_code)]
+    fn find_counter(&mut self, method: &'static str) -> Option<Counter<'static>> {
+        // SAFETY: the cell and its system outlive the turn's last message. The result is kept only
+        // in the turn, which uses it only to count a message.
+        let base: &'static Base = unsafe { self.base_ptr().as_ref() };
         let (Some(meter), false) = base.services().instruments() else {
-            return false;
+            return None;
         };
-        meter.count_untimed(std::ptr::from_ref(base.vtable()).addr(), method)
+        if base.clocked().is_some() {
+            return None;
+        }
+        let counter = meter.counter(std::ptr::from_ref(base.vtable()).addr(), method)?;
+        self.counter = Some(CachedCounter { method, counter });
+        Some(counter)
     }
 
     pub(super) fn observer(&mut self) -> Option<&mut Observer> {

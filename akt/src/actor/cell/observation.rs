@@ -115,7 +115,7 @@ impl Handling {
             clocked.note(start, end);
         }
         if let (Some(sample), (Some(meter), _)) = (self.sample, base.services().instruments()) {
-            meter.time_message(sample, end.saturating_duration_since(start));
+            meter.time_message(sample, start, end);
         }
     }
 }

@@ -26,6 +26,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use super::future::{Outcome, Slot};
+use super::metrics::CachedCounter;
 use super::vtable::AnyQueue;
 use super::waker::waker;
 use super::{Activity, Base, Body, Cause, Cell, CellVTable, Parts, Phase, body_of};
@@ -62,6 +63,8 @@ pub(super) struct Turn {
     pub(super) until: Option<std::time::Instant>,
     /// Whether the next message is to be handled on a thread that may block.
     pub(super) wants_thread: bool,
+    /// The metrics counter that this turn used last.
+    pub(super) counter: Option<CachedCounter>,
 }
 
 /// Why a turn stops running the actor.
@@ -144,6 +147,7 @@ impl Turn {
             pace,
             until,
             wants_thread: false,
+            counter: None,
         }
     }
 

@@ -6,25 +6,23 @@
 
 #![cfg_attr(not(feature = "metrics"), allow(dead_code))]
 
-use std::cell::Cell;
+mod stripe;
+
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
 use std::time::Duration;
 
 use once_cell::race::OnceBox;
 
-use crate::base::limits::{METRIC_FAST_HANDLER, METRIC_SAMPLE_PERIOD, METRIC_SERIES};
+pub(crate) use self::stripe::{Counter, Series};
+use crate::base::limits::METRIC_SERIES;
+use crate::base::time::{self, Instant};
 
 /// The inclusive upper bounds of the histogram buckets, in microseconds.
 pub(crate) const BOUNDS: [u64; 18] = [
     1, 5, 25, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000,
     500_000, 1_000_000, 2_500_000, 10_000_000,
 ];
-
-const STRIPES: usize = 16;
-
-/// The number of calls that each stripe times before it starts sampling.
-const EXACT_CALLS: u64 = 64;
 
 /// A table is at most half full, which keeps probe sequences short.
 const SLOTS: usize = 2 * METRIC_SERIES;
@@ -49,6 +47,7 @@ impl Measure {
 pub(crate) struct Meter {
     handlers: Table<&'static str>,
     measures: Table<Option<Measure>>,
+    created: Instant,
 }
 
 /// A handler call that was chosen for timing.
@@ -73,6 +72,7 @@ impl Meter {
         Self {
             handlers: Table::new(OVERFLOW),
             measures: Table::new(None),
+            created: time::now(),
         }
     }
 
@@ -85,43 +85,35 @@ impl Meter {
         method: &'static str,
     ) -> Option<Sample> {
         let (slot, series) = self.handlers.find(kind_id, kind, method);
-        let stripe = series.stripe();
-        let weight = stripe.weight(stripe.count.fetch_add(1, Relaxed))?;
+        let weight = series.counter().count()?;
         Some(Sample { slot, weight })
     }
 
-    /// Counts a handler call and returns `true`, unless [`count_message`](Self::count_message) may
-    /// choose it for timing.
+    /// Returns this thread's counter of a handler, unless the handler has never been called.
     #[inline]
-    pub(crate) fn count_untimed(&self, kind_id: usize, method: &'static str) -> bool {
-        let Ok((_, series)) = self.handlers.lookup(kind_id, method) else {
-            return false;
-        };
-        let stripe = series.stripe();
-        let is_untimed = stripe.weight(stripe.count.load(Relaxed)).is_none();
-        if is_untimed {
-            stripe.count.fetch_add(1, Relaxed);
-        }
-        is_untimed
+    pub(crate) fn counter(&self, kind_id: usize, method: &'static str) -> Option<Counter<'_>> {
+        let (_, series) = self.handlers.lookup(kind_id, method).ok()?;
+        Some(series.counter())
     }
 
-    pub(crate) fn time_message(&self, sample: Sample, elapsed: Duration) {
-        let stripe = self.handlers.at(sample.slot).stripe();
-        stripe.is_fast.store(elapsed < METRIC_FAST_HANDLER, Relaxed);
-        stripe.record(elapsed, sample.weight);
+    pub(crate) fn time_message(&self, sample: Sample, start: Instant, end: Instant) {
+        let counter = self.handlers.at(sample.slot).counter();
+        let elapsed = end.saturating_duration_since(start);
+        let age = end.saturating_duration_since(self.created);
+        counter.record_sample(elapsed, sample.weight, age);
     }
 
     pub(crate) fn count(&self, measure: Measure, label: &'static str, count: u64) {
-        self.measure(measure, label).count.fetch_add(count, Relaxed);
+        self.measure(measure, label).add(count);
     }
 
     pub(crate) fn time(&self, measure: Measure, label: &'static str, elapsed: Duration) {
         self.measure(measure, label).record(elapsed, 1);
     }
 
-    fn measure(&self, measure: Measure, label: &'static str) -> &Stripe {
+    fn measure(&self, measure: Measure, label: &'static str) -> Counter<'_> {
         let (_, series) = self.measures.find(measure.0, || Some(measure), label);
-        series.stripe()
+        series.counter()
     }
 
     /// Returns each handler's series by kind and method. A pair of names can occur more than once.
@@ -231,76 +223,5 @@ impl<T> Table<T> {
         let is_full = self.len.load(Relaxed) >= METRIC_SERIES;
         let entries = self.slots.iter().filter_map(OnceBox::get);
         entries.chain(is_full.then_some(&*self.overflow))
-    }
-}
-
-/// A counter and a histogram.
-#[derive(Default)]
-pub(crate) struct Series([Stripe; STRIPES]);
-
-#[derive(Default)]
-#[repr(C, align(128))]
-struct Stripe {
-    count: AtomicU64,
-    /// Whether the last timed call was short enough for sampling.
-    is_fast: AtomicBool,
-    nanos: AtomicU64,
-    /// Whole seconds are separate, so that many slow concurrent calls do not overflow `nanos`.
-    seconds: AtomicU64,
-    buckets: [AtomicU64; BOUNDS.len() + 1],
-}
-
-thread_local! {
-    static STRIPE: Cell<usize> = const { Cell::new(usize::MAX) };
-}
-
-impl Series {
-    #[inline]
-    fn stripe(&self) -> &Stripe {
-        static THREADS: AtomicUsize = AtomicUsize::new(0);
-        loop {
-            if let Some(stripe) = self.0.get(STRIPE.get()) {
-                return stripe;
-            }
-            STRIPE.set(THREADS.fetch_add(1, Relaxed) % STRIPES);
-        }
-    }
-
-    pub(crate) fn add_to(&self, totals: &mut Totals) {
-        for stripe in &self.0 {
-            totals.count += stripe.count.load(Relaxed);
-            totals.sum += Duration::from_secs(stripe.seconds.load(Relaxed))
-                + Duration::from_nanos(stripe.nanos.load(Relaxed));
-            for (total, bucket) in totals.buckets.iter_mut().zip(&stripe.buckets) {
-                *total += bucket.load(Relaxed);
-            }
-        }
-    }
-}
-
-impl Stripe {
-    /// Returns how many calls the timing of call number `calls` represents, if it is to be timed.
-    #[inline]
-    fn weight(&self, calls: u64) -> Option<u64> {
-        if calls < EXACT_CALLS || !self.is_fast.load(Relaxed) {
-            return Some(1);
-        }
-        // A fixed stride could always hit the same step of a periodic workload.
-        let weight = METRIC_SAMPLE_PERIOD;
-        (calls.wrapping_mul(GOLDEN) < u64::MAX / weight).then_some(weight)
-    }
-
-    fn record(&self, elapsed: Duration, weight: u64) {
-        let nanos = u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX);
-        let index = BOUNDS.partition_point(|micros| micros * 1_000 < nanos);
-        if let Some(bucket) = self.buckets.get(index) {
-            bucket.fetch_add(weight, Relaxed);
-        }
-        let subsecond = u64::from(elapsed.subsec_nanos());
-        self.nanos.fetch_add(subsecond * weight, Relaxed);
-        if elapsed.as_secs() > 0 {
-            let seconds = elapsed.as_secs().saturating_mul(weight);
-            self.seconds.fetch_add(seconds, Relaxed);
-        }
     }
 }
