@@ -452,7 +452,7 @@ pub trait GrainExt {
 
 impl GrainExt for ActorSystem {
     fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
-        TypedRef::from_actor_ref(GrainTarget::<G>::new(self.clone(), key).into_ref())
+        TypedRef::from_actor_ref(GrainTarget::<G>::new(self, key).into_ref())
     }
 }
 

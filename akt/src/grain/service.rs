@@ -44,18 +44,19 @@ pub(super) struct Service {
     called: DashMap<TypeId, Arc<dyn Any + Send + Sync>>,
 }
 
-/// The system extension through which references find the service.
-struct Registered(ArcSwapOption<Service>);
+/// The running service of a system, as references find it.
+#[derive(Default)]
+struct Registered(Arc<ArcSwapOption<Service>>);
 
 /// Stops the service when dropped, which also happens to a shutdown hook that never runs.
 struct Running {
-    registered: Arc<Registered>,
+    registered: Arc<ArcSwapOption<Service>>,
     _tasks: Vec<TaskHandle>,
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        if let Some(service) = self.registered.0.swap(None) {
+        if let Some(service) = self.registered.swap(None) {
             service.coordinator().close();
         }
     }
@@ -63,7 +64,7 @@ impl Drop for Running {
 
 /// Returns the host of a kind, or `None` if the system has no grain service.
 pub(super) fn host_of<G: Grain>(system: &ActorSystem) -> Option<Arc<Host<G>>> {
-    let service = system.extension::<Registered>()?.0.load();
+    let service = system.grain_slot::<Registered>().0.load();
     let service = service.as_ref()?;
     if let Some(host) = service.any_host(kind_of::<G>().id)
         && let Ok(host) = (host as Arc<dyn Any + Send + Sync>).downcast()
@@ -114,8 +115,8 @@ impl Service {
         let evictor = Evictor::new(system, service.hosts.values(), eviction);
         #[cfg(feature = "persistence")]
         let durable = super::durable::start(&service);
-        let registered = Arc::new(Registered(ArcSwapOption::new(Some(Arc::clone(&service)))));
-        system.insert_extension(Arc::clone(&registered));
+        let registered = Arc::clone(&system.grain_slot::<Registered>().0);
+        registered.store(Some(Arc::clone(&service)));
 
         // The caller's runtime may shut down before the system's.
         let runtime = system.runtime();
@@ -187,7 +188,7 @@ impl Service {
     }
 
     pub(super) fn of(system: &ActorSystem) -> Option<Arc<Self>> {
-        system.extension::<Registered>()?.0.load_full()
+        system.grain_slot::<Registered>().0.load_full()
     }
 
     pub(super) fn coordinator(&self) -> &Coordinator {

@@ -39,7 +39,8 @@ fn no_service(system: &ActorSystem) -> SendFault {
 }
 
 pub(super) struct GrainTarget<G: Grain> {
-    system: ActorSystem,
+    /// Set only if `host` was not set at first. A host has the system too, and cloning it is not free.
+    system: Option<ActorSystem>,
     key: G::Key,
     bytes: Result<KeyBytes, KeyError>,
     host: OnceLock<Arc<Host<G>>>,
@@ -50,15 +51,15 @@ pub(super) struct GrainTarget<G: Grain> {
 }
 
 impl<G: Grain> GrainTarget<G> {
-    pub(super) fn new(system: ActorSystem, key: G::Key) -> Self {
-        let host = host_of::<G>(&system);
+    pub(super) fn new(system: &ActorSystem, key: G::Key) -> Self {
+        let host = host_of::<G>(system);
         let bytes = KeyBytes::of(&key);
         let entry = host
             .as_ref()
             .filter(|host| !host.is_stateless())
             .and_then(|host| host.find(bytes.as_ref().ok()?));
         Self {
-            system,
+            system: host.is_none().then(|| system.clone()),
             key,
             bytes,
             host: host.map_or_else(OnceLock::new, OnceLock::from),
@@ -69,7 +70,7 @@ impl<G: Grain> GrainTarget<G> {
 
     pub(super) fn of_activation(host: Arc<Host<G>>, entry: Arc<Entry<G>>, origin: AnyRef) -> Self {
         Self {
-            system: host.router.system().clone(),
+            system: None,
             key: entry.key.clone(),
             bytes: Ok(entry.bytes()),
             host: host.into(),
@@ -87,9 +88,17 @@ impl<G: Grain> GrainTarget<G> {
         }
     }
 
+    fn system(&self) -> &ActorSystem {
+        match (&self.system, self.host.get()) {
+            (Some(system), _) => system,
+            (None, Some(host)) => host.router.system(),
+            (None, None) => unreachable!("invariant: a target starts with a host or a system"),
+        }
+    }
+
     fn other_cluster(&self) -> Option<Arc<Members>> {
         let Some(host) = self.host.get() else {
-            return self.system.extension::<Gateway>()?.0.upgrade();
+            return self.system().extension::<Gateway>()?.0.upgrade();
         };
         let links = host.router.links()?;
         let key = self.bytes.as_ref().ok()?;
@@ -101,7 +110,7 @@ impl<G: Grain> GrainTarget<G> {
         let host = match self.host.get() {
             Some(host) => host,
             None => {
-                let host = host_of::<G>(&self.system).ok_or_else(|| no_service(&self.system))?;
+                let host = host_of::<G>(self.system()).ok_or_else(|| no_service(self.system()))?;
                 self.host.get_or_init(|| host)
             }
         };
@@ -320,7 +329,7 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
     }
 
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
-        Some(self.system.home())
+        Some(self.system().home())
     }
 
     fn stop(&self, how: StopKind) {

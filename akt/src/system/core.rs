@@ -55,6 +55,9 @@ pub(super) struct Core {
     wire_names: WireNames,
     pub(super) dead_letter_sink: DeadLetterSink,
     pub(super) extensions: Extensions,
+    /// See [`ActorSystem::grain_slot`](super::ActorSystem::grain_slot).
+    #[cfg(feature = "cluster")]
+    pub(super) grain_slot: std::sync::OnceLock<Box<dyn Any + Send + Sync>>,
     pub(super) events: EventStream,
     lifecycle: Publisher<Lifecycle>,
     pub(super) shutdown: Shutdown,
@@ -107,6 +110,8 @@ impl Core {
             ),
             runtime,
             extensions: Extensions::default(),
+            #[cfg(feature = "cluster")]
+            grain_slot: std::sync::OnceLock::new(),
             lifecycle: events.publisher(),
             events,
             shutdown: Shutdown::new(settings.phases),

@@ -67,3 +67,17 @@ impl ActorSystem {
         self.extension_or(|| crate::actor::admission::Admission::new(self.runtime().clone()))
     }
 }
+
+#[cfg(feature = "cluster")]
+impl ActorSystem {
+    /// Returns the value through which references find the grain service. Each call by key needs
+    /// it, so unlike an extension, it costs no lock or reference count. `T` must always be the same.
+    #[inline]
+    pub(crate) fn grain_slot<T: Default + Send + Sync + 'static>(&self) -> &T {
+        let slot = self.core.grain_slot.get_or_init(|| Box::<T>::default());
+        match slot.downcast_ref() {
+            Some(value) => value,
+            None => unreachable!("invariant: only the grain service uses this slot"),
+        }
+    }
+}
