@@ -351,3 +351,41 @@ fn tell_is_never_abandoned_but_expired_ask_is() {
         assert_eq!(log.all()[3..], ["false", "true", "true"]);
     });
 }
+
+#[actor]
+struct Blocker;
+
+#[handlers]
+impl Blocker {
+    #[handler]
+    pub async fn start(&self, other: BlockerRef, ctx: &Ctx<Self>) -> String {
+        format!("{:?}", other.block_on_ask(ctx.this()).await)
+    }
+
+    #[handler]
+    pub fn block_on_ask(&self, caller: BlockerRef) -> String {
+        let mut ask = caller.ping().into_future();
+        loop {
+            match futures_util::FutureExt::now_or_never(&mut ask) {
+                Some(reply) => return format!("{reply:?}"),
+                None => std::thread::yield_now(),
+            }
+        }
+    }
+
+    #[handler]
+    pub fn ping(&self) {}
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sync_handler_that_blocks_on_its_caller_is_a_deadlock() {
+    let system = ActorSystem::new("blocking").unwrap();
+    let caller = system.spawn(Blocker).await.unwrap();
+    let callee = system.spawn(Blocker).await.unwrap();
+    // Repeated, because only an ask to an idle callee postpones the detection.
+    for _ in 0..3 {
+        let told = soon(caller.start(callee.clone())).await.unwrap();
+        assert!(told.contains("Deadlock"), "{told}");
+        soon(callee.ping()).await.unwrap();
+    }
+}

@@ -122,6 +122,12 @@ pub trait Protocol: Sized + 'static {
         false
     }
 
+    /// Returns `true` if the message's handler is synchronous, and replies by returning.
+    #[doc(hidden)]
+    fn is_immediate(&self) -> bool {
+        false
+    }
+
     /// Returns the options of the message's handler.
     fn manner(&self) -> HandlerOptions {
         HandlerOptions::PLAIN

@@ -29,10 +29,12 @@ mod watchdog;
 mod worker;
 
 pub(crate) use budget::{consume_budget, with_own_budget};
-pub(crate) use inline::{InlineTicket, help, release_ticket, send_with_ticket};
+pub(crate) use inline::{InlineTicket, NextActor, help, release_ticket, send_with_ticket};
 pub(crate) use pool::{Dispatcher, Handle, Owner};
 pub(crate) use runnable::{After, Fairness, Home, Pace, Pinned, RunVTable, Runnable, TaskHead};
 pub(crate) use timer::{Fire, TimerId, TimerService};
 pub(crate) use wait_queue::in_line;
 pub(crate) use worker::seeded::Order;
-pub(crate) use worker::{leave_next, wake, woke_actor, woke_foreign, woke_task};
+pub(crate) use worker::{
+    leave_next, wake, wake_after_next_turn, woke_actor, woke_foreign, woke_task,
+};

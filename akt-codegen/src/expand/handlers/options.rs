@@ -81,6 +81,43 @@ pub(crate) fn inline(block: &Block<'_>, handlers: &[Handler]) -> Option<TokenStr
     })
 }
 
+/// Generates `Protocol::is_immediate` if any handler replies without waiting.
+pub(crate) fn immediate(block: &Block<'_>, handlers: &[Handler]) -> Option<TokenStream> {
+    let protocol = block.protocol;
+    let is_immediate = |handler: &&Handler| {
+        !handler.method.is_async()
+            && handler.answer != ReplyMode::Deferred
+            && handler.dispatch_options.blocking.is_none()
+    };
+    let arms: Vec<TokenStream> = handlers
+        .iter()
+        .filter(is_immediate)
+        .map(|handler| {
+            let conditions = &handler.method.forwarded.conditions;
+            let variant = &handler.variant;
+            quote!(#conditions #protocol::#variant { .. } => true,)
+        })
+        .collect();
+    // A protocol's method says nothing about the handler that implements it.
+    if arms.is_empty() || matches!(block.self_ty, Type::TraitObject(_)) {
+        return None;
+    }
+    let body = if arms.len() == handlers.len() {
+        quote!(true)
+    } else {
+        quote!(match self {
+            #(#arms)*
+            _ => false,
+        })
+    };
+    Some(quote! {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            #body
+        }
+    })
+}
+
 /// Generates the match arm that gives a remote call its priority before it is deserialized.
 fn inbound_priority(block: &Block<'_>, configured: &[&Handler]) -> Option<TokenStream> {
     let akt = block.akt;

@@ -82,6 +82,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     let refused = refused(block, handlers);
     let gating = gating(block, handlers);
     let inline = options::inline(block, handlers);
+    let immediate = options::immediate(block, handlers);
     let names = handlers.iter().map(|handler| {
         let conditions = &handler.method.forwarded.conditions;
         let variant = &handler.variant;
@@ -92,6 +93,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
         #head #akt::Protocol for #protocol_ty #clause {
             #option_items
             #inline
+            #immediate
             fn method(&self) -> &'static ::core::primitive::str {
                 match self {
                     #(#names,)*

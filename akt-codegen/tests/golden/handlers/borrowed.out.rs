@@ -207,6 +207,16 @@ const _: () = {
                 _ => ::akt::__private::Manner::PLAIN,
             }
         }
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __ReaderProtocol::Rename { .. } => true,
+                __ReaderProtocol::Inside { .. } => true,
+                __ReaderProtocol::Elided { .. } => true,
+                __ReaderProtocol::Order { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __ReaderProtocol::Rename { .. } => "rename",

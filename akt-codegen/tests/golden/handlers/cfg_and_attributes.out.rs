@@ -158,6 +158,10 @@ const _: () = {
     #[allow(deprecated)]
     #[automatically_derived]
     impl ::akt::__private::Protocol for __MeterProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            true
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 #[cfg(feature = "ticks")]

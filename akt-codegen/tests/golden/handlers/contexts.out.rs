@@ -105,6 +105,16 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __WatcherProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __WatcherProtocol::Untyped { .. } => true,
+                __WatcherProtocol::Typed { .. } => true,
+                __WatcherProtocol::Renamed { .. } => true,
+                __WatcherProtocol::Render { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __WatcherProtocol::Untyped { .. } => "untyped",

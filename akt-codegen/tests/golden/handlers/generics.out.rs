@@ -207,6 +207,15 @@ const _: () = {
                 _ => ::akt::__private::Manner::PLAIN,
             }
         }
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __CacheProtocol::Get { .. } => true,
+                __CacheProtocol::Evict { .. } => true,
+                __CacheProtocol::DropAll { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __CacheProtocol::Get { .. } => "get",

@@ -109,6 +109,10 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __AccountProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            true
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __AccountProtocol::Balance { .. } => "balance",

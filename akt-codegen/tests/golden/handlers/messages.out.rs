@@ -72,6 +72,13 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __AccountProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::OnTick { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __AccountProtocol::OnTransfer { .. } => "on_transfer",

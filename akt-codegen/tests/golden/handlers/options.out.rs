@@ -205,6 +205,16 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __DoorProtocol::Unlock { .. } => true,
+                __DoorProtocol::Lock { .. } => true,
+                __DoorProtocol::Slam { .. } => true,
+                __DoorProtocol::Plain { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __DoorProtocol::Unlock { .. } => "unlock",

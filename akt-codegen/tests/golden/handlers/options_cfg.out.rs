@@ -121,6 +121,10 @@ const _: () = {
                 _ => ::akt::__private::Manner::PLAIN,
             }
         }
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            true
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 #[cfg(feature = "lock")]

@@ -91,6 +91,14 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __CounterProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __CounterProtocol::Add { .. } => true,
+                __CounterProtocol::Reset { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __CounterProtocol::Add { .. } => "add",

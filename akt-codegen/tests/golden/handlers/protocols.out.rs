@@ -58,6 +58,10 @@ const _: () = {
     }
     #[automatically_derived]
     impl facade::__private::Protocol for __AccountProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            true
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __AccountProtocol::Post { .. } => "post",

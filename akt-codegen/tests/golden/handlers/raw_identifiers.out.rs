@@ -63,6 +63,10 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __structProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            true
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __structProtocol::Match { .. } => "match",

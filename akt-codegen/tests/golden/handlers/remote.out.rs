@@ -161,6 +161,16 @@ const _: () = {
                 _ => ::akt::__private::Manner::PLAIN,
             }
         }
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __DeskProtocol::Add { .. } => true,
+                __DeskProtocol::Pinned { .. } => true,
+                __DeskProtocol::Here { .. } => true,
+                __DeskProtocol::Copy { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __DeskProtocol::Add { .. } => "add",

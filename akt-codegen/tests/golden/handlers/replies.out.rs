@@ -153,6 +153,17 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __SpeakerProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __SpeakerProtocol::Unit { .. } => true,
+                __SpeakerProtocol::Plain { .. } => true,
+                __SpeakerProtocol::Path { .. } => true,
+                __SpeakerProtocol::Own { .. } => true,
+                __SpeakerProtocol::Text { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __SpeakerProtocol::Unit { .. } => "unit",

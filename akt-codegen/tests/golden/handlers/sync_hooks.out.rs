@@ -64,6 +64,10 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __WatcherProtocol {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            true
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __WatcherProtocol::Ping { .. } => "ping",

@@ -136,6 +136,15 @@ const _: () = {
     #[automatically_derived]
     impl<T: ::core::marker::Send + 'static> ::akt::__private::Protocol
     for __DeskProtocol<T> {
+        #[inline]
+        fn is_immediate(&self) -> ::core::primitive::bool {
+            match self {
+                __DeskProtocol::Next { .. } => true,
+                __DeskProtocol::OnNote { .. } => true,
+                __DeskProtocol::Own { .. } => true,
+                _ => false,
+            }
+        }
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __DeskProtocol::Next { .. } => "next",

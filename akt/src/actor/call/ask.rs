@@ -28,7 +28,7 @@ use crate::actor::refs::target::Activations;
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
 use crate::base::time::{self, Instant};
-use crate::dispatch::{self, InlineTicket};
+use crate::dispatch::{self, InlineTicket, NextActor};
 
 /// A message that is ready to be sent. Await it to ask, or [`tell`](Call::tell) it.
 ///
@@ -176,6 +176,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             target: None,
             waiter: None,
             extras: None,
+            runs_next: false,
         };
         let inside = current::is_inside();
         let mut reentrant = false;
@@ -197,6 +198,9 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             ask.gate(DeferredSend::new(self.target, self.message), reentrant);
             return ask;
         }
+        let before = (inside && self.message.is_immediate())
+            .then(NextActor::check)
+            .flatten();
         let sent = match ask.extras.as_ref().and_then(|extras| extras.budget) {
             Some(budget) => deliver_within(budget, self.target, self.message),
             None => self.target.deliver(self.message),
@@ -205,6 +209,8 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             ask.extras().sending = Sending::failed(self.target, unsent);
         }
         if inside {
+            let scheduled = before.and_then(NextActor::replacement);
+            ask.runs_next = scheduled.is_some_and(|actor| self.target.is_taken_by(actor));
             ask.made_inside(self.target, reentrant);
         }
         ask
@@ -321,6 +327,8 @@ pub struct Ask<T, E = Infallible> {
     /// Set once an actor's ask has to wait.
     waiter: Option<Arc<Waiter>>,
     extras: Option<Box<AskExtras>>,
+    /// The callee was idle, runs next on this worker, and has a handler that cannot wait.
+    runs_next: bool,
 }
 
 /// Runs the ticket's actor on this stack, or else hands it to the workers.
@@ -496,7 +504,9 @@ impl<T, E> Ask<T, E> {
             self.forget();
             return Poll::Ready(Err(AskError::Deadlock(cycle.told)));
         }
-        if let Some(target) = self.take_callee() {
+        if !self.postpone_edge(cx)
+            && let Some(target) = self.take_callee()
+        {
             if current::poller(cx.waker()) == Poller::Other {
                 // If the handler blocks on this future, the target would be stuck behind it on this
                 // worker.
@@ -541,6 +551,16 @@ impl<T, E> Ask<T, E> {
             }
             None => Poll::Pending,
         }
+    }
+
+    /// Skips deadlock detection for one turn of a callee that is about to reply, because adding an
+    /// edge costs more than the rest of the ask. If there is no reply after that turn, the caller is
+    /// polled again and adds the edge then, so no cycle is missed.
+    #[inline]
+    fn postpone_edge(&mut self, cx: &Context<'_>) -> bool {
+        std::mem::take(&mut self.runs_next)
+            && current::poller(cx.waker()) == Poller::Actor
+            && dispatch::wake_after_next_turn(cx.waker())
     }
 
     /// Abandons the ask after a timeout, even if the future is retained.

@@ -328,6 +328,25 @@ impl InlineTicket {
     }
 }
 
+/// The actor in the LIFO slot of the current worker, at the time of a check.
+#[derive(Clone, Copy)]
+pub(crate) struct NextActor(usize);
+
+impl NextActor {
+    /// Returns `None` outside a worker.
+    #[inline]
+    pub(crate) fn check() -> Option<Self> {
+        worker::next().map(Self)
+    }
+
+    /// Returns a ticket if another actor has been scheduled to run next since the check.
+    #[inline]
+    pub(crate) fn replacement(self) -> Option<InlineTicket> {
+        let next = worker::next().filter(|next| *next != 0 && *next != self.0);
+        next.map(InlineTicket)
+    }
+}
+
 /// Calls `send`. If that schedules an actor, also returns a ticket to [run](help) it inline.
 pub(crate) fn send_with_ticket<R>(send: impl FnOnce() -> R) -> (R, Option<InlineTicket>) {
     struct Reset;
@@ -336,10 +355,9 @@ pub(crate) fn send_with_ticket<R>(send: impl FnOnce() -> R) -> (R, Option<Inline
             LENDS.set(false);
         }
     }
-    if let Some(before) = worker::next() {
+    if let Some(before) = NextActor::check() {
         let sent = send();
-        let ticket = worker::next().filter(|next| *next != 0 && *next != before);
-        return (sent, ticket.map(InlineTicket));
+        return (sent, before.replacement());
     }
     LENT.set(0);
     LENDS.set(true);

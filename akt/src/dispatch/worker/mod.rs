@@ -61,6 +61,8 @@ const LULL: u32 = 24;
 const CLOCK_EVERY_MAX: u32 = 64;
 /// The number of fast turns after a slow one before actors stop checking the time themselves.
 const QUICK_TURNS: u32 = 64;
+/// A turn that no worker reaches.
+const NEVER: usize = usize::MAX;
 
 thread_local! {
     static CURRENT: Cell<*const Worker> = const { Cell::new(ptr::null()) };
@@ -99,6 +101,10 @@ pub(super) struct Worker {
     pace: Cell<Pace>,
     /// Turns that were quick since the last slow one, while turns are timed.
     quick: Cell<u32>,
+    /// See [`wake_after_next_turn`]. The worker does not park while there is one.
+    postponed: Cell<Option<Waker>>,
+    /// The turn after which `postponed` is called, or [`NEVER`] if there is none.
+    postponed_until: Cell<usize>,
 }
 
 /// Clears the current turn and restores `CURRENT` when a slice returns or unwinds. There is a
@@ -194,6 +200,27 @@ pub(crate) fn leave_next() {
     if let Some(next) = worker.worker_slot.take_shared() {
         worker.shared.inject(next);
     }
+    if let Some(waker) = worker.take_postponed() {
+        waker.wake();
+        leave_next();
+    }
+}
+
+/// Wakes the current actor after this worker's next turn, or earlier if the worker may block.
+/// `waker` must be the actor's own. Returns `false` if another actor is waiting for that already, or
+/// outside a worker.
+#[inline]
+#[allow(unsafe_code)]
+pub(crate) fn wake_after_next_turn(waker: &Waker) -> bool {
+    let current = CURRENT.get();
+    // SAFETY: as in `schedule_here`.
+    let worker = (!current.is_null()).then(|| unsafe { &*current });
+    let Some(worker) = worker.filter(|worker| worker.postponed_until.get() == NEVER) else {
+        return false;
+    };
+    worker.postponed.set(Some(waker.clone()));
+    worker.postponed_until.set(worker.turns.get() + 1);
+    true
 }
 
 /// Calls a waker. Unless it belongs to an actor, it wakes a tokio task, which should run soon.
@@ -278,6 +305,8 @@ impl Worker {
             pace: Cell::new(Pace::Timed),
             // No slow turn has been seen yet, so one fast measurement is enough.
             quick: Cell::new(QUICK_TURNS - 1),
+            postponed: Cell::new(None),
+            postponed_until: Cell::new(NEVER),
         }
     }
 
@@ -350,6 +379,9 @@ impl Worker {
         let mut until_clock = interval;
         loop {
             let Some(runnable) = self.pick() else {
+                if self.wake_postponed() {
+                    continue;
+                }
                 // Do not spin if no turn ran: the worker was woken for an actor that then ran
                 // inline.
                 if self.turns.get() != before && !is_awaited() && self.spin() {
@@ -363,6 +395,9 @@ impl Worker {
             let rest = runnable.run(self.pace.get());
             worker_slot.rest();
             self.follow(rest);
+            if turn >= self.postponed_until.get() {
+                self.wake_postponed();
+            }
             if WOKE_FOREIGN.get() {
                 self.served.set(outsiders_first && turn == before + 1);
                 if self.clock_every.get() == 1 {
@@ -394,6 +429,24 @@ impl Worker {
                 until_clock = interval;
             }
         }
+    }
+
+    fn take_postponed(&self) -> Option<Waker> {
+        self.postponed_until.set(NEVER);
+        self.postponed.take()
+    }
+
+    /// Returns `false` if no wakeup was postponed.
+    #[inline(never)]
+    fn wake_postponed(&self) -> bool {
+        let Some(waker) = self.take_postponed() else {
+            return false;
+        };
+        // An actor's waker holds its address. Usually, the last turn has scheduled it already.
+        if waker.data().addr() != self.worker_slot.next() {
+            waker.wake();
+        }
+        true
     }
 
     /// Implements [`help`]. The actor was idle, so the one message that it handles is the caller's.
@@ -493,6 +546,7 @@ impl Worker {
 
     fn is_empty(&self) -> bool {
         self.worker_slot.is_empty()
+            && self.postponed_until.get() == NEVER
             && self.queues.is_empty()
             && !self.shared.has_work_except(1 << self.index)
     }

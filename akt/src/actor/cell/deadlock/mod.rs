@@ -3,7 +3,8 @@
 //! An actor handles nothing else while a handler or hook awaits an ask. Each pending ask adds an
 //! edge to a wait-for graph and then searches from its target. An ask that closes a cycle fails
 //! with `AskError::Deadlock`. The last ask to add its edge sees the whole cycle; two concurrent
-//! asks may both see it. An edge to a grain leads to its current local activation.
+//! asks may both see it. An edge to a grain leads to its current local activation. An ask to an idle actor's
+//! synchronous handler adds its edge only if the callee's next turn does not reply.
 //!
 //! The graph also covers waiting for an actor to start or terminate, and a parent waiting for its
 //! children. These waits cannot fail, so if one closes a cycle, an ask in the cycle fails instead.
