@@ -111,10 +111,11 @@ impl PostgresStore {
     async fn open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
         let database = Database::open(url, password, SCHEMA.meta).await?;
         let sizes = database.pool_settings();
+        let writing = [OWN_STATEMENTS, database.compression.as_slice()].concat();
         let mut store = Self {
             id: 0,
             revisions: Revisions::Missing,
-            writers: database.pool(sizes.writers, OWN_STATEMENTS)?,
+            writers: database.pool(sizes.writers, &writing)?,
             readers: database.pool(sizes.readers, OWN_STATEMENTS)?,
             tables: database.pool(sizes.projections, &[])?,
             locked_slices: Arc::default(),

@@ -47,6 +47,12 @@ pub(super) const OWN_STATEMENTS: &[&str] = &[
     "lock_timeout = '100ms'",
 ];
 
+/// The server compresses a large value on each write, and its default method takes most of a commit's
+/// time. This returns a row if LZ4 is available, and no operator has chosen a method.
+const CAN_USE_LZ4: &str = "SELECT FROM pg_catalog.pg_settings
+    WHERE name = 'default_toast_compression' AND source = 'default' AND 'lz4' = ANY (enumvals)";
+const USE_LZ4: &str = "default_toast_compression = lz4";
+
 /// A connection that is given up after this long may be dead, even if its socket is open.
 const SUSPECT_AFTER: Duration = Duration::from_secs(2);
 
@@ -54,6 +60,8 @@ const SUSPECT_AFTER: Duration = Duration::from_secs(2);
 pub(super) struct Database {
     connector: Arc<Connector>,
     pub(super) namespace: Namespace,
+    /// The setting for the connections that write states and events.
+    pub(super) compression: Option<&'static str>,
     pools: Mutex<Vec<managed::Pool<Manager>>>,
 }
 
@@ -150,10 +158,12 @@ impl Database {
         let connector = Arc::new(Connector::new(Settings::load(url, password).await?));
         let connection = Box::pin(connector.connect()).await?;
         let namespace = Namespace::choose(&connection.client, &connector.settings, meta).await;
+        let lz4 = connection.client.query_typed(CAN_USE_LZ4, &[]).await;
         connector.put_back(connection);
         let database = Arc::new(Self {
             connector,
             namespace: namespace.map_err(StoreError::unwritten)?,
+            compression: lz4.is_ok_and(|rows| !rows.is_empty()).then_some(USE_LZ4),
             pools: Mutex::default(),
         });
         if let Some(timeout) = database.pool_settings().idle_timeout {
