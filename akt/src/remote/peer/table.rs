@@ -16,7 +16,8 @@ use crate::remote::peer::Peer;
 /// The peers of one node.
 #[derive(Debug, Default)]
 pub(in crate::remote) struct Peers {
-    known: DashMap<SocketAddr, Arc<Peer>>,
+    /// Its size is limited, so it does not need the protection of the slower default hash.
+    known: DashMap<SocketAddr, Arc<Peer>, foldhash::fast::RandomState>,
 }
 
 impl Peers {

@@ -135,7 +135,7 @@ pub(crate) struct Difference {
 /// A peer's protocols and the mismatches already logged.
 #[derive(Debug, Default)]
 pub(crate) struct Theirs {
-    served: HashMap<u64, u64>,
+    served: foldhash::HashMap<u64, u64>,
     /// Keyed by locally known protocol, so a peer cannot grow it without bound.
     reported: HashMap<u64, Difference>,
     /// Protocols whose lookups were warned about.
