@@ -73,9 +73,12 @@ impl Connection {
     }
 
     /// Reads a page of an entity's due records, if possible in a query that other entities share.
-    pub(super) async fn due(&self, query: DueBy) -> Result<Vec<Record>, StoreError> {
-        if self.store.indexed().is_none() {
-            return bounded(self.store.due(&query.entity, query.now, STORE_PAGE)).await;
+    pub(super) async fn due(&self, query: DueBy, limit: usize) -> Result<Vec<Record>, StoreError> {
+        let Some(indexed) = self.store.indexed() else {
+            return bounded(self.store.due(&query.entity, query.now, limit)).await;
+        };
+        if limit != STORE_PAGE {
+            return bounded(indexed.due_in_order(vec![query], limit)).await;
         }
         let entity = query.entity.clone();
         let share = STORE_BATCH_BYTES / DUE_READS;

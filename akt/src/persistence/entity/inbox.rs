@@ -13,7 +13,7 @@ use super::changes::Changes;
 use super::reminders::next_due;
 use super::{Entity, State};
 use crate::actor::{InboundCall, StoreError};
-use crate::base::limits::STORE_PAGE;
+use crate::base::limits::{DURABLE_PENDING_BYTES, STORE_BACKLOG_PAGE, STORE_PAGE};
 use crate::persistence::format::{Envelope, OnDone, SEND_PREFIX, named_call};
 use crate::persistence::store::{DueBy, EntityId, Record};
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
@@ -30,6 +30,8 @@ pub(super) struct Inbox {
     wake: Option<u64>,
     /// The last read left due records behind.
     has_more: bool,
+    /// The size of the last page, if it was full of small records.
+    full_page: Option<usize>,
 }
 
 struct Queued {
@@ -63,6 +65,7 @@ impl Inbox {
             counter,
             wake: None,
             has_more: false,
+            full_page: _,
         } = self
         else {
             return None;
@@ -79,6 +82,18 @@ impl Inbox {
 
     pub(super) fn take_wake(&mut self) -> Option<u64> {
         self.wake.take()
+    }
+
+    /// Returns how many records to read next.
+    ///
+    /// A page takes at least one commit, so a fixed size would let many senders outrun one recipient
+    /// however fast its handlers are. Records that are still queued mean that the handlers are the
+    /// limit, and then a larger page would only delay other calls.
+    fn page_size(&self) -> usize {
+        match self.full_page {
+            Some(last) if self.queued.is_empty() => (2 * last).min(STORE_BACKLOG_PAGE),
+            _ => STORE_PAGE,
+        }
     }
 
     pub(super) fn written(&mut self) {
@@ -121,14 +136,14 @@ struct Page {
 
 impl Page {
     /// Merges the durable sends, which keep their order, with the records that have a due time.
-    fn merge(records: Vec<Record>) -> Self {
+    fn merge(records: Vec<Record>, limit: usize) -> Self {
         let (sends, mut timed): (Vec<_>, Vec<_>) = records
             .into_iter()
             .partition(|record| record.due == Some(0));
         timed.sort_by_key(|record| record.due);
-        let has_more_sends = sends.len() >= STORE_PAGE;
-        let has_more_timed = timed.len() >= STORE_PAGE;
-        let has_more = sends.len() + timed.len() >= STORE_PAGE;
+        let has_more_sends = sends.len() >= limit;
+        let has_more_timed = timed.len() >= limit;
+        let has_more = sends.len() + timed.len() >= limit;
 
         let mut records = Vec::with_capacity(sends.len() + timed.len());
         let mut in_order = usize::MAX;
@@ -225,12 +240,16 @@ impl Entity {
             entity: self.id.clone(),
             now: now.max(self.now()),
         };
-        let read = async { self.journal.connect().await?.due(query).await };
+        let limit = self.state.lock().inbox.page_size();
+        let read = async { self.journal.connect().await?.due(query, limit).await };
         let Ok(records) = read.await else {
             return;
         };
-        let page = Page::merge(records);
+        let bytes: usize = records.iter().map(|record| record.data.len()).sum();
+        let page = Page::merge(records, limit);
         let mut state = self.state.lock();
+        let can_grow = page.has_more && 2 * bytes <= DURABLE_PENDING_BYTES;
+        state.inbox.full_page = can_grow.then_some(limit);
         let activation = state.inbox.activation;
         let tokens = state.queue_due(page);
         drop(state);
@@ -319,5 +338,36 @@ impl Entity {
             next.data = call.encode().map_err(|error| error.to_string())?;
         }
         Ok(Some(next))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn page_grows_only_while_the_handlers_keep_up() {
+        let mut inbox = Inbox::default();
+        assert_eq!(inbox.page_size(), STORE_PAGE);
+        inbox.full_page = Some(STORE_PAGE);
+        assert_eq!(inbox.page_size(), 2 * STORE_PAGE);
+        inbox.full_page = Some(STORE_BACKLOG_PAGE);
+        assert_eq!(inbox.page_size(), STORE_BACKLOG_PAGE);
+
+        let record = Record {
+            entity: EntityId::new("List", Vec::new()),
+            name: Bytes::new(),
+            data: Bytes::new(),
+            due: Some(0),
+        };
+        let is_deferred = false;
+        inbox.queued.insert(
+            1,
+            Queued {
+                record,
+                is_deferred,
+            },
+        );
+        assert_eq!(inbox.page_size(), STORE_PAGE);
     }
 }
