@@ -54,11 +54,13 @@ fn rolling_restarts_and_joins_lose_nothing() {
 }
 
 #[test]
+#[ignore = "slow; run by .ci/full"]
 fn rolling_restarts_over_tcp_lose_nothing() {
     rolling_deploy(three_nodes_over_tcp(), 3);
 }
 
 #[test]
+#[ignore = "slow; run by .ci/full"]
 fn steady_load_over_tcp_marks_nobody_down() {
     let mut harness = three_nodes_over_tcp();
     for _ in 0..setting("DEPLOY_CALLS", 600) / 600 {

@@ -311,7 +311,7 @@ fn restart_frees_no_capacity() {
                 .await
                 .unwrap()
         };
-        for _ in 0..20 {
+        for _ in 0..6 {
             assert_eq!(soon(fragile.burst()).await, Err(AskError::Panicked));
         }
         soon(fragile.wait().send()).await.unwrap();

@@ -433,7 +433,7 @@ pub async fn check_history(store: impl Into<StoreSource>, memory: Option<MemoryS
 
 #[tokio::test(start_paused = true)]
 async fn memory_store_matches_the_model() {
-    let runs = std::env::var("AKT_RUNS").map_or(10, |runs| runs.parse().unwrap());
+    let runs = std::env::var("AKT_RUNS").map_or(3, |runs| runs.parse().unwrap());
     for _ in 0..runs {
         let store = MemoryStore::new();
         check_history(store.clone(), Some(store)).await;

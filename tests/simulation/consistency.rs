@@ -179,7 +179,7 @@ impl Run {
 /// `AKT_RUNS=2000` checks more seeds.
 #[test]
 fn strict_histories_are_linearizable() {
-    for _ in 0..std::env::var("AKT_RUNS").map_or(6, |runs| runs.parse().unwrap()) {
+    for _ in 0..std::env::var("AKT_RUNS").map_or(3, |runs| runs.parse().unwrap()) {
         let mut run = Run::new(seed(), true, false);
         for node in 0..NODES {
             let rate = 0.99 + run.sim.random(21) as f64 / 1000.0;

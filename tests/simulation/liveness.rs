@@ -258,14 +258,18 @@ async fn call_every_key(node: Node, round: u64) -> Vec<String> {
 /// behind the broken link gives up a few seconds after the repair, and has to be started again.
 const SEEDS: [u64; 7] = [5, 6, 8, 13, 19, 20, 9_458_046_733_278_473_144];
 
-/// Checks [`SEEDS`]. `AKT_RUNS=500` checks that many random ones, and `AKT_SEED` a given one.
+/// Checks three of [`SEEDS`]. `AKT_RUNS=500` checks all of them and that many random ones, and
+/// `AKT_SEED` a given one.
 #[test]
 fn every_key_answers_after_a_random_fault() {
     init_log();
     let seeds: Vec<u64> = match (std::env::var("AKT_SEED"), std::env::var("AKT_RUNS")) {
         (Ok(given), _) => vec![given.parse().unwrap()],
-        (_, Ok(runs)) => (0..runs.parse::<u32>().unwrap()).map(|_| seed()).collect(),
-        _ => SEEDS.into(),
+        (_, Ok(runs)) => {
+            let random = (0..runs.parse::<u32>().unwrap()).map(|_| seed());
+            SEEDS.into_iter().chain(random).collect()
+        }
+        _ => SEEDS[4..].into(),
     };
     for seed in seeds {
         let size = 3 + (seed % 2) as usize;

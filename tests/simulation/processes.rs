@@ -134,6 +134,7 @@ fn five_processes_are_linearizable_under_kills_pauses_and_partitions() {
 }
 
 #[test]
+#[ignore = "slow; run by .ci/full"]
 fn twenty_processes_converge() {
     #[tokio::main(flavor = "current_thread")]
     async fn member(_: &std::path::Path) {

@@ -39,12 +39,16 @@ fn no_test_is_ignored(workspace: &Workspace) -> Vec<Violation> {
         let code = file.code();
         for (at, word) in words(code) {
             // `.ci/services` runs the tests that need a server.
-            let needs_server = || {
-                ["PostgreSQL", ".ci/services"]
-                    .iter()
-                    .any(|what| file.text[at..].starts_with(&format!("ignore = \"needs {what}\"")))
+            let runs_elsewhere = || {
+                [
+                    "needs PostgreSQL",
+                    "needs .ci/services",
+                    "slow; run by .ci/full",
+                ]
+                .iter()
+                .any(|reason| file.text[at..].starts_with(&format!("ignore = \"{reason}\"")))
             };
-            if word == "ignore" && before(code, at).ends_with("#[") && !needs_server() {
+            if word == "ignore" && before(code, at).ends_with("#[") && !runs_elsewhere() {
                 found.push(file.at(at, "a test that never runs: repair or remove it"));
             }
         }
