@@ -210,6 +210,7 @@ impl Services for Core {
         self.metering.add_home(home);
     }
 
+    #[cfg(any(feature = "remote", feature = "persistence"))]
     fn enter(&self, work: &mut dyn FnMut()) {
         match super::ActorSystem::of_services(self) {
             Some(system) => system.enter(work),

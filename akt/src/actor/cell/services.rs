@@ -55,6 +55,7 @@ pub(crate) trait Owner: Activations {
     fn is_stale(&self) -> bool;
 
     /// Records that the activation stops because it is idle, and not at the program's request.
+    #[cfg(feature = "cluster")]
     fn mark_passivating(&self);
 
     /// Makes the current activation [stale](Self::is_stale).
