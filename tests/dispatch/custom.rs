@@ -91,7 +91,8 @@ struct Fixture {
 
 impl Fixture {
     async fn new(system: &ActorSystem, name: &str, mailbox: Option<MailboxKind>) -> Self {
-        let (latch, log) = (Latch::default(), Log::default());
+        let latch = Latch::default();
+        let log = Log::default();
         let mut spawn = system.spawn(Desk {
             latch: latch.clone(),
             log: log.clone(),

@@ -183,7 +183,8 @@ fn a_caller_runs_an_inline_handler_of_an_idle_actor() {
             }
         });
         soon(asks).await;
-        let (caller, other) = (spawn(&system).await, spawn(&system).await);
+        let caller = spawn(&system).await;
+        let other = spawn(&system).await;
         let asks = async { while !caller.place_of(other.clone()).await.unwrap() {} };
         soon(asks).await;
         soon(system.shutdown()).await;
@@ -194,7 +195,8 @@ fn a_caller_runs_an_inline_handler_of_an_idle_actor() {
 fn concurrent_asks_run_in_parallel() {
     threads(3).block_on(async {
         let system = ActorSystem::new("beside").unwrap();
-        let (one, two) = (spawn(&system).await, spawn(&system).await);
+        let one = spawn(&system).await;
+        let two = spawn(&system).await;
         let asks = task(async move {
             for _ in 0..ASKS {
                 one.meet(None).await.unwrap();
@@ -252,11 +254,9 @@ fn endless_ask_loop_yields() {
     // With one thread, an actor that never yields would starve all others.
     threads(1).block_on(async {
         let system = ActorSystem::new("endless").unwrap();
-        let (actor, caller, third) = (
-            spawn(&system).await,
-            spawn(&system).await,
-            spawn(&system).await,
-        );
+        let actor = spawn(&system).await;
+        let caller = spawn(&system).await;
+        let third = spawn(&system).await;
         let middle = spawn(&system).await;
         let turns = Arc::new(AtomicU64::new(0));
         let seen = Arc::clone(&turns);
@@ -383,7 +383,8 @@ impl RefTarget<<Quick as Actor>::Protocol> for Audited {
 fn caller_does_not_run_intermediate_actors_inline() {
     threads(2).block_on(async {
         let system = ActorSystem::new("audit").unwrap();
-        let (actor, audit) = (spawn(&system).await, spawn(&system).await);
+        let actor = spawn(&system).await;
+        let audit = spawn(&system).await;
         let inner = actor.as_actor_ref().clone();
         let target = Audited {
             audit: audit.clone(),
@@ -412,7 +413,8 @@ fn caller_does_not_run_intermediate_actors_inline() {
 fn caller_that_computes_between_asks_yields() {
     threads(1).block_on(async {
         let system = ActorSystem::new("steps").unwrap();
-        let (caller, other) = (spawn(&system).await, spawn(&system).await);
+        let caller = spawn(&system).await;
+        let other = spawn(&system).await;
         let turns = Arc::new(AtomicU64::new(0));
         let seen = Arc::clone(&turns);
         let foreign = task(async move {
@@ -495,7 +497,8 @@ fn handler_blocking_on_ask_does_not_block_callee() {
     threads(2).block_on(async {
         let system = ActorSystem::builder("blocks").watchdog(None);
         let system = system.start().unwrap();
-        let (caller, other) = (spawn(&system).await, spawn(&system).await);
+        let caller = spawn(&system).await;
+        let other = spawn(&system).await;
         for count in 1..=100 {
             let asked = caller.count_blocking(other.clone()).into_future();
             assert_eq!(soon(asked).await, Ok(count));
@@ -509,7 +512,8 @@ fn handlers_have_the_runtime_of_their_system_wherever_they_are_asked() {
     threads(2).block_on(async {
         let own = tokio::runtime::Handle::current().id();
         let system = ActorSystem::new("runtime").unwrap();
-        let (actor, caller) = (spawn(&system).await, spawn(&system).await);
+        let actor = spawn(&system).await;
+        let caller = spawn(&system).await;
         let asks = task(async move {
             for _ in 0..ASKS {
                 assert_eq!(actor.runtime().await, Ok(own));

@@ -30,7 +30,8 @@ async fn list_of_suspended_sagas_keeps_no_row_of_a_resumed_one() {
     let rows = async |kind, prefix: u8| {
         let owner = akt::persistence::store::EntityId::new(kind, <Script as Saga>::NAME);
         let store = world.store.indexed().unwrap();
-        let (after, before) = ([prefix], [prefix + 1]);
+        let after = [prefix];
+        let before = [prefix + 1];
         store.scan(&owner, &after, &before, 10).await.unwrap().len()
     };
     assert_suspended(&saga, "failed 3 times").await;

@@ -314,7 +314,8 @@ fn paused_schedule_survives_a_new_leader_and_resumes() {
     let list = |node: akt::Node| async move { node.grains().schedules().await.unwrap() };
     sim.run_on(0, declare).unwrap();
     let nodes = voters(&mut sim, 0, 3);
-    let (leader, other) = (nodes[0], nodes[1]);
+    let leader = nodes[0];
+    let other = nodes[1];
     let events = sim.node(other).unwrap().system().events();
     let leaders =
         events.subscribe::<akt::cluster::LeaderChanged>(akt::system::Subscribe::lagging(8));

@@ -274,9 +274,9 @@ impl<P: Protocol + Send> Target<P> {
         let passes_over_full = self.core.tables.routing().passes_over_full() || self.hash.is_none();
         let mut reasons = Reasons::new();
         // Whether the message can be sent to non-local routees.
-        let mut travels = true;
+        let mut is_sendable = true;
         for routee in places.filter_map(|place| routees.get(place)) {
-            if !travels && !routee.is_local() {
+            if !is_sendable && !routee.is_local() {
                 continue;
             }
             let unsent = match routee.offer(message) {
@@ -290,7 +290,7 @@ impl<P: Protocol + Send> Target<P> {
                 Err(unsent) => unsent,
             };
             let stays = unsent.fault.is_full() && !passes_over_full;
-            travels &= unsent.fault.is_transient();
+            is_sendable &= unsent.fault.is_transient();
             message = unsent.message;
             reasons.add(routee, unsent.fault);
             if stays {
