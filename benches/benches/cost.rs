@@ -1,5 +1,5 @@
 //! Counts instructions and allocations per operation:
-//! `cargo bench -p akt-benches --bench cost [-- --check]`.
+//! `cargo bench --profile cost -p akt-benches --bench cost [-- --check]`.
 //!
 //! Unlike timings, these counts do not depend on machine load or CPU topology. Each workload runs
 //! twice on a single-threaded runtime under valgrind, with different numbers of operations. Taking
