@@ -60,7 +60,8 @@ fn build(column: &str) -> Option<PathBuf> {
     Some(out.join(program))
 }
 
-fn round(column: &str, program: &Path) -> Vec<f64> {
+/// Returns `None` if a round of another framework failed.
+fn round(column: &str, program: &Path) -> Option<Vec<f64>> {
     let mut command = Command::new(program);
     command
         .args(["run", column])
@@ -78,12 +79,14 @@ fn round(column: &str, program: &Path) -> Vec<f64> {
         .output()
         .unwrap();
     server.wait().unwrap();
-    assert!(output.status.success(), "{column} failed");
-    output
-        .stdout
-        .lines()
-        .map(|rate| rate.unwrap().parse().unwrap())
-        .collect()
+    if !output.status.success() {
+        let is_other = matches!(column, "ractor" | "kameo" | "goakt");
+        assert!(is_other, "{column} failed");
+        println!("skipping a failed round of {column}");
+        return None;
+    }
+    let rates = output.stdout.lines();
+    Some(rates.map(|rate| rate.unwrap().parse().unwrap()).collect())
 }
 
 #[tokio::main(worker_threads = 2)]
@@ -113,9 +116,10 @@ fn main() {
         .collect();
     for _ in 0..ROUNDS {
         for (column, program, rounds) in &mut columns {
-            rounds.push(round(column, program));
+            rounds.extend(round(column, program));
         }
     }
+    columns.retain(|(_, _, rounds)| !rounds.is_empty());
     let names: Vec<_> = columns.iter().map(|column| column.0).collect();
     println!(
         "| Thousands per second | {} |\n|---|{}",
@@ -126,7 +130,7 @@ fn main() {
         print!("| {name} |");
         for (_, _, rounds) in &mut columns {
             rounds.sort_by(|a, b| a[row].total_cmp(&b[row]));
-            print!(" {:.1} |", rounds[ROUNDS / 2][row] / 1e3);
+            print!(" {:.1} |", rounds[rounds.len() / 2][row] / 1e3);
         }
         println!();
     }
