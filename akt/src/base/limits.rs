@@ -928,7 +928,7 @@ pub const STORE_PAGE: usize = 256;
 
 /// The number of durable sends that a grain reads at once while it is behind its senders, and its
 /// handlers keep up with the store.
-pub const STORE_BACKLOG_PAGE: usize = 4096;
+pub const STORE_BACKLOG_PAGE: usize = 1024;
 
 /// How long counting the rows of all kinds may take.
 pub const STORE_USAGE_TIMEOUT: Duration = Duration::from_secs(50);

@@ -243,6 +243,7 @@ impl Entity {
         let limit = self.state.lock().inbox.page_size();
         let read = async { self.journal.connect().await?.due(query, limit).await };
         let Ok(records) = read.await else {
+            self.state.lock().inbox.full_page = None;
             return;
         };
         let bytes: usize = records.iter().map(|record| record.data.len()).sum();
@@ -265,6 +266,9 @@ impl Entity {
             let envelope = Envelope::Due { activation, token }.into_call(Some(Box::new(forget)));
             // Once one envelope does not fit, the later ones must not overtake it.
             is_full = is_full || self.actor.deliver_inbound(envelope).is_err();
+        }
+        if is_full {
+            self.state.lock().inbox.full_page = None;
         }
     }
 
