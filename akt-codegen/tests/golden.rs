@@ -53,7 +53,8 @@ fn expansions_match() {
 /// Checks the spans that go-to-definition relies on.
 #[test]
 fn references_stand_at_the_tokens_of_the_user() {
-    let (mut seen, mut wrong) = (0, Vec::new());
+    let mut seen = 0;
+    let mut wrong = Vec::new();
     for case in cases() {
         let path = beside(&case, "spans.txt");
         let Ok(expected) = fs::read_to_string(&path) else {

@@ -251,10 +251,8 @@ fn option<T: std::str::FromStr>(name: &str) -> Option<T> {
 }
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let (actors, rounds) = (
-        option("--actors").unwrap_or(100),
-        option("--rounds").unwrap_or(5),
-    );
+    let actors = option("--actors").unwrap_or(100);
+    let rounds = option("--rounds").unwrap_or(5);
     let only: Option<String> = option("--only");
     let root = akt_benches::folder()?.join("compile");
     let mut crates = Vec::new();

@@ -292,8 +292,10 @@ fn measure(workload: &str, times: u64) -> Option<Cost> {
 }
 
 fn cost(workload: &str) -> Option<Cost> {
-    let (few, many) = (10_000, 60_000);
-    let (before, after) = (measure(workload, few)?, measure(workload, many)?);
+    let few = 10_000;
+    let many = 60_000;
+    let before = measure(workload, few)?;
+    let after = measure(workload, many)?;
     let each = |few_cost: f64, many_cost: f64| (many_cost - few_cost) / (many - few) as f64;
     Some(Cost {
         instructions: each(before.instructions, after.instructions),

@@ -178,9 +178,11 @@ async fn start(builder: NodeBuilder) -> &'static Node {
 
 /// The encrypted node has its own database.
 async fn compare(name: &str, node: NodeBuilder, encrypted: NodeBuilder, plain: Plain) {
-    let (node, encrypted) = (start(node).await, start(encrypted).await);
+    let node = start(node).await;
+    let encrypted = start(encrypted).await;
     let plain = &*Box::leak(Box::new(plain));
-    let (state, event) = (move || write_state(node), move || write_event(node));
+    let state = move || write_state(node);
+    let event = move || write_event(node);
     let recover =
         move |events: i64| async move { node.grain::<Journaled>(events).stop().await.unwrap() };
     let mut rounds = Vec::new();

@@ -70,7 +70,8 @@ async fn start(url: &str) -> Node {
 /// Reads all events with a plain client, and returns the seconds that it took.
 async fn select(url: &str) -> f64 {
     if let Some(path) = url.strip_prefix("sqlite:") {
-        let (db, began) = (rusqlite::Connection::open(path).unwrap(), now());
+        let db = rusqlite::Connection::open(path).unwrap();
+        let began = now();
         db.execute_batch("PRAGMA cache_size = -32768").unwrap();
         let mut select = db.prepare(SELECT).unwrap();
         for row in select.query_map([], |row| row.try_into()).unwrap() {
@@ -81,7 +82,8 @@ async fn select(url: &str) -> f64 {
     let connecting = tokio_postgres::connect(url, tokio_postgres::NoTls);
     let (mut client, connection) = connecting.await.unwrap();
     tokio::spawn(connection);
-    let (transaction, began) = (client.transaction().await.unwrap(), now());
+    let transaction = client.transaction().await.unwrap();
+    let began = now();
     let portal = transaction.bind(SELECT, &[]).await.unwrap();
     loop {
         let rows = transaction.query_portal(&portal, 65_536).await.unwrap();
@@ -152,7 +154,8 @@ async fn catch_up(node: &Node, url: &str) {
             JoinSet::from_iter(calls).join_all().await;
             stored += 10 * GRAINS;
         }
-        let (mut raw, mut projected) = (Vec::new(), Vec::new());
+        let mut raw = Vec::new();
+        let mut projected = Vec::new();
         for _ in 0..5 {
             raw.push(select(url).await);
             projected.push(countdown.rebuild(&plain, events).await);
@@ -175,7 +178,8 @@ fn percentile(mut values: Vec<f64>, percent: usize) -> f64 {
 async fn write(node: &Node, limit: Option<f64>) -> f64 {
     let began = tokio::time::Instant::now();
     let callers = (0..CALLERS).map(|caller| {
-        let (node, mut calls) = (node.clone(), 0);
+        let node = node.clone();
+        let mut calls = 0;
         async move {
             while began.elapsed() < PERIOD {
                 let turn = calls * CALLERS + caller;

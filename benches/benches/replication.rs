@@ -133,7 +133,8 @@ async fn nats() -> Option<f64> {
     let mut publisher = nats_client(&addr, "").await;
     let began = Instant::now();
     let receiving = tokio::spawn(async move {
-        let (mut received, mut line) = (0, Vec::new());
+        let mut received = 0;
+        let mut line = Vec::new();
         while received < MESSAGES {
             line.clear();
             assert!(subscriber.read_until(b'\n', &mut line).await.unwrap() > 0);
@@ -186,7 +187,8 @@ async fn pubsub(samples: &mut Samples) {
         );
         for (name, copies) in topics {
             let topic = publisher.topic::<Payload>(name).unwrap();
-            let (before, messages) = (bytes_sent(nodes), MESSAGES / copies);
+            let before = bytes_sent(nodes);
+            let messages = MESSAGES / copies;
             let rate = flood(&received, messages, copies, || {
                 topic.publish([1; 8]).taken == 1
             })
@@ -233,7 +235,8 @@ async fn crdt(samples: &mut Samples) {
     }
     for round in 0..ROUNDS {
         for (size, nodes, data) in &clusters {
-            let (before, began) = (bytes_sent(nodes), Instant::now());
+            let before = bytes_sent(nodes);
+            let began = Instant::now();
             for n in 0..INSERTS {
                 let element = size + round * INSERTS + n;
                 data.update(&key, All, |set| set.insert(&element))

@@ -66,9 +66,12 @@ async fn compare<S: Elements<u64>, F: Future<Output = u64> + Send + 'static>(
     source: impl Fn(u64) -> Source<u64, S>,
     baseline: impl Fn(u64) -> F,
 ) {
-    let (mut ours, mut theirs, mut allocated) = (Vec::new(), Vec::new(), 0);
+    let mut ours = Vec::new();
+    let mut theirs = Vec::new();
+    let mut allocated = 0;
     for _ in 0..9 {
-        let (before, start) = (ALLOCATOR.total_allocated(), Instant::now());
+        let before = ALLOCATOR.total_allocated();
+        let start = Instant::now();
         let sum = source(count)
             .run(system, sink::fold(0, |sum, n| sum + n))
             .await;
@@ -80,7 +83,8 @@ async fn compare<S: Elements<u64>, F: Future<Output = u64> + Send + 'static>(
         theirs.push(per_second(count, start.elapsed()) / 1e6);
         assert_eq!(sum.unwrap(), expected.unwrap());
     }
-    let (ours, theirs) = (median(&ours), median(&theirs));
+    let ours = median(&ours);
+    let theirs = median(&theirs);
     println!(
         "{name:18} akt {ours:7.2} M/s, baseline {theirs:7.2} M/s, ratio {:.2}, \
          {allocated} bytes for {count} elements",

@@ -60,7 +60,9 @@ async fn scrapes() {
         counter.add().await.unwrap();
     }
     let complete = format!("akt_actors{{kind=\"Counter\"}} {ACTORS}\n");
-    let (first, mut scanned, mut times) = (Instant::now(), None, Vec::new());
+    let first = Instant::now();
+    let mut scanned = None;
+    let mut times = Vec::new();
     while times.len() < 200 || scanned.is_none() {
         let began = Instant::now();
         let text = metrics.prometheus();
@@ -71,7 +73,8 @@ async fn scrapes() {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     times.sort();
-    let (median, longest) = (times[times.len() / 2], times[times.len() - 1]);
+    let median = times[times.len() / 2];
+    let longest = times[times.len() - 1];
     println!("scrape with {ACTORS} actors: median {median:?}, longest {longest:?}");
     println!("background scan: {:?}", scanned.unwrap());
     system.shutdown().await;

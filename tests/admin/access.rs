@@ -13,7 +13,8 @@ fn the_api_needs_the_token_and_the_same_origin() {
     let api = serve(&node);
     let status =
         |request: &str, headers: &[&str]| send(api.0, request, headers, "").unwrap().status;
-    let (longer, own) = (format!("{BEARER}x"), format!("Origin: http://{}", api.0));
+    let longer = format!("{BEARER}x");
+    let own = format!("Origin: http://{}", api.0);
     let cookie = format!("Cookie: token={TOKEN}");
     let reads = [
         "node",

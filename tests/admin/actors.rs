@@ -16,7 +16,8 @@ use crate::http::eventually;
 fn finds_single_actors_among_many() {
     quiet_planned_panics();
     let count = std::env::var("AKT_TEST_ACTORS").map_or(3000, |count| count.parse().unwrap());
-    let (node, latch) = (Node::start("one", &[], carts), Latch::default());
+    let node = Node::start("one", &[], carts);
+    let latch = Latch::default();
     let api = serve(&node);
     fill_cart(&node, "a");
     let blocked = node.run(async {

@@ -112,7 +112,8 @@ impl Api {
 
     /// Follows the cursors of a path that has a query string, and returns all rows.
     pub fn all(&self, path: &str) -> Vec<Value> {
-        let (mut rows, mut cursor) = (Vec::new(), "0".to_owned());
+        let mut rows = Vec::new();
+        let mut cursor = "0".to_owned();
         loop {
             let page = self.get(&format!("{path}&cursor={cursor}"));
             rows.extend(page["rows"].as_array().unwrap().clone());

@@ -25,7 +25,8 @@ fn probes_follow_joining_draining_and_shutdown() {
     // The addresses must be known in advance, so each process uses loopback addresses of its own.
     let [_, _, high, low] = std::process::id().to_be_bytes();
     let address = |host, port| SocketAddr::from(([127, high, low, host], port));
-    let (first, second) = (address(21, 7900), address(22, 7900));
+    let first = address(21, 7900);
+    let second = address(22, 7900);
     let runtime = threads(2);
     let start = |host| {
         let node = Node::builder("shop")

@@ -35,7 +35,8 @@ pub fn send(to: SocketAddr, request: &str, headers: &[&str], body: &str) -> io::
         "{request} HTTP/1.1\r\nHost: {to}\r\nContent-Length: {length}\r\n{headers}\r\n{body}"
     );
     stream.write_all(text.as_bytes())?;
-    let (mut stream, mut head) = (BufReader::new(stream), String::new());
+    let mut stream = BufReader::new(stream);
+    let mut head = String::new();
     while stream.read_line(&mut head)? > 2 {}
     let head = head.to_lowercase();
     let length = head
@@ -50,10 +51,8 @@ pub fn send(to: SocketAddr, request: &str, headers: &[&str], body: &str) -> io::
             .unwrap()
     ];
     stream.read_exact(&mut body)?;
-    let (status, body) = (
-        head[9..12].parse().unwrap(),
-        String::from_utf8(body).unwrap(),
-    );
+    let status = head[9..12].parse().unwrap();
+    let body = String::from_utf8(body).unwrap();
     Ok(Response { status, head, body })
 }
 

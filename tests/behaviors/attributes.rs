@@ -43,7 +43,8 @@ impl Door {
 #[test]
 fn a_handler_is_there_in_its_states_only() {
     on_every_runtime(|system| async move {
-        let (log, letters) = (Log::default(), system.dead_letters(16));
+        let log = Log::default();
+        let letters = system.dead_letters(16);
         let door = system.spawn(Door { log: log.clone() }).await.unwrap();
         let locked = || AskError::Rejected("Locked".into());
 
@@ -115,7 +116,8 @@ impl Ward {
 #[test]
 fn urgent_messages_come_first_and_equals_in_their_order() {
     on_every_runtime(|system| async move {
-        let (latch, log) = (Latch::default(), Log::default());
+        let latch = Latch::default();
+        let log = Log::default();
         let ward = Ward {
             latch: latch.clone(),
             log: log.clone(),
@@ -176,7 +178,8 @@ impl Desk {
         &mut self,
         fails: bool,
     ) -> impl Future<Output = Result<usize, String>> + Send + 'static {
-        let (waiting, latch) = (self.waiting.len(), self.latch.clone());
+        let waiting = self.waiting.len();
+        let latch = self.latch.clone();
         async move {
             latch.wait().await;
             if fails {

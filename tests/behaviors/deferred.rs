@@ -82,7 +82,8 @@ async fn caller(system: &ActorSystem) -> (RequesterRef, Latch, Log) {
 }
 
 async fn caller_with(system: &ActorSystem, mailbox: MailboxKind) -> (RequesterRef, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let gate = gate(system, &latch).await;
     let own = log.clone();
     let factory = move || Requester {
@@ -149,7 +150,8 @@ impl Clock {
 #[test]
 fn timer_fired_before_restart_does_not_trigger_its_successor() {
     in_virtual_time(|system| async move {
-        let (latch, log) = (Latch::default(), Log::default());
+        let latch = Latch::default();
+        let log = Log::default();
         let own = log.clone();
         let factory = move || Clock { log: own.clone() };
         let clock = system.spawn_with(factory).await.unwrap();
@@ -473,7 +475,8 @@ impl Ticker {
 fn ticks_that_are_made_up_for_end_with_their_timer() {
     in_virtual_time(|system| async move {
         for how in 0..4 {
-            let (latch, log) = (Latch::default(), Log::default());
+            let latch = Latch::default();
+            let log = Log::default();
             let own = log.clone();
             let factory = move || Ticker { log: own.clone() };
             let ticker = system.spawn_with(factory).await.unwrap();

@@ -66,7 +66,9 @@ struct Begun {
 
 /// An actor whose exclusive request is in flight.
 async fn begun(system: &ActorSystem, mailbox: MailboxKind) -> Begun {
-    let (answers, pause, log) = (Latch::default(), Latch::default(), Log::default());
+    let answers = Latch::default();
+    let pause = Latch::default();
+    let log = Log::default();
     let gate = gate(system, &answers).await;
     let own = (pause.clone(), log.clone());
     let factory = move || Ward {
@@ -120,7 +122,8 @@ fn each_sender_has_its_turn_behind_an_exclusive_request() {
         let begun = begun(&system, MailboxKind::Fair { capacity: None }).await;
         let ward = &begun.ward;
         let [busy, modest] = [Sender, Sender].map(|sender| system.spawn(sender));
-        let (busy, modest) = (busy.await.unwrap(), modest.await.unwrap());
+        let busy = busy.await.unwrap();
+        let modest = modest.await.unwrap();
         let texts = |all: &[&str]| all.iter().map(|text| (*text).to_owned()).collect();
         let sent = busy.send(ward.clone(), texts(&["busy 1", "busy 2", "busy 3"]));
         soon(sent).await.unwrap();

@@ -58,7 +58,8 @@ impl Busy {
 }
 
 async fn busy(system: &ActorSystem, mailbox: MailboxKind) -> (BusyRef, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let own = (latch.clone(), log.clone());
     let factory = move || Busy {
         latch: own.0.clone(),

@@ -81,7 +81,8 @@ async fn patient(system: &ActorSystem) -> (PatientRef, Latch, Log) {
 }
 
 async fn patient_with(system: &ActorSystem, mailbox: MailboxKind) -> (PatientRef, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let patient = Patient {
         latch: latch.clone(),
         log: log.clone(),
@@ -291,7 +292,8 @@ impl Stubborn {
 #[test]
 fn interval_continues_when_actor_resumes_after_panic() {
     in_virtual_time(|system| async move {
-        let (log, latch) = (Log::default(), Latch::default());
+        let log = Log::default();
+        let latch = Latch::default();
         let actor = Stubborn {
             log: log.clone(),
             latch,
@@ -313,7 +315,8 @@ fn interval_continues_when_actor_resumes_after_panic() {
 #[test]
 fn failure_during_a_pending_restart_restarts_once() {
     in_virtual_time(|system| async move {
-        let (log, latch) = (Log::default(), Latch::default());
+        let log = Log::default();
+        let latch = Latch::default();
         let own = latch.clone();
         let factory = move || Stubborn {
             log: log.clone(),

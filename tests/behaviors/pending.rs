@@ -349,7 +349,8 @@ fn timers_end_with_their_actor_and_with_its_restart() {
 #[test]
 fn a_timer_may_be_for_another_actor() {
     in_virtual_time(|system| async move {
-        let (one, two) = (Log::default(), Log::default());
+        let one = Log::default();
+        let two = Log::default();
         let first = system.spawn(notes(&one)).await.unwrap();
         let second = system.spawn(notes(&two)).await.unwrap();
         soon(first.tick_other(second)).await.unwrap();

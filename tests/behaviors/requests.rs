@@ -126,7 +126,8 @@ impl Closed {
 }
 
 async fn open(system: &ActorSystem) -> (OpenRef, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let server = Server {
         latch: latch.clone(),
     };
@@ -349,7 +350,8 @@ impl Friend {
 }
 
 async fn friends(system: &ActorSystem, names: &[&'static str]) -> (Vec<FriendRef>, Log) {
-    let (mut friends, log) = (Vec::new(), Log::default());
+    let mut friends = Vec::new();
+    let log = Log::default();
     for name in names {
         let friend = Friend { log: log.clone() };
         friends.push(system.spawn(friend).name(*name).await.unwrap());

@@ -179,8 +179,9 @@ fn a_planned_leave_fails_no_call() {
     let callers: Vec<_> = [&first, &second]
         .into_iter()
         .map(|node| {
-            let (system, stop, calls) =
-                (node.system.clone(), Arc::clone(&stop), Arc::clone(&calls));
+            let system = node.system.clone();
+            let stop = Arc::clone(&stop);
+            let calls = Arc::clone(&calls);
             let caller = node.spawn(async move {
                 let kept: Vec<_> = (0..50).map(|key| system.grain::<Counter>(key)).collect();
                 let mut slowest = Duration::ZERO;
@@ -283,7 +284,8 @@ fn a_joining_node_takes_its_share() {
 #[test]
 fn grains_of_a_killed_node_come_back_elsewhere() {
     let start = |name, seeds: &[_]| {
-        let (suspect, down) = (Duration::from_millis(700), Duration::from_millis(1400));
+        let suspect = Duration::from_millis(700);
+        let down = Duration::from_millis(1400);
         Node::start_with(name, seeds, counters, suspect, down)
     };
     let first = start("first", &[]);

@@ -21,7 +21,8 @@ async fn listen(addr: impl ToString) -> (ActorSystem, Remote) {
 
 #[test]
 fn restarted_node_resets_old_connections_and_lost_tells_are_counted() {
-    let (runtime, doomed) = (threads(1), one_thread());
+    let runtime = threads(1);
+    let doomed = one_thread();
     let (_system, caller) = runtime.block_on(listen("127.0.0.1:0"));
     let (addr, counter) = doomed.block_on(async {
         let (system, remote) = listen("127.0.0.1:0").await;
@@ -46,7 +47,8 @@ fn restarted_node_resets_old_connections_and_lost_tells_are_counted() {
         caller.stats().messages_sent >= sent + 1000
     });
     runtime.block_on(soon(async {
-        let (_restarted, began) = (listen(addr).await, Instant::now());
+        let _restarted = listen(addr).await;
+        let began = Instant::now();
         while caller.ping(addr).await.is_err() {}
         println!("reachable after {:?}", began.elapsed());
     }));

@@ -146,7 +146,8 @@ pub async fn reaches(node: &Node, datacenter: &str, members: usize) {
 
 /// Starts `eu` and `us` with one node each, and connects them.
 pub async fn pair(eu: NodeBuilder, us: NodeBuilder) -> (Node, Node) {
-    let (eu, us) = (start(eu).await, start(us).await);
+    let eu = start(eu).await;
+    let us = start(us).await;
     for (node, other) in [(&eu, "us"), (&us, "eu")] {
         reaches(node, other, 1).await;
         until("the record", || {

@@ -16,10 +16,8 @@ use crate::fixtures::*;
 async fn each_datacenter_has_its_own_grain_and_references_keep_theirs() {
     let plane = plane();
     let (eu, us) = pair(builder("eu", &plane), builder("us", &plane)).await;
-    let (local, foreign) = (
-        eu.grain::<Counter>(1),
-        all(&eu).get("us").grain::<Counter>(1),
-    );
+    let local = eu.grain::<Counter>(1);
+    let foreign = all(&eu).get("us").grain::<Counter>(1);
     assert_ne!(local, foreign);
     assert_eq!(all(&eu).local().grain::<Counter>(1), local);
     (0..100).for_each(|_| foreign.add().tell().unwrap());
@@ -47,7 +45,8 @@ async fn each_datacenter_has_its_own_grain_and_references_keep_theirs() {
 
 #[tokio::test]
 async fn callee_can_call_back_before_it_has_read_the_record() {
-    let (hour, plane) = (Duration::from_secs(3600), InMemory::new(Duration::MAX));
+    let hour = Duration::from_secs(3600);
+    let plane = InMemory::new(Duration::MAX);
     let node = |local| {
         hosting(bare(
             config(local, &plane)
@@ -55,7 +54,8 @@ async fn callee_can_call_back_before_it_has_read_the_record() {
                 .refresh_interval(hour),
         ))
     };
-    let (us, eu) = (start(node("us")).await, start(node("eu")).await);
+    let us = start(node("us")).await;
+    let eu = start(node("eu")).await;
     all(&eu).get("us").connected(PATIENCE).await.unwrap();
     let helper = all(&eu).get("us").grain::<Counter>(1);
     assert_eq!(
@@ -137,10 +137,8 @@ async fn calls_continue_while_endpoints_leave() {
     let (eu, first) = pair(builder("eu", &plane), builder("us", &plane)).await;
     let second = join(builder("us", &plane), &first).await;
     reaches(&eu, "us", 2).await;
-    let (us, mut leaving) = (
-        all(&eu).get("us"),
-        Some(tokio::spawn(async move { first.shutdown().await })),
-    );
+    let us = all(&eu).get("us");
+    let mut leaving = Some(tokio::spawn(async move { first.shutdown().await }));
     while leaving.is_some() {
         leaving.take_if(|task| task.is_finished());
         for key in 0..8 {
@@ -222,10 +220,8 @@ async fn member_without_a_datacenter_does_not_take_a_foreign_grain_for_its_own()
         .read_env(false)
         .handle_signals(false);
     let _host = join(unconfigured.grain::<Counter>(), &eu).await;
-    let (own, foreign) = (
-        eu.grain::<Counter>(1),
-        all(&eu).get("us").grain::<Counter>(2),
-    );
+    let own = eu.grain::<Counter>(1);
+    let foreign = all(&eu).get("us").grain::<Counter>(2);
     let error = own.echo(foreign).await.unwrap_err().to_string();
     assert!(error.contains("a `Node` with a `datacenter`"), "{error}");
     assert_eq!(own.echo(own.clone()).await.unwrap(), own);

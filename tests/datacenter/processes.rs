@@ -32,10 +32,8 @@ async fn run(_: &Path) {
         .filter(|key| home(key) != local)
         .take(KEYS_PER_DATACENTER);
     let ids = (u64::from(std::process::id()) << 32..).step_by(2);
-    let (mut ticks, mut asks) = (
-        tokio::time::interval(Duration::from_millis(100)),
-        Vec::new(),
-    );
+    let mut ticks = tokio::time::interval(Duration::from_millis(100));
+    let mut asks = Vec::new();
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     for (key, id) in keys.cycle().zip(ids).take_while(|_| !stop.is_finished()) {
         ticks.tick().await;
@@ -45,7 +43,8 @@ async fn run(_: &Path) {
         } else if table.datacenters.iter().all(|info| info.version.is_some()) {
             println!("control plane up");
         }
-        let (account, began) = (node.grain::<Account>(key), Instant::now());
+        let account = node.grain::<Account>(key);
+        let began = Instant::now();
         if let Err(error) = account.print(id + 1).tell() {
             println!("refused {}: {error}", id + 1);
         }
@@ -77,7 +76,8 @@ fn wait_for_traffic(harness: &mut Harness, nodes: &[usize]) {
 }
 
 fn expect_all(harness: &mut Harness, text: &str) {
-    let (mut seen, mut missing) = (harness.history.lines.len(), BTreeSet::from(SURVIVORS));
+    let mut seen = harness.history.lines.len();
+    let mut missing = BTreeSet::from(SURVIVORS);
     harness.until(text, |history| {
         for (node, line) in &history.lines[std::mem::replace(&mut seen, history.lines.len())..] {
             if line.contains(text) {
@@ -142,7 +142,8 @@ fn faults_never_repeat_a_message() {
 }
 
 fn check(history: &akt_tests::harness::History) {
-    let (mut handled, mut refused) = (BTreeSet::new(), BTreeSet::new());
+    let mut handled = BTreeSet::new();
+    let mut refused = BTreeSet::new();
     for (node, line) in &history.lines {
         let number = |index| {
             line.split([' ', ':'])

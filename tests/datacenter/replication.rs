@@ -25,7 +25,8 @@ impl Inbox {
 
 /// Starts nodes 0 and 1 in `eu`, and 2 and 3 in `us`.
 async fn four(network: &Network) -> Vec<Node> {
-    let (plane, mut nodes) = (plane(), Vec::new());
+    let plane = plane();
+    let mut nodes = Vec::new();
     for (index, local) in ["eu", "eu", "us", "us"].into_iter().enumerate() {
         let node = relayed(
             bare(config(local, &plane).trust(["eu", "us"])),
@@ -50,7 +51,8 @@ async fn linked(nodes: &[Node], members: usize) {
 #[tokio::test]
 async fn topic_crosses_once_in_order_and_is_buffered_up_to_a_limit() {
     let network = Network::default();
-    let (nodes, mut services) = (four(&network).await, Vec::new());
+    let nodes = four(&network).await;
+    let mut services = Vec::new();
     for node in &nodes {
         let builder = PubSub::builder(node.cluster())
             .across_datacenters("global.")
@@ -113,7 +115,8 @@ async fn topic_crosses_once_in_order_and_is_buffered_up_to_a_limit() {
 #[tokio::test]
 async fn shared_keys_reach_each_level_and_converge_after_an_outage() {
     let network = Network::default();
-    let (nodes, mut replicas) = (four(&network).await, Vec::new());
+    let nodes = four(&network).await;
+    let mut replicas = Vec::new();
     let timeouts = [PATIENCE, PATIENCE, PATIENCE, Duration::from_millis(300)];
     for (node, timeout) in nodes.iter().zip(timeouts) {
         let builder = Replicator::builder(node.cluster()).across_datacenters("global.");
@@ -178,7 +181,8 @@ async fn shared_keys_reach_each_level_and_converge_after_an_outage() {
 
 #[tokio::test]
 async fn members_that_are_not_replicas_use_levels_but_are_not_gateways() {
-    let (plane, mut replicators) = (plane(), Vec::new());
+    let plane = plane();
+    let mut replicators = Vec::new();
     let node = |local| bare(config(local, &plane).trust(["eu", "us"]));
     let (eu, us) = pair(node("eu").roles(["data"]), node("us").roles(["data"])).await;
     let client = join(node("us"), &us).await;
@@ -220,7 +224,8 @@ async fn read_finds_another_gateway() {
         builder.timeout(PATIENCE).start().await.unwrap()
     };
     let (eu, first) = pair(node("eu"), node("us")).await;
-    let (reader, _gateway) = (replicator(&eu).await, replicator(&first).await);
+    let reader = replicator(&eu).await;
+    let _gateway = replicator(&first).await;
     let key = Key::<GCounter>::new("visits");
     assert_eq!(reader.get(&key, Consistency::EachMajority).await, Ok(0));
 

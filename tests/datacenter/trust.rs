@@ -93,10 +93,8 @@ async fn certificate_name_binds_a_node_to_its_datacenter() {
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let authority = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
     let identity = |name: &str| {
-        let (params, key) = (
-            CertificateParams::new(["akt", name].map(String::from)).unwrap(),
-            KeyPair::generate().unwrap(),
-        );
+        let params = CertificateParams::new(["akt", name].map(String::from)).unwrap();
+        let key = KeyPair::generate().unwrap();
         let certificate = params.signed_by(&key, &authority).unwrap();
         Identity::from_pem(&authority.pem(), &certificate.pem(), &key.serialize_pem()).unwrap()
     };
@@ -137,7 +135,8 @@ async fn certificate_name_binds_a_node_to_its_datacenter() {
 
 #[tokio::test]
 async fn foreign_call_never_reaches_a_third_datacenter() {
-    let (plane, network) = (plane(), Network::default());
+    let plane = plane();
+    let network = Network::default();
     let node = |index, local, trusted: &[&str]| {
         relayed(
             bare(config(local, &plane).trust(trusted.iter().copied())),
@@ -166,7 +165,8 @@ async fn foreign_call_never_reaches_a_third_datacenter() {
 
 #[tokio::test]
 async fn foreign_node_cannot_take_the_address_of_a_member() {
-    let (plane, network) = (plane(), Network::default());
+    let plane = plane();
+    let network = Network::default();
     let node = |index, local| {
         let node = bare(config(local, &plane).trust(["eu", "us"]))
             .remote(|remote| remote.keep_alive(Duration::from_secs(2), Duration::from_millis(200)))

@@ -86,7 +86,8 @@ fn range(duds: usize, errors: &Count) -> Range {
 #[test]
 fn messages_and_errors_that_panic_wherever_they_are_dropped_end_no_delivery() {
     on_every_runtime(|system| async move {
-        let (shells, errors) = (Count::new(), Count::new());
+        let shells = Count::new();
+        let errors = Count::new();
         let range = system.spawn(range(3, &errors)).await.unwrap();
         let queue = MemoryQueue::new();
         let delivery = Delivery::to(&range).in_flight(4).durable(queue.clone());
@@ -106,7 +107,8 @@ fn messages_and_errors_that_panic_wherever_they_are_dropped_end_no_delivery() {
 #[test]
 fn errors_that_panic_wherever_they_are_dropped_end_no_worker() {
     on_every_runtime(|system| async move {
-        let (shells, errors) = (Count::new(), Count::new());
+        let shells = Count::new();
+        let errors = Count::new();
         let jobs = WorkPool::named("jobs").start(&system).await.unwrap();
         let range = system.spawn(range(3, &errors)).await.unwrap();
         jobs.add_with(&range, 3).await.unwrap();
@@ -150,7 +152,8 @@ impl Drop for Mine {
 #[test]
 fn a_store_that_panics_beside_messages_that_do_ends_its_delivery_alone() {
     in_virtual_time(|system| async move {
-        let (shells, stores) = (Count::new(), Count::new());
+        let shells = Count::new();
+        let stores = Count::new();
         let latch = Latch::default();
         let mut range = range(0, &Count::new());
         range.latch = Some(latch.clone());

@@ -131,7 +131,8 @@ fn a_slow_consumer_holds_its_producer_back() {
         for number in 1..=4 {
             parcels.send(parcel(number)).await.unwrap();
         }
-        let (sent, sender) = (Log::default(), parcels.clone());
+        let sent = Log::default();
+        let sender = parcels.clone();
         let noted = sent.clone();
         let fifth = task(async move {
             sender.send(parcel(5)).await.unwrap();

@@ -30,7 +30,8 @@ fn every_job_is_done_once_by_some_worker() {
 fn killed_worker_jobs_are_reassigned() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
-        let (stuck, free) = (Plan::waiting(&latch), Plan::new());
+        let stuck = Plan::waiting(&latch);
+        let free = Plan::new();
         let victim = depot(&system, &stuck).await;
         let other = depot(&system, &free).await;
         let jobs = WorkPool::named("jobs")
@@ -74,7 +75,8 @@ fn jobs_wait_for_the_first_worker() {
 fn removed_worker_finishes_assigned_work_only() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
-        let (slow, quick) = (Plan::waiting(&latch), Plan::new());
+        let slow = Plan::waiting(&latch);
+        let quick = Plan::new();
         let leaving = depot(&system, &slow).await;
         let jobs = WorkPool::named("jobs").start(&system).await.unwrap();
         jobs.add_with(&leaving, 1).await.unwrap();
@@ -97,7 +99,8 @@ fn removed_worker_finishes_assigned_work_only() {
 fn a_busy_worker_that_is_added_again_gets_no_more_jobs() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
-        let (slow, quick) = (Plan::waiting(&latch), Plan::new());
+        let slow = Plan::waiting(&latch);
+        let quick = Plan::new();
         let busy = depot(&system, &slow).await;
         let jobs = WorkPool::named("jobs").start(&system).await.unwrap();
         jobs.add_with(&busy, 2).await.unwrap();

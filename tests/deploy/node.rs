@@ -125,7 +125,8 @@ pub async fn run(folder: &Path) {
 async fn drive(node: Node, mut commands: mpsc::Receiver<String>, open_calls: Arc<RwLock<()>>) {
     let mut ticks = tokio::time::interval(Duration::from_millis(5));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
-    let (mut is_loaded, mut awaited_members) = (false, None);
+    let mut is_loaded = false;
+    let mut awaited_members = None;
     for key in (0..KEYS).cycle() {
         ticks.tick().await;
         match commands.try_recv().as_deref() {
@@ -148,7 +149,8 @@ async fn drive(node: Node, mut commands: mpsc::Receiver<String>, open_calls: Arc
         }
         if is_loaded {
             let open = Arc::clone(&open_calls).read_owned().await;
-            let (counter, began) = (node.grain::<Counter>(key), Instant::now());
+            let counter = node.grain::<Counter>(key);
+            let began = Instant::now();
             tokio::spawn(async move {
                 match counter.add().await {
                     Ok(value) => println!("ack {key} {value} {}", began.elapsed().as_micros()),

@@ -52,7 +52,8 @@ async fn bank_pods_form_a_cluster_and_drain() {
         );
     }
     let files = tempfile::tempdir().unwrap();
-    let (akt, dir) = (program("akt"), files.path());
+    let akt = program("akt");
+    let dir = files.path();
     shell(&format!(
         "cd {dir:?}; {akt:?} cert ca; {akt:?} cert node tls"
     ));
@@ -60,10 +61,8 @@ async fn bank_pods_form_a_cluster_and_drain() {
     let mut pods = Vec::new();
     for number in 0..set["spec"]["replicas"].as_u64().unwrap() {
         let [_, _, high, low] = std::process::id().to_be_bytes();
-        let (name, ip) = (
-            format!("bank-{number}"),
-            format!("127.{high}.{low}.{}", 31 + number),
-        );
+        let name = format!("bank-{number}");
+        let ip = format!("127.{high}.{low}.{}", 31 + number);
         create_pod(&api, template, &name, &ip).await;
         let mut pod = Server::new("unshare --map-root-user --mount sh -e pod.sh".into());
         pod.write("pod.sh", &script(&api, template, &name, &ip, dir));
@@ -134,10 +133,8 @@ fn apply(api: &Api) {
                     .find_map(|line| line.strip_prefix(name))
                     .unwrap()
             };
-            let (version, plural) = (
-                field("apiVersion: "),
-                format!("{}s", field("kind: ").to_lowercase()),
-            );
+            let version = field("apiVersion: ");
+            let plural = format!("{}s", field("kind: ").to_lowercase());
             let group = if version == "v1" { "api" } else { "apis" };
             let scope = if plural == "namespaces" {
                 ""

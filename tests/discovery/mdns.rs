@@ -44,7 +44,9 @@ async fn first_host() {
     let unassigned = watch("shop", address(3, 7000), 10).next().await;
     assert!(matches!(unassigned, Err(DiscoveryError::Config(_))));
 
-    let (local, neighbor, remote) = (address(1, 7000), address(1, 7001), address(2, 7002));
+    let local = address(1, 7000);
+    let neighbor = address(1, 7001);
+    let remote = address(2, 7002);
     let _other_cluster = watch("bank", address(1, 7003), 3600);
     let mut one = watch("shop", local, 3600);
     let mut two = watch("shop", neighbor, 3600);

@@ -41,7 +41,8 @@ impl Narrow {
 }
 
 fn narrow() -> (Narrow, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let actor = Narrow {
         latch: latch.clone(),
         log: log.clone(),

@@ -137,10 +137,8 @@ fn flooded_actors_starve_neither_others_nor_foreign_tasks() {
         }
         // Pairs that wake each other stay in the LIFO slots.
         for _ in 0..4 {
-            let (ping, pong) = (
-                system.spawn(plain()).await.unwrap(),
-                system.spawn(plain()).await.unwrap(),
-            );
+            let ping = system.spawn(plain()).await.unwrap();
+            let pong = system.spawn(plain()).await.unwrap();
             ping.to(pong.clone()).tell().unwrap();
             floods.extend([ping, pong]);
         }
@@ -257,7 +255,8 @@ impl Slow {
 fn a_worker_with_more_than_it_can_do_wakes_one_that_sleeps() {
     threads(2).block_on(async {
         let system = ActorSystem::new("pair").unwrap();
-        let (now, most) = (Arc::default(), Arc::<AtomicU64>::default());
+        let now = Arc::default();
+        let most = Arc::<AtomicU64>::default();
         let slow = || Slow {
             now: Arc::clone(&now),
             most: Arc::clone(&most),
@@ -434,7 +433,8 @@ fn a_runtime_may_go_while_others_send_and_spawn() {
         let go = Arc::new(AtomicBool::new(true));
         let outsiders: Vec<_> = (0..2)
             .map(|_| {
-                let (system, go) = (system.clone(), Arc::clone(&go));
+                let system = system.clone();
+                let go = Arc::clone(&go);
                 thread(move || {
                     outside(async {
                         let mut asked = 0;

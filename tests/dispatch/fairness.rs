@@ -145,10 +145,8 @@ fn recipient_of_busy_handler_runs_on_another_worker() {
 fn work_scheduled_by_handler_does_not_wait_for_resumed_caller() {
     threads(2).block_on(async {
         let system = ActorSystem::new("kept").unwrap();
-        let (member, other) = (
-            system.spawn(Member).await.unwrap(),
-            system.spawn(Member).await.unwrap(),
-        );
+        let member = system.spawn(Member).await.unwrap();
+        let other = system.spawn(Member).await.unwrap();
         let caller = task(async move {
             for _ in 0..2_000 {
                 let flag = Arc::new(AtomicBool::new(false));
@@ -177,7 +175,8 @@ fn timers_fire_while_handler_blocks_driver_thread() {
         let member = system.spawn(Member).await.unwrap();
         for _ in 0..5 {
             let rang = Arc::new(AtomicBool::new(false));
-            let (member, waits) = (member.clone(), Arc::clone(&rang));
+            let member = member.clone();
+            let waits = Arc::clone(&rang);
             let start = Instant::now();
             let computes = task(async move {
                 tokio::time::interval_at(start + MOMENT, MOMENT)

@@ -120,11 +120,14 @@ impl Quick {
     /// Alternates computing and asking. Returns the most steps taken while `turns` did not change.
     #[handler(inline)]
     pub async fn steps(&mut self, other: QuickRef, turns: Arc<AtomicU64>) -> u32 {
-        let (mut seen, mut steps, mut most) = (0, 0, 0);
+        let mut seen = 0;
+        let mut steps = 0;
+        let mut most = 0;
         for _ in 0..1_000 {
             let now = turns.load(Ordering::Relaxed);
             steps = if now == seen { steps + 1 } else { 0 };
-            (seen, most) = (now, most.max(steps));
+            seen = now;
+            most = most.max(steps);
             let end = Instant::now() + Duration::from_micros(100);
             while Instant::now() < end {}
             other.count().await.unwrap();

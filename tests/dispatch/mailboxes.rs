@@ -64,7 +64,8 @@ impl Sender {
 
 /// Spawns an actor with this mailbox and suspends it in a handler.
 async fn waiting(system: &ActorSystem, mailbox: MailboxKind) -> (NotesRef, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let notes = Notes {
         latch: latch.clone(),
         log: log.clone(),
@@ -137,10 +138,8 @@ fn a_fair_mailbox_gives_each_sender_its_turn() {
     on_every_runtime(|system| async move {
         let kind = MailboxKind::Fair { capacity: Some(3) };
         let (notes, latch, log) = waiting(&system, kind).await;
-        let (busy, modest) = (
-            system.spawn(Sender).await.unwrap(),
-            system.spawn(Sender).await.unwrap(),
-        );
+        let busy = system.spawn(Sender).await.unwrap();
+        let modest = system.spawn(Sender).await.unwrap();
         let texts = |of: &str, count: usize| (0..count).map(|i| format!("{of}{i}")).collect();
         let sent = soon(busy.send(notes.clone(), texts("busy", 5))).await;
         assert_eq!(sent, Ok(3), "each sender has its own room");
@@ -246,7 +245,8 @@ fn signals_use_no_capacity_in_any_mailbox() {
             bounded(2, Overflow::DropOldest),
             bounded(2, Overflow::Reject),
         ] {
-            let (latch, log) = (Latch::default(), Log::default());
+            let latch = Latch::default();
+            let log = Log::default();
             let notes = Notes {
                 latch: latch.clone(),
                 log: log.clone(),

@@ -77,7 +77,8 @@ impl Parent {
 }
 
 async fn parent(system: &ActorSystem) -> (ParentRef, Arc<AtomicUsize>, Arc<AtomicBool>) {
-    let (started, over) = (Arc::default(), Arc::default());
+    let started = Arc::default();
+    let over = Arc::default();
     let parent = Parent {
         started: Arc::clone(&started),
         over: Arc::clone(&over),

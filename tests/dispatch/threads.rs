@@ -310,7 +310,8 @@ async fn most_in_a_row(busy: &[BusyRef], handled: &AtomicU32, each: u32, time: D
         }
     }
     let all = each * u32::try_from(busy.len()).unwrap();
-    let (mut before, mut most) = (0, 0);
+    let mut before = 0;
+    let mut most = 0;
     while before < all {
         tokio::task::yield_now().await;
         let now = handled.load(Ordering::Relaxed);

@@ -47,7 +47,8 @@ impl Reader {
     /// Returns whether the three arguments are adjacent in memory, as they are in a frame.
     #[handler]
     pub fn adjoin(&self, text: &str, bytes: &[u8], rows: &Archived<Rows>) -> bool {
-        let (text, bytes) = (text.as_bytes().as_ptr_range(), bytes.as_ptr_range());
+        let text = text.as_bytes().as_ptr_range();
+        let bytes = bytes.as_ptr_range();
         let behind = std::ptr::from_ref(rows)
             .addr()
             .checked_sub(bytes.end.addr());
@@ -142,7 +143,8 @@ async fn handlers_borrow_from_messages_of_the_process() -> TestResult {
 
 #[tokio::test]
 async fn handlers_borrow_from_messages_of_other_nodes() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Reader::default()).name("reader").await?;
     let reader = soon(here.remote.lookup::<Reader>(there.addr(), "reader")).await?;
     reads(&reader).await
@@ -151,7 +153,8 @@ async fn handlers_borrow_from_messages_of_other_nodes() -> TestResult {
 /// The string has an odd length, so an aligned copy could not be adjacent to it.
 #[tokio::test]
 async fn borrowed_arguments_are_not_copied() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Reader::default()).name("reader").await?;
     let reader = soon(here.remote.lookup::<Reader>(there.addr(), "reader")).await?;
     let text = "x".repeat(1001);

@@ -148,7 +148,8 @@ fn old_order() -> first::Order {
 
 #[tokio::test]
 async fn the_next_version_serves_the_one_before() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let shop = there
         .system
         .spawn(second::Shop::default())
@@ -190,7 +191,8 @@ async fn the_next_version_serves_the_one_before() -> TestResult {
 
 #[tokio::test]
 async fn decode_error_names_the_field() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there
         .system
         .spawn(first::Shop::default())
@@ -231,7 +233,8 @@ async fn decode_error_names_the_field() -> TestResult {
 
 #[tokio::test]
 async fn replies_from_previous_version_are_decoded() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let shop = there
         .system
         .spawn(first::Shop::default())

@@ -79,7 +79,8 @@ mod old {
 
 #[tokio::test]
 async fn lookup_checks_type_arguments() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let texts = Holder(vec!["a".to_owned()]);
     there.system.spawn(texts).name("texts").await?;
     let found = soon(here.remote.lookup::<Holder<u64>>(there.addr(), "texts")).await;
@@ -98,7 +99,8 @@ async fn lookup_checks_type_arguments() -> TestResult {
 
 #[tokio::test]
 async fn grains_of_several_types_live_side_by_side() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let mut nodes = Vec::new();
     for (name, node) in [("here", &here), ("there", &there)] {
         let cluster = Cluster::builder().name(name).seeds(vec![here.addr()]);
@@ -135,7 +137,8 @@ async fn grains_of_several_types_live_side_by_side() -> TestResult {
 
 #[tokio::test]
 async fn a_default_knows_the_actor_and_its_parameters() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let scale = Scale::<u32>(std::marker::PhantomData);
     there.system.spawn(scale).name("scale").await?;
     let old = soon(here.remote.lookup::<old::Scale<u32>>(there.addr(), "scale")).await?;
@@ -195,7 +198,8 @@ impl<T: Schema> Reader<T> {
 
 #[tokio::test]
 async fn generic_messages_are_read_in_place_and_written_by_codecs() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let reader = Reader::<String>(std::marker::PhantomData);
     there.system.spawn(reader).name("reader").await?;
     let reader = soon(here.remote.lookup::<Reader<String>>(there.addr(), "reader")).await?;

@@ -212,7 +212,8 @@ async fn archived_keys_match_their_values() -> TestResult {
         }
     }
 
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Desk).name("desk").await?;
     let desk = soon(here.remote.lookup::<Desk>(there.addr(), "desk")).await?;
     let question = Question {

@@ -65,7 +65,9 @@ async fn waited(oracle: &OracleRef, own: Option<Duration>) -> Duration {
 
 #[tokio::test]
 async fn handler_timeout_applies_to_remote_protocol_callers() -> TestResult {
-    let (here, there, third) = (node().await?, node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
+    let third = node().await?;
     there.system.spawn(Sphinx).name("sphinx").await?;
     third.system.spawn(Sphinx).name("clerk").await?;
     let found = soon(here.remote.lookup::<dyn Oracle>(there.addr(), "sphinx")).await?;

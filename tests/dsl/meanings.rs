@@ -155,7 +155,8 @@ fn refusal<T: std::fmt::Debug>(answer: Result<T, AskError>) -> String {
 
 #[tokio::test]
 async fn a_meaning_that_is_not_known_is_refused() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let till = there
         .system
         .spawn(first::Till::default())
@@ -176,7 +177,8 @@ async fn a_meaning_that_is_not_known_is_refused() -> TestResult {
 
 #[tokio::test]
 async fn an_earlier_meaning_becomes_the_present_one_or_is_refused() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there
         .system
         .spawn(second::Till::default())
@@ -195,7 +197,8 @@ async fn an_earlier_meaning_becomes_the_present_one_or_is_refused() -> TestResul
 /// An incompatible reply is detected only when it arrives.
 #[tokio::test]
 async fn incompatible_reply_is_rejected_after_handler_runs() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let till = there
         .system
         .spawn(second::Till { cents: 500 })
@@ -211,7 +214,9 @@ async fn incompatible_reply_is_rejected_after_handler_runs() -> TestResult {
 /// Only their names distinguish two arguments of the same type.
 #[tokio::test]
 async fn arguments_that_change_places_are_not_mistaken_for_each_other() -> TestResult {
-    let (here, there, before) = (node().await?, node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
+    let before = node().await?;
     there
         .system
         .spawn(second::Till::default())
@@ -277,11 +282,10 @@ fn renamed_items_are_found_by_both_versions() {
         },
     }
 
-    let (item, price) = (1, 2);
-    let (before, after) = (
-        Before::Book { item, price },
-        After::Paper { title: 1, price },
-    );
+    let item = 1;
+    let price = 2;
+    let before = Before::Book { item, price };
+    let after = After::Paper { title: 1, price };
     assert_eq!(read::<_, After>(&before), Ok(after.clone()));
     assert_eq!(read::<_, Before>(&after), Ok(before));
     assert_eq!(read::<_, Before>(&After::Food(3)), Ok(Before::Food(3)));

@@ -200,7 +200,8 @@ pub(super) fn everything(names: HashMap<String, HashSet<u16>>) -> Everything {
 
 #[tokio::test]
 async fn all_types_round_trip() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Echo).name("echo").await?;
     let echo = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;
     assert_eq!(soon(echo.back(many())).await?, many());
@@ -214,7 +215,8 @@ async fn all_types_round_trip() -> TestResult {
 
 #[tokio::test]
 async fn mutually_recursive_messages_round_trip() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Echo).name("echo").await?;
     let echo = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;
     let folder = |files| Folder {
@@ -231,7 +233,8 @@ async fn mutually_recursive_messages_round_trip() -> TestResult {
 
 #[tokio::test]
 async fn all_types_round_trip_between_versions() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(other::Echo).name("echo").await?;
     let echo = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;
     assert_eq!(soon(echo.back(many())).await?, many());
@@ -246,10 +249,12 @@ async fn all_types_round_trip_between_versions() -> TestResult {
 /// `SystemTime` works as an argument and a reply, locally and remotely.
 #[tokio::test]
 async fn times_are_arguments_and_replies() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let local = there.system.spawn(Echo).name("echo").await?;
     let far = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;
-    let (at, by) = (UNIX_EPOCH + Duration::new(7, 3), Duration::from_secs(1));
+    let at = UNIX_EPOCH + Duration::new(7, 3);
+    let by = Duration::from_secs(1);
     for echo in [&local, &far] {
         assert_eq!(
             soon(echo.first(vec![at + by, at], by)).await?,
@@ -342,7 +347,8 @@ fn times_beyond_the_clock_are_refused() {
 
 #[tokio::test]
 async fn a_time_before_1970_is_refused() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Echo).name("echo").await?;
     let echo = soon(here.remote.lookup::<Echo>(there.addr(), "echo")).await?;
     let early = Everything {
@@ -385,10 +391,8 @@ fn a_field_with_a_codec_can_have_any_serde_type() {
         list: vec![Foreign(1), Foreign(2)],
         choice: ForeignChoice::Some(Some(Foreign(3)), 4),
     };
-    let (mut archived, mut named) = (
-        akt::wire::AlignedBuffer::new(),
-        akt::wire::AlignedBuffer::new(),
-    );
+    let mut archived = akt::wire::AlignedBuffer::new();
+    let mut named = akt::wire::AlignedBuffer::new();
     message.encode(&mut archived).unwrap();
     assert_eq!(
         WithForeignFields::decode(archived.as_slice()).unwrap(),

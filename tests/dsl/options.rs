@@ -91,7 +91,8 @@ async fn caller_overrides_method_timeout() -> TestResult {
 
 #[tokio::test]
 async fn handlers_accept_aliases() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Desk::default()).name("desk").await?;
     let desk = soon(here.remote.lookup::<Desk>(there.addr(), "desk")).await?;
     assert_eq!(soon(desk.add(2, 5)).await?, 7);
@@ -109,7 +110,8 @@ async fn handlers_accept_aliases() -> TestResult {
 
 #[tokio::test]
 async fn local_handlers_are_for_references_of_the_process() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let desk = there.system.spawn(Desk::default()).name("desk").await?;
     assert_eq!(soon(desk.here("four".into())).await?, 4);
     let distant = soon(here.remote.lookup::<Desk>(there.addr(), "desk")).await?;

@@ -76,9 +76,11 @@ async fn till(node: &Node, name: &str, balance: i64) -> Result<TillRef, SpawnErr
 
 #[tokio::test]
 async fn an_actor_of_another_node_is_called_by_its_protocols() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let local = till(&there, "till", 1).await?;
-    let (remote, addr) = (here.remote.clone(), there.addr());
+    let remote = here.remote.clone();
+    let addr = there.addr();
     // Spawning checks that the lookup future is `Send`.
     let (ledger, exchange) = tokio::spawn(async move {
         let ledger = soon(remote.lookup::<dyn Ledger>(addr, "till")).await?;
@@ -119,7 +121,8 @@ trait Forged {
 
 #[tokio::test]
 async fn protocol_reference_exposes_only_its_methods() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     till(&there, "till", 1).await?;
     let ledger = soon(here.remote.lookup::<dyn Ledger>(there.addr(), "till")).await?;
     let forged = soon(here.remote.lookup::<dyn Forged>(there.addr(), "till")).await?;
@@ -134,7 +137,8 @@ async fn protocol_reference_exposes_only_its_methods() -> TestResult {
 
 #[tokio::test]
 async fn protocol_lookup_errors_name_the_problem() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     till(&there, "till", 1).await?;
     there.system.spawn(Door).name("door").await?;
     let door = soon(here.remote.lookup::<dyn Ledger>(there.addr(), "door")).await;
@@ -205,7 +209,8 @@ mod releases {
 
 #[tokio::test]
 async fn protocol_version_mismatch_is_detected_by_types() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     till(&there, "till", 1).await?;
     let newer = here
         .remote
@@ -243,7 +248,8 @@ impl Tower {
 
 #[tokio::test]
 async fn callers_of_an_earlier_version_of_a_protocol_mean_its_defaults() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Tower).name("tower").await?;
     let bell = here
         .remote
@@ -290,7 +296,9 @@ impl OldTemple {
 
 #[tokio::test]
 async fn protocol_methods_accept_aliases() -> TestResult {
-    let (here, there, before) = (node().await?, node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
+    let before = node().await?;
     there.system.spawn(Temple).name("temple").await?;
     before.system.spawn(OldTemple).name("temple").await?;
     let old = here
@@ -311,7 +319,9 @@ async fn protocol_methods_accept_aliases() -> TestResult {
 
 #[tokio::test]
 async fn protocol_references_are_serializable() -> TestResult {
-    let (here, there, third) = (node().await?, node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
+    let third = node().await?;
     till(&there, "till", 0).await?;
     let clerk = soon(here.remote.lookup::<dyn Exchange>(there.addr(), "till")).await?;
     // Use a local actor that was never looked up, and one on a third node.
@@ -369,10 +379,8 @@ fn a_grain_that_came_as_a_protocol_is_called_wherever_it_is() {
             .lookup::<dyn Exchange>(there.remote.local_addr(), "till");
         let clerk = clerk.await.unwrap();
         for key in 0..20 {
-            let (page, next) = (
-                here.system.grain::<Page>(key),
-                here.system.grain::<Page>(key + 100),
-            );
+            let page = here.system.grain::<Page>(key);
+            let next = here.system.grain::<Page>(key + 100);
             page.post(5).await.unwrap();
             let settled = clerk.settle(page.narrow(), next.narrow(), 3).await;
             assert_eq!(settled, Ok(3));
@@ -401,7 +409,8 @@ impl Hermit {
 
 #[test]
 fn actor_report_lists_remote_method_ids() {
-    let (till, ledger) = (akt::report::<Till>(), akt::report::<dyn Ledger>());
+    let till = akt::report::<Till>();
+    let ledger = akt::report::<dyn Ledger>();
     assert!(till.is_remote && ledger.is_remote);
     assert!(ledger.type_name.ends_with("ledger::Ledger"), "{ledger}");
     let names: Vec<&str> = till
@@ -413,7 +422,8 @@ fn actor_report_lists_remote_method_ids() {
     assert_eq!(till.protocols[0].methods, ledger.methods);
     let lock = SchemaLock::new().protocol::<dyn Ledger>().text();
     for method in &ledger.methods {
-        let (id, types) = (method.id.0, method.fingerprint);
+        let id = method.id.0;
+        let types = method.fingerprint;
         let line = format!("{} id {id:08x} types {types:08x}", method.name);
         assert!(lock.contains(&line), "{line} is not in\n{lock}");
         assert!(till.to_string().contains(&format!("id {id:08x}")), "{till}");

@@ -75,7 +75,9 @@ async fn account(
 
 #[tokio::test]
 async fn a_reference_leads_home_from_every_node() -> TestResult {
-    let (here, there, third) = (node().await?, node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
+    let third = node().await?;
     let (rich, to_rich) = account(&there, &here, "rich").await?;
     rich.deposit(100).await?;
     // Use a local actor that was never looked up, and one on a third node.
@@ -97,7 +99,8 @@ async fn a_reference_leads_home_from_every_node() -> TestResult {
 
 #[tokio::test]
 async fn reference_survives_round_trip() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (local, distant) = account(&there, &here, "echo").await?;
     let mine = here.system.spawn(Account::default()).await?;
     let vault = here.system.grain::<Vault>(7);
@@ -113,7 +116,8 @@ async fn reference_survives_round_trip() -> TestResult {
 
 #[tokio::test]
 async fn a_reference_to_one_that_has_ended_says_so() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (_, distant) = account(&there, &here, "echo").await?;
     let mine = here.system.spawn(Account::default()).await?;
     mine.kill();
@@ -133,10 +137,8 @@ async fn a_reference_to_one_that_has_ended_says_so() -> TestResult {
 #[test]
 fn references_survive_in_tests_that_write_every_message() {
     TestKit::builder().always_serialize().run(async |kit| {
-        let (one, other) = (
-            kit.spawn(Account::default()).await.unwrap(),
-            kit.spawn(Account::default()).await.unwrap(),
-        );
+        let one = kit.spawn(Account::default()).await.unwrap();
+        let other = kit.spawn(Account::default()).await.unwrap();
         let (back, _) = one.same(other.clone(), None).await.unwrap();
         assert_eq!(back, other);
         assert_eq!(back.deposit(5).await, Ok(5));

@@ -183,7 +183,8 @@ async fn source(
 
 #[tokio::test]
 async fn values_come_in_order_from_another_node() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (_, _, distant) = source(&there, &here).await?;
     for (credit, end) in [(1, 50), (2, 100), (3, 100), (100, 5000), (10_000, 5000)] {
         let all = soon(soon(distant.count(end, credit)).await?.collect()).await;
@@ -196,7 +197,8 @@ async fn values_come_in_order_from_another_node() -> TestResult {
 
 #[tokio::test]
 async fn a_sender_is_never_further_ahead_of_another_node_than_its_credit() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (_, sent, distant) = source(&there, &here).await?;
     let mut numbers = soon(distant.count(200, 8)).await?;
     until("the credit is used", || sent.load(Ordering::Relaxed) == 8).await;
@@ -211,7 +213,8 @@ async fn a_sender_is_never_further_ahead_of_another_node_than_its_credit() -> Te
 
 #[tokio::test]
 async fn a_stream_that_is_pulled_is_little_ahead_of_its_reader() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (local, sent, distant) = source(&there, &here).await?;
     let mut numbers = soon(distant.pulled(200)).await?;
     until("the credit is used", || sent.load(Ordering::Relaxed) == 32).await;
@@ -240,7 +243,8 @@ async fn a_stream_that_is_pulled_is_little_ahead_of_its_reader() -> TestResult {
 
 #[tokio::test]
 async fn a_stream_that_panics_breaks_off_and_harms_no_reader() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (local, _, distant) = source(&there, &here).await?;
     for source in [local, distant] {
         let mut numbers = soon(source.panicking()).await?;
@@ -254,7 +258,8 @@ async fn a_stream_that_panics_breaks_off_and_harms_no_reader() -> TestResult {
 
 #[tokio::test]
 async fn sender_is_notified_when_remote_reader_drops() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (local, _, distant) = source(&there, &here).await?;
     let mut ticks = soon(distant.watch()).await?;
     // Test a stream that is never read, and one with no waiting caller.
@@ -274,7 +279,8 @@ async fn sender_is_notified_when_remote_reader_drops() -> TestResult {
 
 #[tokio::test]
 async fn a_stream_of_another_node_that_breaks_off_says_why() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (local, _, distant) = source(&there, &here).await?;
     let mut forgotten = soon(distant.watch()).await?;
     local.tick(1).await?;
@@ -304,7 +310,8 @@ async fn a_stream_of_another_node_that_breaks_off_says_why() -> TestResult {
 
 #[tokio::test]
 async fn sender_is_notified_when_reader_node_stops() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (local, _, distant) = source(&there, &here).await?;
     let _ticks = soon(distant.watch()).await?;
     assert_eq!(soon(local.tick(1)).await?, [3]);
@@ -320,7 +327,8 @@ async fn sender_is_notified_when_reader_node_stops() -> TestResult {
 
 #[tokio::test]
 async fn unserializable_value_ends_its_stream() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let (_, _, distant) = source(&there, &here).await?;
     for (writable, why) in [
         (true, "nobody knows the answer"),
@@ -339,9 +347,11 @@ async fn unserializable_value_ends_its_stream() -> TestResult {
 #[tokio::test]
 async fn values_may_be_as_large_as_messages() -> TestResult {
     let limited = || node_with(Remote::builder().message_limit(64 * 1024));
-    let (here, there) = (limited().await?, limited().await?);
+    let here = limited().await?;
+    let there = limited().await?;
     let (_, _, distant) = source(&there, &here).await?;
-    let (count, bytes) = (10, 25_000);
+    let count = 10;
+    let bytes = 25_000;
     let mut large = soon(distant.large(count, bytes)).await?;
     for _ in 0..count {
         let value = soon(large.next()).await;
@@ -356,7 +366,9 @@ async fn values_may_be_as_large_as_messages() -> TestResult {
 
 #[tokio::test]
 async fn streams_are_sent_in_messages_and_forwarded() -> TestResult {
-    let (here, there, third) = (node().await?, node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
+    let third = node().await?;
     let (near, _, distant) = source(&there, &here).await?;
     let (_, _, other) = source(&third, &here).await?;
     let history = soon(distant.history()).await?;

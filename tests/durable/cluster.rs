@@ -68,10 +68,8 @@ async fn node_with_another_store_does_not_start() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn grain_service_with_another_store_stops_hosting() {
-    let (first, wrong) = (
-        join(&MemoryStore::new(), None).await.unwrap(),
-        MemoryStore::new(),
-    );
+    let first = join(&MemoryStore::new(), None).await.unwrap();
+    let wrong = MemoryStore::new();
     for list in lists(&first) {
         list.push(1).await.unwrap();
     }

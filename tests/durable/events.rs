@@ -55,10 +55,12 @@ async fn deletion_removes_the_events_and_keeps_their_numbering() {
 #[tokio::test(start_paused = true)]
 async fn undecodable_or_missing_event_is_named() {
     for events in [vec!["\x01garbage".into()], vec![]] {
-        let (store, id) = (MemoryStore::new(), entity("Account", "a"));
+        let store = MemoryStore::new();
+        let id = entity("Account", "a");
         store.activate(vec![id.clone()]).await.unwrap();
         let mut write = akt::persistence::store::Write::new(id, 1, 0);
-        (write.events, write.last_event) = (events, 1);
+        write.events = events;
+        write.last_event = 1;
         store.commit(vec![write]).await.unwrap();
         let result = account(&store).await.read().await;
         assert!(format!("{result:?}").contains("event 1"), "{result:?}");

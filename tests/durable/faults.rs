@@ -14,7 +14,8 @@ async fn errors_say_whether_the_write_may_have_happened() {
     ] {
         let (store, _node, a) = start().await;
         store.inject(Fault::Stalled);
-        let (sent, behind) = (a.push(1).into_future(), a.push(2).into_future());
+        let sent = a.push(1).into_future();
+        let behind = a.push(2).into_future();
         pass(1).await;
         store.inject(fault);
         assert_eq!(
@@ -57,9 +58,11 @@ async fn superseded_activation_gets_no_write_acknowledged() {
 #[tokio::test(start_paused = true)]
 async fn undecodable_state_fails_only_its_entity_and_is_kept() {
     for bytes in [&b""[..], b"\x01garbage", b"\x02newer"] {
-        let ((store, node, a), id) = (start().await, entity("List", "bad"));
+        let (store, node, a) = start().await;
+        let id = entity("List", "bad");
         store.activate(vec![id.clone()]).await.unwrap();
-        let (mut write, state) = (Write::new(id.clone(), 1, 0), Some(bytes.into()));
+        let mut write = Write::new(id.clone(), 1, 0);
+        let state = Some(bytes.into());
         write.snapshot = Some(Snapshot { state, event: 0 });
         store.commit(vec![write.clone()]).await.unwrap();
         let result = list(&node, "bad").push(1).await;

@@ -27,7 +27,8 @@ async fn writes_share_commits_and_replies_wait_for_them() {
 #[tokio::test(start_paused = true)]
 async fn every_kind_of_message_waits_for_the_commit() {
     for commits in [true, false] {
-        let ((store, node, a), log) = (start().await, Log::default());
+        let (store, node, a) = start().await;
+        let log = Log::default();
         let to = node.system().spawn(Recorder(log.clone())).await.unwrap();
         let (sender, mut stream) = Streaming::channel(4);
         store.inject(Fault::Stalled);
@@ -120,7 +121,8 @@ async fn kept_reply_waits_for_the_handler_that_sends_it() {
 
 #[tokio::test(start_paused = true)]
 async fn slow_store_applies_backpressure() {
-    let ((store, _node, a), log) = (start().await, Log::default());
+    let (store, _node, a) = start().await;
+    let log = Log::default();
     store.inject(Fault::Stalled);
     let calls: Vec<_> = vec![log.clone(); 3000]
         .into_iter()
@@ -158,7 +160,8 @@ async fn tells_to_a_stuck_actor_are_bounded_and_do_not_block() {
 
 #[tokio::test(start_paused = true)]
 async fn forwarded_reply_does_not_deny_the_first_commit() {
-    let ((_, _node, a), (full, _other, b)) = (start().await, start().await);
+    let (_, _node, a) = start().await;
+    let (full, _other, b) = start().await;
     full.inject(Fault::Full);
     let forwarded = a.push_and_wait(1).into_future();
     run(&a, move |list, _| {

@@ -101,7 +101,8 @@ async fn panic_does_not_use_up_the_key() {
 
 #[tokio::test(start_paused = true)]
 async fn invalid_keys_and_targets_are_rejected() {
-    let ((_, node, a), log) = (start().await, Log::default());
+    let (_, node, a) = start().await;
+    let log = Log::default();
     for length in [0, 257] {
         assert_eq!(
             kind(a.push(1).idempotency_key(vec![0; length]).await),

@@ -67,10 +67,8 @@ async fn reads_revision_2() {
 #[ignore = "needs PostgreSQL"]
 async fn reads_format_1_and_rejects_a_newer_one() {
     let url = database("golden").await;
-    let (client, dump) = (
-        connect(&url).await,
-        std::fs::read_to_string("compat/store-1.sql").unwrap(),
-    );
+    let client = connect(&url).await;
+    let dump = std::fs::read_to_string("compat/store-1.sql").unwrap();
     client.batch_execute(&dump).await.unwrap();
     check_sample(&url, SEND_LAST).await;
     client
@@ -146,10 +144,8 @@ async fn revision_yields_to_a_long_transaction() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn tls_and_credentials_are_checked() {
-    let (url, root) = (
-        database("tls").await,
-        env::var("AKT_TEST_POSTGRES_CA").unwrap(),
-    );
+    let url = database("tls").await;
+    let root = env::var("AKT_TEST_POSTGRES_CA").unwrap();
     let verified = format!("{url}?sslmode=verify-full&sslrootcert={root}");
     for url in [
         &verified,
@@ -180,7 +176,8 @@ async fn tls_and_credentials_are_checked() {
 #[ignore = "needs PostgreSQL"]
 async fn rejected_and_interrupted_commits_are_told_apart() {
     let url = database("errors").await;
-    let (a, client) = (list(&node_at(&*url, 0).await, "a"), connect(&url).await);
+    let a = list(&node_at(&*url, 0).await, "a");
+    let client = connect(&url).await;
     for (action, expected) in [
         ("RAISE disk_full", Unavailable),
         (

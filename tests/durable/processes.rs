@@ -59,7 +59,8 @@ async fn call(node: Node, caller: u64) {
     let mut ticks = tokio::time::interval(Duration::from_millis(50));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     for id in u64::from(std::process::id()) << 32 | caller << 24.. {
-        let (key, began) = ((id + caller) % KEYS, Instant::now());
+        let key = (id + caller) % KEYS;
+        let began = Instant::now();
         let position = loop {
             ticks.tick().await;
             match node
@@ -162,7 +163,8 @@ async fn verify(harness: &mut Harness, url: &str) {
 
 #[test]
 fn sqlite_loses_nothing_to_kills() {
-    let (mut harness, folder) = (Harness::new(serve), tempfile::tempdir().unwrap());
+    let mut harness = Harness::new(serve);
+    let folder = tempfile::tempdir().unwrap();
     let url = format!("sqlite:{}/shared.db", folder.path().display());
     start_nodes(&mut harness, &url);
     kill_each(&mut harness);

@@ -26,7 +26,8 @@ async fn send_resumes_without_its_sender() {
 
 #[tokio::test(start_paused = true)]
 async fn sends_take_effect_once_under_random_faults_on_two_nodes() {
-    let (mut random, store) = (akt_tests::support::Seeded::new(), MemoryStore::new());
+    let mut random = akt_tests::support::Seeded::new();
+    let store = MemoryStore::new();
     let nodes = [
         node_at(store.clone(), 0).await,
         node_at(store.clone(), 0).await,

@@ -121,7 +121,8 @@ impl Total {
 
 #[tokio::test(start_paused = true)]
 async fn named_actor_loads_before_its_start_hook() {
-    let ((store, node, _), log) = (start().await, Log::default());
+    let (store, node, _) = start().await;
+    let log = Log::default();
     let first = node
         .system()
         .spawn(Total(5, log.clone()))

@@ -73,7 +73,8 @@ async fn start() -> (Node, Link) {
         on_stop: None,
     };
     let first = Arc::new(std::sync::OnceLock::new());
-    let (template, peer) = (link.clone(), Arc::clone(&first));
+    let template = link.clone();
+    let peer = Arc::clone(&first);
     let factory = move |key: &u8| Link {
         on_start: peer.get().filter(|_| *key == 9).cloned(),
         ..template.clone()
@@ -141,7 +142,8 @@ async fn child_hooks_that_ask_their_waiting_parent_fail() {
 #[tokio::test(start_paused = true)]
 async fn waiting_for_termination_fails_the_ask_in_the_cycle() {
     let (node, link) = start().await;
-    let (watcher, latch) = (node.grain::<Link>(1), Latch::default());
+    let watcher = node.grain::<Link>(1);
+    let latch = Latch::default();
     let peer = node
         .system()
         .spawn(Link {

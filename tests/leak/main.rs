@@ -120,7 +120,8 @@ async fn tenants(system: &ActorSystem, count: usize) {
 
 #[test]
 fn memory_does_not_grow_with_actors_that_have_ended() {
-    let (passing, living) = (100_000, 2_000);
+    let passing = 100_000;
+    let living = 2_000;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()

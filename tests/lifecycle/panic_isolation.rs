@@ -66,7 +66,8 @@ impl Requester {
 #[test]
 fn abandoned_reply_may_panic_on_drop() {
     on_every_runtime(|system| async move {
-        let (latch, dropped) = (Latch::default(), Arc::new(AtomicU32::new(0)));
+        let latch = Latch::default();
+        let dropped = Arc::new(AtomicU32::new(0));
         let battery = Battery {
             latch: latch.clone(),
             dropped: Arc::clone(&dropped),
@@ -201,10 +202,13 @@ fn a_failure_whose_text_panics_loses_no_other_order() {
         let system = ActorSystem::new("test").unwrap();
         let events = system.events();
         let events = events.subscribe(Subscribe::<Lifecycle>::lagging(64));
-        let (armed, gate) = (Arc::new(AtomicBool::new(false)), Gate::default());
+        let armed = Arc::new(AtomicBool::new(false));
+        let gate = Gate::default();
         let blocks = Arc::new(AtomicBool::new(false));
         let factory = {
-            let (armed, blocks, gate) = (armed.clone(), blocks.clone(), gate.clone());
+            let armed = armed.clone();
+            let blocks = blocks.clone();
+            let gate = gate.clone();
             move || Parent {
                 armed: armed.clone(),
                 blocks: blocks.clone(),
@@ -284,7 +288,8 @@ fn panic_in_an_error_drop_does_not_block_termination() {
     quiet_planned_panics();
     threads(2).block_on(soon(async {
         let system = ActorSystem::new("test").unwrap();
-        let (blocks, gate) = (Arc::new(AtomicBool::new(false)), Gate::default());
+        let blocks = Arc::new(AtomicBool::new(false));
+        let gate = Gate::default();
         let shelter = Shelter {
             blocks: blocks.clone(),
             gate: gate.clone(),

@@ -128,7 +128,8 @@ impl Grenade {
 }
 
 fn grenade(at: Where) -> (Grenade, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let actor = Grenade {
         at,
         latch: latch.clone(),

@@ -101,7 +101,8 @@ async fn later(duration: Duration) {
 
 fn guest() -> (Guest, Log, Latch) {
     let guest = Guest::default();
-    let (log, latch) = (guest.log.clone(), guest.latch.clone());
+    let log = guest.log.clone();
+    let latch = guest.latch.clone();
     (guest, log, latch)
 }
 
@@ -118,7 +119,8 @@ fn idle_passivation_runs_the_stop_hook_with_its_reason() {
             .passivate(IDLE)
             .await
             .unwrap();
-        let (path, uid) = (guest.path(), guest.uid());
+        let path = guest.path();
+        let uid = guest.uid();
         later(LIMIT - BIT).await;
         assert!(!guest.is_stopped());
         later(2 * BIT).await;
@@ -243,10 +245,8 @@ fn deferred_reply_prevents_passivation() {
 fn a_parent_stays_until_its_last_child_has_ended() {
     in_virtual_time(|system| async move {
         let guest = system.spawn(guest().0).passivate(IDLE).await.unwrap();
-        let (one, other) = (
-            guest.spawn_child().await.unwrap(),
-            guest.spawn_child().await.unwrap(),
-        );
+        let one = guest.spawn_child().await.unwrap();
+        let other = guest.spawn_child().await.unwrap();
         later(10 * LIMIT).await;
         one.stop();
         settle().await;
@@ -384,7 +384,8 @@ impl Slow {
 fn message_during_passivation_is_a_dead_letter() {
     in_virtual_time(|system| async move {
         let letters = system.dead_letters(8);
-        let (latch, log) = (Latch::default(), Log::default());
+        let latch = Latch::default();
+        let log = Log::default();
         let slow = Slow {
             latch: latch.clone(),
             log: log.clone(),
@@ -413,7 +414,8 @@ fn message_during_passivation_is_a_dead_letter() {
 #[test]
 fn a_kill_of_an_actor_that_leaves_is_a_kill() {
     in_virtual_time(|system| async move {
-        let (latch, log) = (Latch::default(), Log::default());
+        let latch = Latch::default();
+        let log = Log::default();
         let slow = system
             .spawn(Slow {
                 latch: latch.clone(),

@@ -101,9 +101,11 @@ fn after_the_start_an_actor_is_visible_before_its_first_message() {
 #[test]
 fn failed_start_retries_with_fresh_state_and_backoff() {
     testkit::run(async |kit| {
-        let (log, bad) = (Log::default(), Arc::new(AtomicU32::new(2)));
+        let log = Log::default();
+        let bad = Arc::new(AtomicU32::new(2));
         let factory = {
-            let (log, bad) = (log.clone(), Arc::clone(&bad));
+            let log = log.clone();
+            let bad = Arc::clone(&bad);
             move || Slow {
                 bad_starts: Arc::clone(&bad),
                 ..Slow::new(&log)
@@ -157,7 +159,8 @@ fn a_start_that_takes_too_long_is_given_up() {
 #[test]
 fn the_limit_of_a_start_holds_for_restarts_too() {
     testkit::run(async |kit| {
-        let (log, built) = (Log::default(), AtomicU32::new(0));
+        let log = Log::default();
+        let built = AtomicU32::new(0);
         let factory = move || Slow {
             // The second start hangs.
             start: (built.fetch_add(1, Ordering::AcqRel) == 1).then(Latch::default),
@@ -210,7 +213,8 @@ fn completed_hook_leaves_no_timer() {
         let slow = started.await.unwrap();
         let waits = Latch::default();
         let pending = {
-            let (slow, waits) = (slow.clone(), waits.clone());
+            let slow = slow.clone();
+            let waits = waits.clone();
             task(async move { slow.wait(waits).await })
         };
         waits.reached().await;

@@ -438,7 +438,8 @@ fn escalation_unblocks_parent_waiting_for_child() {
         let children = soon(boss.children()).await.unwrap();
         let latch = Latch::default();
         let pending = {
-            let (boss, latch) = (boss.clone(), latch.clone());
+            let boss = boss.clone();
+            let latch = latch.clone();
             task(async move { boss.wait(latch).await })
         };
         latch.reached().await;

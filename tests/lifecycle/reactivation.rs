@@ -179,7 +179,8 @@ fn bound_holds(set: Option<usize>) {
         let system = ActorSystem::new("test").unwrap();
         let world = World::default();
         let (open, gate) = std::sync::mpsc::channel::<()>();
-        let (of, gate) = (world.clone(), Mutex::new(gate));
+        let of = world.clone();
+        let gate = Mutex::new(gate);
         let building = Arc::new(AtomicBool::new(false));
         let builds = Arc::clone(&building);
         let make = move || {
@@ -436,7 +437,8 @@ fn threads_that_race_with_passivation_lose_nothing_and_keep_their_order() {
         let next: Arc<Vec<AtomicUsize>> =
             Arc::new((0..SENDERS).map(|_| AtomicUsize::new(0)).collect());
         let world = World::default();
-        let (of, seen) = (world.clone(), Arc::clone(&next));
+        let of = world.clone();
+        let seen = Arc::clone(&next);
         let make = move || {
             assert_eq!(
                 of.alive.fetch_add(1, Ordering::AcqRel),
@@ -455,7 +457,8 @@ fn threads_that_race_with_passivation_lose_nothing_and_keep_their_order() {
         let counter = spawn.passivate(at_once).reactivate().await.unwrap();
         let senders: Vec<_> = (0..SENDERS)
             .map(|sender| {
-                let (counter, next) = (counter.clone(), Arc::clone(&next));
+                let counter = counter.clone();
+                let next = Arc::clone(&next);
                 thread(move || {
                     let start = std::time::Instant::now();
                     for number in 0..ROUNDS {

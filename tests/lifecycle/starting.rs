@@ -61,7 +61,8 @@ impl Starter {
 }
 
 fn starter(how: How) -> (Starter, Log, Latch) {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let actor = Starter {
         how,
         log: log.clone(),

@@ -45,7 +45,8 @@ impl Notes {
 }
 
 fn notes() -> (Notes, Log, Latch) {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let actor = Notes {
         log: log.clone(),
         latch: latch.clone(),
@@ -419,7 +420,8 @@ impl Busy {
 fn a_kill_does_not_interrupt_a_handler_that_computes() {
     akt_tests::support::threads(2).block_on(async {
         let system = ActorSystem::new("test").unwrap();
-        let (go, done) = (Arc::new(AtomicBool::new(false)), Arc::default());
+        let go = Arc::new(AtomicBool::new(false));
+        let done = Arc::default();
         let busy = system
             .spawn(Busy {
                 go: Arc::clone(&go),

@@ -308,7 +308,8 @@ fn siblings_come_back_together_with_the_one_that_failed() {
         let answers: Vec<_> = kids
             .iter()
             .map(|kid| {
-                let (kid, back) = (kid.clone(), back.clone());
+                let kid = kid.clone();
+                let back = back.clone();
                 task(async move {
                     assert_eq!(kid.restarts().await, Ok(2));
                     back.add("back");

@@ -93,7 +93,8 @@ impl Target {
 }
 
 fn watcher() -> (Watcher, Log, Latch) {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let actor = Watcher {
         log: log.clone(),
         latch: latch.clone(),
@@ -280,9 +281,11 @@ fn rewatch_notifies_once() {
 #[test]
 fn watchers_stay_over_a_restart_and_watches_too() {
     on_every_runtime(|system| async move {
-        let (log, latch) = (Log::default(), Latch::default());
+        let log = Log::default();
+        let latch = Latch::default();
         let watcher = {
-            let (log, latch) = (log.clone(), latch.clone());
+            let log = log.clone();
+            let latch = latch.clone();
             let build = move || Watcher {
                 log: log.clone(),
                 latch: latch.clone(),

@@ -76,7 +76,8 @@ impl Answers {
 }
 
 fn answers() -> (Answers, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let actor = Answers {
         latch: latch.clone(),
         log: log.clone(),

@@ -122,7 +122,8 @@ fn name(context: Option<&MessageContext>) -> String {
 #[test]
 fn context_propagates_through_asks_and_tells_per_message() {
     on_every_runtime(|system| async move {
-        let (one, two) = (Log::default(), Log::default());
+        let one = Log::default();
+        let two = Log::default();
         let next = system.spawn(notes(&two)).await.unwrap();
         let first = system
             .spawn(Notes {
@@ -154,7 +155,8 @@ fn context_propagates_through_timers_without_deadline() {
             pass(Duration::from_secs(1)).await;
         }
         let rest = r#"in part: (Some("acme"), Some("trace of acme"), false)"#;
-        let (told, callback) = (format!("told {rest}"), format!("callback {rest}"));
+        let told = format!("told {rest}");
+        let callback = format!("callback {rest}");
         let expected = ["told -", &told, &told, &callback];
         assert_eq!(log.all(), expected);
     });
@@ -232,7 +234,8 @@ fn asks_end_at_the_deadline_that_they_inherit() {
 #[test]
 fn requests_carry_their_context_and_so_do_their_callbacks() {
     on_every_runtime(|system| async move {
-        let (one, two) = (Log::default(), Log::default());
+        let one = Log::default();
+        let two = Log::default();
         let next = system.spawn(notes(&two)).await.unwrap();
         let first = Notes {
             next: Some(next),
@@ -411,7 +414,8 @@ fn acyclic_asks_are_not_a_deadlock() {
         // A diamond: two paths lead to the same actor.
         let busy = all[3].clone();
         let left = {
-            let (from, way) = (all[0].clone(), vec![all[1].clone(), busy.clone()]);
+            let from = all[0].clone();
+            let way = vec![all[1].clone(), busy.clone()];
             task(async move { from.ask(way).await })
         };
         let right = soon(all[2].ask(vec![busy.clone()])).await;
@@ -459,9 +463,11 @@ fn two_actors_that_ask_each_other_at_the_same_time_are_freed() {
     on_every_runtime(|system| async move {
         let all = callers(&system, 2).await;
         for _ in 0..50 {
-            let (one, two) = (all[0].clone(), all[1].clone());
+            let one = all[0].clone();
+            let two = all[1].clone();
             let there = task({
-                let (one, two) = (one.clone(), two.clone());
+                let one = one.clone();
+                let two = two.clone();
                 async move { one.ask(vec![two]).await }
             });
             let back = soon(two.ask(vec![one])).await;

@@ -77,7 +77,8 @@ impl Scale {
 }
 
 fn porter() -> (Porter, Log, Latch) {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let actor = Porter {
         log: log.clone(),
         latch: latch.clone(),

@@ -159,7 +159,8 @@ fn errors_between_nodes_say_what_to_do() {
         },
         IdentityError::Unusable(Box::new(parser())),
     ]);
-    let (name, text) = (|| "clerk".to_owned(), "it shuts down; try another node");
+    let name = || "clerk".to_owned();
+    let text = "it shuts down; try another node";
     check_all([
         LookupError::NoSuchActor {
             addr: addr(),

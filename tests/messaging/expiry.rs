@@ -48,7 +48,8 @@ impl Board {
 }
 
 async fn board(system: &ActorSystem) -> (BoardRef, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let board = Board {
         latch: latch.clone(),
         log: log.clone(),

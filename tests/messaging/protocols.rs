@@ -95,7 +95,8 @@ impl Sums {
 }
 
 fn account() -> (Account, Log, Latch) {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let account = Account {
         balance: 10,
         log: log.clone(),
@@ -207,7 +208,8 @@ fn a_stopped_actor_is_stopped_for_narrowed_references_as_well() {
     on_every_runtime(|system| async move {
         let (actor, _, latch) = account();
         let account = system.spawn(actor).await.unwrap();
-        let (ledger, audit): (LedgerRef, AuditRef) = (account.narrow(), account.narrow());
+        let ledger: LedgerRef = account.narrow();
+        let audit: AuditRef = account.narrow();
         let waiting = task(audit.wait().into_future());
         latch.reached().await;
         let left = task(ledger.total().into_future());
@@ -301,7 +303,8 @@ fn a_full_mailbox_gives_the_message_back_and_lets_an_ask_wait() {
     in_virtual_time(|system| async move {
         let (actor, log, latch) = account();
         let account = system.spawn(actor).await.unwrap();
-        let (ledger, audit): (LedgerRef, AuditRef) = (account.narrow(), account.narrow());
+        let ledger: LedgerRef = account.narrow();
+        let audit: AuditRef = account.narrow();
         let busy = task(audit.wait().into_future());
         latch.reached().await;
         for line in ["a", "b"] {

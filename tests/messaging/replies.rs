@@ -155,7 +155,8 @@ impl Friend {
 }
 
 async fn people(system: &ActorSystem) -> (FriendRef, ClerkRef, ClerkRef, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let clerk = Clerk {
         latch: latch.clone(),
         ..Clerk::default()
@@ -296,7 +297,8 @@ impl Diligent {
 }
 
 async fn diligent(system: &ActorSystem) -> (DiligentRef, Latch, Log) {
-    let (latch, log) = (Latch::default(), Log::default());
+    let latch = Latch::default();
+    let log = Log::default();
     let actor = Diligent {
         latch: latch.clone(),
         log: log.clone(),

@@ -61,7 +61,8 @@ fn deadline_reports_missing_replies() {
 #[test]
 fn failures_are_no_replies_and_all_that_ended_is_the_end() {
     in_virtual_time(|system| async move {
-        let (actor, gone) = (moody(&system).await.0, gone(&system).await);
+        let actor = moody(&system).await.0;
+        let gone = gone(&system).await;
         let calls = || [gone.double(1), actor.double(2), gone.double(3)];
         let all = aggregate(calls()).await;
         assert_eq!(
@@ -82,7 +83,8 @@ fn failures_are_no_replies_and_all_that_ended_is_the_end() {
 #[test]
 fn ends_early_when_goal_is_unreachable() {
     in_virtual_time(|system| async move {
-        let (actor, gone) = (moody(&system).await.0, gone(&system).await);
+        let actor = moody(&system).await.0;
+        let gone = gone(&system).await;
         let start = Instant::now();
         let slow = || actor.late(1, 900 * MS);
         let calls = [gone.late(1, MS), slow(), gone.late(1, MS), slow()];

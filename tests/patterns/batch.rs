@@ -31,7 +31,8 @@ fn replies_are_in_call_order() {
 #[test]
 fn each_failure_stands_in_its_place() {
     in_virtual_time(|system| async move {
-        let ((actor, _), gone) = (moody(&system).await, gone(&system).await);
+        let (actor, _) = moody(&system).await;
+        let gone = gone(&system).await;
         let answers = ask_all([actor.double(1), gone.double(2), actor.double(3)]).await;
         assert_eq!(answers, [Ok(2), Err(AskError::Stopped), Ok(6)]);
         assert!(ask_all(Vec::<akt::actor::Ask<u64>>::new()).await.is_empty());
@@ -52,10 +53,13 @@ fn a_large_batch_to_a_small_mailbox_is_answered() {
 #[test]
 fn no_more_than_so_many_run_and_they_begin_in_order() {
     in_virtual_time(|_| async move {
-        let (running, most) = (AtomicUsize::new(0), AtomicUsize::new(0));
+        let running = AtomicUsize::new(0);
+        let most = AtomicUsize::new(0);
         let log = Log::default();
         let calls = (0..10_u64).map(|call| {
-            let (running, most, log) = (&running, &most, &log);
+            let running = &running;
+            let most = &most;
+            let log = &log;
             async move {
                 log.add(call.to_string());
                 let now = running.fetch_add(1, Ordering::Relaxed) + 1;
@@ -77,7 +81,8 @@ fn no_more_than_so_many_run_and_they_begin_in_order() {
 fn calls_that_are_ready_at_once_do_not_keep_the_thread() {
     in_virtual_time(|_| async move {
         let calls = (0..10_000_u64).map(|call| std::future::ready(Ok::<_, AskError>(call)));
-        let (mut batch, mut polls) = (ask_all(calls), 0);
+        let mut batch = ask_all(calls);
+        let mut polls = 0;
         let answers = poll_fn(|cx| {
             polls += 1;
             Pin::new(&mut batch).poll(cx)

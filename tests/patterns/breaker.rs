@@ -312,7 +312,8 @@ fn calls_from_many_threads_are_all_counted() {
         let failed = Arc::new(AtomicU64::new(0));
         let tasks: Vec<_> = (0..4_u64)
             .map(|worker| {
-                let (breaker, failed) = (breaker.clone(), Arc::clone(&failed));
+                let breaker = breaker.clone();
+                let failed = Arc::clone(&failed);
                 task(async move {
                     for call in 0..CALLS {
                         let fails = (call + worker) % 3 == 0;
@@ -361,7 +362,8 @@ impl Piper {
 #[test]
 fn a_piped_call_through_a_breaker_is_refused_while_it_is_open() {
     in_virtual_time(|system| async move {
-        let (log, (breaker, changes)) = (Log::default(), nervous());
+        let log = Log::default();
+        let (breaker, changes) = nervous();
         let piper = Piper {
             breaker,
             log: log.clone(),

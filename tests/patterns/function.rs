@@ -8,8 +8,10 @@ use akt_tests::support::{Latch, Log, on_every_runtime, quiet_planned_panics, soo
 #[test]
 fn an_actor_may_be_a_closure_with_its_state_and_hooks() {
     on_every_runtime(|system| async move {
-        let (log, mut total) = (Log::default(), 0);
-        let (started, stopped) = (log.clone(), log.clone());
+        let log = Log::default();
+        let mut total = 0;
+        let started = log.clone();
+        let stopped = log.clone();
         let adder = actor_fn(move |amount: u64, _| {
             total += amount;
             total
@@ -38,10 +40,13 @@ fn an_actor_may_be_a_closure_with_its_state_and_hooks() {
 #[test]
 fn a_closure_that_waits_holds_up_its_own_messages_only() {
     on_every_runtime(|system| async move {
-        let (latch, log) = (Latch::default(), Log::default());
-        let (waits, notes) = (latch.clone(), log.clone());
+        let latch = Latch::default();
+        let log = Log::default();
+        let waits = latch.clone();
+        let notes = log.clone();
         let slow = actor_async_fn(move |number: u32| {
-            let (waits, notes) = (waits.clone(), notes.clone());
+            let waits = waits.clone();
+            let notes = notes.clone();
             async move {
                 waits.wait().await;
                 notes.add(number.to_string());

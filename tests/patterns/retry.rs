@@ -65,7 +65,8 @@ fn a_handlers_own_error_is_never_repeated_by_itself() {
 #[test]
 fn the_waits_grow_and_the_first_success_is_the_result() {
     in_virtual_time(|_| async move {
-        let (start, mut times) = (Instant::now(), Vec::new());
+        let start = Instant::now();
+        let mut times = Vec::new();
         let result = retry(POLICY, || {
             times.push(since(start));
             let works = times.len() == 3;

@@ -12,7 +12,8 @@ use super::{MS, SECOND, gone, moody, since};
 fn callers_get_the_burst_at_once_and_then_the_rate() {
     in_virtual_time(|_| async move {
         let throttle = Throttle::new(10, SECOND, 2).unwrap();
-        let (start, mut times) = (Instant::now(), Vec::new());
+        let start = Instant::now();
+        let mut times = Vec::new();
         for _ in 0..5 {
             throttle.acquire().await.unwrap();
             times.push(since(start));
@@ -42,7 +43,8 @@ fn waiters_are_served_in_order() {
         let log = Log::default();
         let mut tasks = Vec::new();
         for caller in 0..5 {
-            let (throttle, log) = (throttle.clone(), log.clone());
+            let throttle = throttle.clone();
+            let log = log.clone();
             tasks.push(task(async move {
                 throttle.acquire().await.unwrap();
                 log.add(caller.to_string());
@@ -106,7 +108,8 @@ fn a_stall_is_not_followed_by_a_burst() {
         let throttle = Throttle::new(1000, SECOND, 1).unwrap();
         let log = Log::default();
         for _ in 0..100 {
-            let (throttle, log) = (throttle.clone(), log.clone());
+            let throttle = throttle.clone();
+            let log = log.clone();
             drop(task(async move {
                 throttle.acquire().await.unwrap();
                 log.add("passed");

@@ -58,7 +58,8 @@ async fn board(system: &ActorSystem) -> (BoardRef, Log) {
 
 /// An actor with a bounded mailbox that handles nothing until its latch opens.
 async fn slow(system: &ActorSystem) -> (SlowRef, Log, Latch) {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let actor = Slow {
         log: log.clone(),
         latch: latch.clone(),
@@ -360,7 +361,8 @@ fn how_many_topics_patterns_and_subscribers_there_may_be_can_be_set() {
             .max_topic_patterns(0)
             .max_topic_subscribers(1);
         let system = builder.start().unwrap();
-        let ((one, _), (two, _)) = (board(&system).await, board(&system).await);
+        let (one, _) = board(&system).await;
+        let (two, _) = board(&system).await;
         let topics = ["a", "b"].map(|name| system.topic::<Price>(name).unwrap());
         let refused = system.topic::<Price>("c").map(drop);
         assert_eq!(refused, Err(TopicError::TooManyTopics(2)));
@@ -415,7 +417,8 @@ fn subscribers_come_and_go_while_others_publish() {
             })
             .collect();
         let changer = {
-            let (system, over) = (system.clone(), Arc::clone(&over));
+            let system = system.clone();
+            let over = Arc::clone(&over);
             task(async move {
                 let topic = system.topic("prices.gold").unwrap();
                 let pattern = system.topics("prices.*").unwrap();

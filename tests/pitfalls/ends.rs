@@ -141,7 +141,8 @@ impl Sink {
 
 /// Tells until rejected. Returns the numbers of accepted and rejected messages.
 async fn tells(sink: SinkRef, messages: u64) -> (u64, u64) {
-    let (mut taken, mut refused) = (0, 0);
+    let mut taken = 0;
+    let mut refused = 0;
     for number in 0..messages {
         let told = match number % 3 {
             0 => sink.take_late(number).tell(),
@@ -196,7 +197,8 @@ fn messages_left_at_stop_reach_dead_letters() {
                     2 => sink.drain(),
                     _ => drop(sink.fail().tell()),
                 }
-                let (mut taken, mut refused) = (0, 0);
+                let mut taken = 0;
+                let mut refused = 0;
                 for sender in senders {
                     let (more, no_more) = sender.await;
                     taken += more;
@@ -210,7 +212,8 @@ fn messages_left_at_stop_reach_dead_letters() {
                     );
                 }
                 soon(sink.stopped()).await;
-                let (mut left, mut late) = (0, 0);
+                let mut left = 0;
+                let mut late = 0;
                 let handled = || handled.load(Ordering::Acquire);
                 until("each message is handled or a dead letter", || {
                     // Use `>=` so that an overcount reaches the assertion below.

@@ -277,7 +277,8 @@ async fn step_on(system: &ActorSystem, mine: &MineRef, site: Site, log: &Log) {
             assert_eq!(soon(mine.detached()).await, Err(AskError::Panicked));
         }
         Site::Schedule => {
-            let (log, second) = (log.clone(), Duration::from_secs(1));
+            let log = log.clone();
+            let second = Duration::from_secs(1);
             let schedule = system.scheduler().every(second, mine, move |mine| {
                 log.add("stepped");
                 assert!(log.count("stepped") > 1, "planned: schedule");

@@ -394,7 +394,8 @@ impl Feeder {
 #[test]
 fn a_full_mailbox_or_an_ask_in_a_handler_blocks_no_worker() {
     on_every_runtime(|system| async move {
-        let (latch, taken) = (Latch::default(), Arc::<AtomicU64>::default());
+        let latch = Latch::default();
+        let taken = Arc::<AtomicU64>::default();
         let narrow = Narrow {
             latch: latch.clone(),
             taken: Arc::clone(&taken),

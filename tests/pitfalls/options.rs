@@ -42,10 +42,12 @@ fn a_restart_keeps_mailbox_options_and_dependencies() {
     on_every_runtime(|system| async move {
         system.insert_extension(Arc::new(42_u32));
         for how in EACH_WAY {
-            let (log, latch) = (Log::default(), Latch::default());
+            let log = Log::default();
+            let latch = Latch::default();
             let tool = Arc::new("hammer".to_owned());
             let factory = {
-                let (log, latch) = (log.clone(), latch.clone());
+                let log = log.clone();
+                let latch = latch.clone();
                 move || Worker {
                     log: log.clone(),
                     latch: latch.clone(),
@@ -126,7 +128,8 @@ struct Parent {
 impl Parent {
     #[handler]
     pub async fn worker(&self, ctx: &mut Ctx) -> Result<WorkerRef, SpawnError> {
-        let (log, latch) = (self.log.clone(), self.latch.clone());
+        let log = self.log.clone();
+        let latch = self.latch.clone();
         let factory = move || Worker {
             log: log.clone(),
             latch: latch.clone(),
@@ -200,7 +203,8 @@ impl Placed {
 #[test]
 fn children_keep_every_option_of_their_spawn() {
     in_virtual_time(|system| async move {
-        let (log, latch) = (Log::default(), Latch::default());
+        let log = Log::default();
+        let latch = Latch::default();
         let parent = Parent {
             log: log.clone(),
             latch: latch.clone(),

@@ -104,7 +104,8 @@ impl Service {
 
     #[handler]
     pub fn set_timers(&mut self, ctx: &mut Ctx<Self>) {
-        let (me, second) = (ctx.this(), Duration::from_secs(1));
+        let me = ctx.this();
+        let second = Duration::from_secs(1);
         ctx.timer("every").every(second, |me| me.tick());
         ctx.timer("after").after(second, |me| me.tick());
         ctx.timer("once").once(second, me.tick());
@@ -150,7 +151,8 @@ async fn times_out(service: ServiceRef) -> bool {
 #[test]
 fn a_handler_never_sees_the_task_locals_of_its_caller() {
     on_every_runtime(async |system| {
-        let (service, other) = (spawn(&system).await, spawn(&system).await);
+        let service = spawn(&system).await;
+        let other = spawn(&system).await;
         let asks = REQUEST.scope(1, async move {
             for _ in 0..WARM {
                 assert_eq!(service.request().await, Ok(None));
@@ -195,7 +197,8 @@ fn an_inline_ask_does_not_run_a_message_that_overtakes_it() {
 fn a_timeout_around_an_ask_fires_while_the_handler_blocks() {
     threads(2).block_on(async {
         let system = ActorSystem::new("timeout").unwrap();
-        let (service, other) = (spawn(&system).await, spawn(&system).await);
+        let service = spawn(&system).await;
+        let other = spawn(&system).await;
         assert!(soon(task(times_out(other.clone()))).await);
         assert_eq!(soon(service.times_out(other)).await, Ok(true));
         soon(system.shutdown()).await;
@@ -222,8 +225,10 @@ fn an_actor_does_not_use_up_the_budget_of_another() {
 #[test]
 fn a_handler_that_awaits_ready_resources_still_yields() {
     threads(1).block_on(async {
-        let (system, log) = (ActorSystem::new("yields").unwrap(), Log::default());
-        let (service, other) = (spawn(&system).await, spawn(&system).await);
+        let system = ActorSystem::new("yields").unwrap();
+        let log = Log::default();
+        let service = spawn(&system).await;
+        let other = spawn(&system).await;
         let spins = service.spin(log.clone()).into_future();
         other.note(log).tell().unwrap();
         soon(spins).await.unwrap();
@@ -291,8 +296,10 @@ fn an_ask_can_keep_the_sources_of_its_error() {
 #[test]
 fn the_last_owning_handle_stops_the_actor_after_its_messages() {
     in_virtual_time(async |system| {
-        let (owned, log) = (Owned::new(spawn(&system).await), Log::default());
-        let (second, plain) = (owned.clone(), ServiceRef::clone(&owned));
+        let owned = Owned::new(spawn(&system).await);
+        let log = Log::default();
+        let second = owned.clone();
+        let plain = ServiceRef::clone(&owned);
         drop(owned);
         assert_eq!(second.request().await, Ok(None));
         second.note(log.clone()).tell().unwrap();

@@ -175,7 +175,8 @@ async fn jetstream_gets_each_event_once_despite_an_outage() {
     use akt::integration::nats::{JetStreamPublisher, NatsConfig};
     use async_nats::jetstream::{self, stream};
 
-    let (port, mut server) = (free_port(9200), Server::new());
+    let port = free_port(9200);
+    let mut server = Server::new();
     let script = format!("exec nats-server -a 127.0.0.1 -p {port} -js -sd .");
     let url = format!("nats://127.0.0.1:{port}");
     let publisher = JetStreamPublisher::new(NatsConfig::new([&url]), "bank.accounts");

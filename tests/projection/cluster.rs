@@ -6,7 +6,8 @@ use crate::fixtures::*;
 
 /// Each node has its own runtime, so that it can be killed.
 fn join(url: &str, name: &str, seed: Option<&Node>, seen: &Seen) -> (Node, Runtime) {
-    let (runtime, seen) = (akt_tests::support::threads(1), seen.clone());
+    let runtime = akt_tests::support::threads(1);
+    let seen = seen.clone();
     let recording = Projection::new("recording", accounts(), move |event, _| {
         seen.add(&event);
         async { Ok(()) }
@@ -40,9 +41,11 @@ fn check_handoffs(url: &str) {
             }));
         }
     };
-    let (node, is_done) = (a.clone(), Arc::new(AtomicBool::new(false)));
+    let node = a.clone();
+    let is_done = Arc::new(AtomicBool::new(false));
     let write = |first: u64| {
-        let (node, is_done) = (node.clone(), is_done.clone());
+        let node = node.clone();
+        let is_done = is_done.clone();
         runtime.spawn(async move {
             let mut next = first;
             while next == first || !is_done.swap(false, SeqCst) {

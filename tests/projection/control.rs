@@ -6,9 +6,12 @@ use crate::fixtures::*;
 
 /// Returns a projection that logs its setup and each amount, and waits at `latch` for the amount 2.
 fn logging(log: &Log, latch: &Latch) -> Projection<String, Change> {
-    let (log, setup_log, latch) = (log.clone(), log.clone(), latch.clone());
+    let setup_log = log.clone();
+    let log = log.clone();
+    let latch = latch.clone();
     let projection = Projection::new("p", accounts(), move |event, _| {
-        let (log, latch) = (log.clone(), latch.clone());
+        let log = log.clone();
+        let latch = latch.clone();
         async move {
             if amount(&event) == 2 {
                 latch.wait().await;
@@ -25,7 +28,8 @@ fn logging(log: &Log, latch: &Latch) -> Projection<String, Change> {
 
 #[tokio::test(start_paused = true)]
 async fn a_late_commit_does_not_undo_a_rebuild() {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let (node, projection) = start("memory:", logging(&log, &latch)).await;
     deposit(&node, "a", [1, 2]).await;
     latch.reached().await;
@@ -88,7 +92,9 @@ async fn rebuilds_from_a_time_on_sqlite() {
 
 #[tokio::test(start_paused = true)]
 async fn pause_waits_for_the_batch_and_survives_a_restart() {
-    let (store, log, latch) = (MemoryStore::new(), Log::default(), Latch::default());
+    let store = MemoryStore::new();
+    let log = Log::default();
+    let latch = Latch::default();
     let (node, projection) = start(store.clone(), logging(&log, &latch)).await;
     deposit(&node, "a", [1, 2, 3]).await;
     latch.reached().await;
@@ -116,7 +122,9 @@ async fn pause_waits_for_the_batch_and_survives_a_restart() {
 
 #[tokio::test(start_paused = true)]
 async fn shutdown_commits_the_batch_or_cancels_it() {
-    let (store, log, latch) = (MemoryStore::new(), Log::default(), Latch::default());
+    let store = MemoryStore::new();
+    let log = Log::default();
+    let latch = Latch::default();
     for (delay, expected) in [(20, vec!["setup"]), (2, vec!["setup", "2"])] {
         let (node, _) = start(store.clone(), logging(&log, &latch)).await;
         deposit(&node, "a", [2]).await;
@@ -136,7 +144,8 @@ async fn shutdown_commits_the_batch_or_cancels_it() {
 
 #[tokio::test(start_paused = true)]
 async fn start_at_end_and_filter_select_events() {
-    let (seen, node) = (Seen::default(), builder("memory:").start().await.unwrap());
+    let seen = Seen::default();
+    let node = builder("memory:").start().await.unwrap();
     deposit(&node, "a", [1, 2]).await;
     let even = seen
         .projection()

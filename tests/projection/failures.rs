@@ -7,7 +7,8 @@ use crate::fixtures::*;
 #[tokio::test(start_paused = true)]
 async fn a_failing_event_is_retried_and_holds_up_only_its_slice() {
     assert_ne!(entity("a").slice(), entity("b").slice());
-    let (seen, is_broken) = (Seen::default(), Arc::new(AtomicBool::new(true)));
+    let seen = Seen::default();
+    let is_broken = Arc::new(AtomicBool::new(true));
     let broken = is_broken.clone();
     let projection = seen.unless(move |event| amount(event) == 13 && broken.load(SeqCst));
     let (node, projection) = start("memory:", projection).await;
@@ -33,8 +34,12 @@ async fn a_failing_event_is_retried_and_holds_up_only_its_slice() {
 
 #[tokio::test(start_paused = true)]
 async fn every_kind_of_failure_is_skipped_once_the_hook_has_accepted_it() {
-    let (store, calls, letters) = (MemoryStore::new(), Log::default(), Log::default());
-    let (log, hook_calls, hook_letters) = (calls.clone(), calls.clone(), letters.clone());
+    let store = MemoryStore::new();
+    let calls = Log::default();
+    let letters = Log::default();
+    let log = calls.clone();
+    let hook_calls = calls.clone();
+    let hook_letters = letters.clone();
     let projection = Projection::new("p", accounts(), move |event, _| {
         log.add(event.number.to_string());
         assert!(event.number != 1, "planned early");
@@ -82,7 +87,9 @@ async fn every_kind_of_failure_is_skipped_once_the_hook_has_accepted_it() {
 
 #[tokio::test(start_paused = true)]
 async fn a_halt_survives_a_restart_until_an_operator_skips_the_event() {
-    let (seen, store, letters) = (Seen::default(), MemoryStore::new(), Log::default());
+    let seen = Seen::default();
+    let store = MemoryStore::new();
+    let letters = Log::default();
     let halting = || {
         let letters = letters.clone();
         let projection = seen.unless(|event| amount(event) == 13);
@@ -118,8 +125,10 @@ async fn a_halt_survives_a_restart_until_an_operator_skips_the_event() {
 #[tokio::test(start_paused = true)]
 async fn store_outages_are_reported_and_never_halt_or_skip() {
     for fault in [Fault::Down, Fault::Full, Fault::Stalled, Fault::LostAck] {
-        let (seen, store) = (Seen::default(), MemoryStore::new());
-        let (failing, has_failed) = (store.clone(), AtomicBool::new(false));
+        let seen = Seen::default();
+        let store = MemoryStore::new();
+        let failing = store.clone();
+        let has_failed = AtomicBool::new(false);
         let projection = seen.unless(move |event| {
             if event.number == 2 && !has_failed.swap(true, SeqCst) {
                 failing.inject(fault);
@@ -148,7 +157,8 @@ async fn store_outages_are_reported_and_never_halt_or_skip() {
 
 #[tokio::test(start_paused = true)]
 async fn no_event_is_handled_until_the_setup_succeeds() {
-    let (seen, attempts) = (Seen::default(), AtomicU64::new(0));
+    let seen = Seen::default();
+    let attempts = AtomicU64::new(0);
     let projection = seen.projection().setup(move |_| {
         let is_ready = attempts.fetch_add(1, SeqCst) >= 5;
         async move { Ok(is_ready.then_some(()).ok_or("no index")?) }

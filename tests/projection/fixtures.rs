@@ -118,7 +118,8 @@ pub fn entity(key: &str) -> EntityId {
 pub async fn append_raw(store: &dyn Store, key: &str, data: &'static [u8]) {
     let found = store.activate(vec![entity(key)]).await.unwrap().remove(0);
     let mut write = Write::new(entity(key), found.epoch, found.sequence);
-    (write.events, write.last_event) = (vec![data.into()], found.last_event + 1);
+    write.events = vec![data.into()];
+    write.last_event = found.last_event + 1;
     store.commit(vec![write]).await.unwrap();
 }
 

@@ -19,7 +19,8 @@ async fn history_is_ordered_per_entity_and_resumes_from_an_offset() {
     join_all((0..100).map(|key| deposit(&node, key, 1..=3))).await;
     node.grain::<Label>(1).set(Some("x".into())).await.unwrap();
 
-    let (seen, mut offset) = (Seen::default(), Offset::START);
+    let seen = Seen::default();
+    let mut offset = Offset::START;
     for expected in [1000, 3800] {
         let events = accounts().history(node.system(), offset.clone());
         let events: Vec<_> = events.take(expected).try_collect().await.unwrap();
@@ -45,7 +46,8 @@ async fn history_is_ordered_per_entity_and_resumes_from_an_offset() {
 
 #[tokio::test(start_paused = true)]
 async fn reads_that_hit_the_size_limit_lose_nothing() {
-    let (seen, store) = (Seen::default(), MemoryStore::new());
+    let seen = Seen::default();
+    let store = MemoryStore::new();
     let node = builder(store).start().await.unwrap();
     for key in 0..8 {
         let notes = (0..10).map(|_| Change::Noted("x".repeat(250_000)));
@@ -60,7 +62,8 @@ async fn reads_that_hit_the_size_limit_lose_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn live_readers_survive_an_outage_and_a_writer_with_an_earlier_clock() {
-    let (seen, store) = (Seen::default(), MemoryStore::new());
+    let seen = Seen::default();
+    let store = MemoryStore::new();
     let (node, projection) = start(store.clone(), seen.projection()).await;
     deposit(&node, "a", [1]).await;
     let read = |events: akt::projection::EventStream<_, _>, count| {
@@ -185,7 +188,8 @@ impl Store for Counting {
 
 #[tokio::test(start_paused = true)]
 async fn idle_readers_share_one_poll() {
-    let (seen, count) = (Seen::default(), Arc::new(AtomicU64::new(0)));
+    let seen = Seen::default();
+    let count = Arc::new(AtomicU64::new(0));
     let store = Counting(MemoryStore::new(), count.clone());
     let (node, _) = start(store, seen.projection()).await;
     for key in 0..1000 {

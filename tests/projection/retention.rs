@@ -14,7 +14,8 @@ async fn stored(node: &Node) -> Vec<String> {
 
 #[tokio::test(start_paused = true)]
 async fn every_state_change_is_delivered_and_only_the_latest_is_kept() {
-    let (store, log) = (MemoryStore::new(), Log::default());
+    let store = MemoryStore::new();
+    let log = Log::default();
     let node = builder(store.clone()).start().await.unwrap();
     let label = node.grain::<Label>(1);
     let set = |text: Option<&str>| label.set(text.map(str::to_owned));
@@ -51,7 +52,8 @@ async fn every_state_change_is_delivered_and_only_the_latest_is_kept() {
 
 #[tokio::test(start_paused = true)]
 async fn deleted_events_stay_until_the_slowest_projection_is_removed() {
-    let (seen, store) = (Seen::default(), MemoryStore::new());
+    let seen = Seen::default();
+    let store = MemoryStore::new();
     let stopped = Projection::new("stopped", accounts(), |_, _| async { Ok(()) });
     start(store.clone(), stopped).await.0.shutdown().await;
     let (node, projection) = start(store, seen.projection()).await;
@@ -76,7 +78,8 @@ async fn deleted_events_stay_until_the_slowest_projection_is_removed() {
 async fn encrypted_events_are_read_unless_their_entity_was_erased() {
     use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 
-    let (seen, master) = (Seen::default(), MasterKey::from_hex(&"7b".repeat(32)));
+    let seen = Seen::default();
+    let master = MasterKey::from_hex(&"7b".repeat(32));
     let encryption = Encryption::new(master.unwrap(), MemoryKeyStore::new());
     let node = builder("memory:").encryption(encryption);
     let node = node.projection(seen.projection()).start().await.unwrap();

@@ -18,10 +18,8 @@ async fn connect(url: &str) -> Client {
 
 /// Creates an empty database and returns its URL.
 pub async fn postgres(name: &str) -> String {
-    let (url, name) = (
-        env::var("AKT_TEST_POSTGRES").unwrap(),
-        format!("akt_projection_{name}"),
-    );
+    let url = env::var("AKT_TEST_POSTGRES").unwrap();
+    let name = format!("akt_projection_{name}");
     let client = connect(&url).await;
     for sql in [
         format!("DROP DATABASE IF EXISTS {name} WITH (FORCE)"),
@@ -195,12 +193,14 @@ async fn postgres_reads_formats_1_and_2() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn postgres_skips_nothing_when_a_transaction_commits_late() {
-    let (url, seen) = (postgres("late").await, Seen::default());
+    let url = postgres("late").await;
+    let seen = Seen::default();
     let (node, projection) = start(&*url, seen.projection()).await;
     let other = builder(&*url).start().await.unwrap();
     let mut keys = (0..).map(|key: u32| key.to_string());
     let neighbor = keys.find(|key| entity(key).slice() == entity("a").slice());
-    let (neighbor, client) = (neighbor.unwrap(), connect(&url).await);
+    let neighbor = neighbor.unwrap();
+    let client = connect(&url).await;
     // The first event waits at its commit, after it got its position.
     let hold = "
         CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql

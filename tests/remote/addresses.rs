@@ -12,7 +12,8 @@ async fn forwarder(to: SocketAddr) -> std::io::Result<SocketAddr> {
     let socket = tokio::net::UdpSocket::bind("127.0.0.1:0").await?;
     let addr = socket.local_addr();
     spawn(async move {
-        let (mut packet, mut client) = (vec![0; 65_536], to);
+        let mut packet = vec![0; 65_536];
+        let mut client = to;
         while let Ok((length, from)) = socket.recv_from(&mut packet).await {
             if from != to {
                 client = from;
@@ -27,7 +28,8 @@ async fn forwarder(to: SocketAddr) -> std::io::Result<SocketAddr> {
 
 #[tokio::test]
 async fn two_addresses_of_a_node_share_one_connection() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let events = there
         .system
         .events()
@@ -51,8 +53,10 @@ async fn two_addresses_of_a_node_share_one_connection() -> TestResult {
 
 #[tokio::test]
 async fn node_is_redialed_through_the_forwarder_if_its_own_address_is_silent() -> TestResult {
-    let (silent, listen) = (std::net::UdpSocket::bind("127.0.0.1:0")?, crate::nobody()?);
-    let (here, alias) = (node().await?, forwarder(listen).await?);
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
+    let listen = crate::nobody()?;
+    let here = node().await?;
+    let alias = forwarder(listen).await?;
     for _ in 0..2 {
         let there = start(
             builder("a phrase for tests")?
@@ -80,15 +84,13 @@ async fn node_is_redialed_through_the_forwarder_if_its_own_address_is_silent() -
 
 #[tokio::test]
 async fn host_names_are_resolved() -> TestResult {
-    let (here, there) = (
-        node().await?,
-        start(
-            builder("a phrase for tests")?
-                .bind("localhost:0")
-                .advertise("localhost:0"),
-        )
-        .await?,
-    );
+    let here = node().await?;
+    let there = start(
+        builder("a phrase for tests")?
+            .bind("localhost:0")
+            .advertise("localhost:0"),
+    )
+    .await?;
     there.account().await?;
     let host = format!("localhost:{}", there.addr().port());
     assert_eq!(

@@ -13,7 +13,8 @@ use super::*;
 
 #[tokio::test]
 async fn asks_and_tells_reach_an_actor_on_another_node() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let own = there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     assert!(own.is_local() && !account.is_local());
@@ -33,7 +34,8 @@ async fn asks_and_tells_reach_an_actor_on_another_node() -> TestResult {
 
 #[tokio::test]
 async fn scheduled_tell_reaches_remote_actor() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     account.note(7).after(Duration::from_millis(5))?;
@@ -45,7 +47,8 @@ async fn scheduled_tell_reaches_remote_actor() -> TestResult {
 
 #[tokio::test]
 async fn tells_of_a_pair_keep_their_order() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     for number in 0..20_000 {
@@ -62,7 +65,8 @@ async fn tells_of_a_pair_keep_their_order() -> TestResult {
 
 #[tokio::test]
 async fn lookup_errors_name_the_problem() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Teller).name("teller").await?;
     there.system.spawn(Private).name("private").await?;
     let missing = soon(here.remote.lookup::<Account>(there.addr(), "nobody"))
@@ -105,7 +109,8 @@ async fn lookup_errors_name_the_problem() -> TestResult {
 
 #[tokio::test]
 async fn stopped_actors_say_so() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let local = there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     local.stop();
@@ -119,7 +124,8 @@ async fn stopped_actors_say_so() -> TestResult {
 
 #[tokio::test]
 async fn actors_can_be_stopped_from_another_node() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let local = there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     account.stop();
@@ -184,7 +190,8 @@ async fn large_messages_pass_and_oversized_ones_are_refused_with_their_size() ->
 
 #[tokio::test]
 async fn a_megabyte_makes_the_round_trip() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     assert_eq!(
@@ -203,7 +210,8 @@ async fn nothing_is_left_of_a_connection_that_is_not_used() -> TestResult {
     for _ in 0..20 {
         let nodes = [node().await?, node().await?];
         let pings = [(0, 1), (1, 0)].map(|(from, to)| {
-            let (remote, addr) = (nodes[from].remote.clone(), nodes[to].addr());
+            let remote = nodes[from].remote.clone();
+            let addr = nodes[to].addr();
             spawn(async move { remote.ping(addr).await })
         });
         for ping in pings {
@@ -222,7 +230,8 @@ async fn nothing_is_left_of_a_connection_that_is_not_used() -> TestResult {
 #[tokio::test]
 async fn nodes_that_dial_each_other_share_one_connection() -> TestResult {
     for _ in 0..10 {
-        let (a, b) = (node().await?, node().await?);
+        let a = node().await?;
+        let b = node().await?;
         a.account().await?;
         b.account().await?;
         let (to_b, to_a) = soon(async {
@@ -232,7 +241,8 @@ async fn nodes_that_dial_each_other_share_one_connection() -> TestResult {
             )
         })
         .await;
-        let (to_b, to_a) = (to_b?, to_a?);
+        let to_b = to_b?;
+        let to_a = to_a?;
         assert_eq!(soon(to_b.deposit(1).into_future()).await?, 1);
         assert_eq!(soon(to_a.deposit(2).into_future()).await?, 2);
         assert_eq!(
@@ -273,7 +283,8 @@ impl Slow {
 #[tokio::test]
 async fn an_ask_whose_time_has_passed_is_not_handled() -> TestResult {
     let hurried = builder("a phrase for tests")?.ask_timeout(Duration::from_millis(100));
-    let (here, there) = (start(hurried).await?, node().await?);
+    let here = start(hurried).await?;
+    let there = node().await?;
     let gate = Arc::new(Semaphore::new(0));
     let slow = Slow {
         gate: Arc::clone(&gate),

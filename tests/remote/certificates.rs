@@ -21,10 +21,8 @@ impl Authority {
 
     /// Returns the authority, a certificate and its key.
     fn issue(&self, serial: u64, change: fn(&mut CertificateParams)) -> [String; 3] {
-        let (mut params, key) = (
-            CertificateParams::new(["akt".to_owned()]).unwrap(),
-            KeyPair::generate().unwrap(),
-        );
+        let mut params = CertificateParams::new(["akt".to_owned()]).unwrap();
+        let key = KeyPair::generate().unwrap();
         params.serial_number = Some(serial.into());
         change(&mut params);
         [
@@ -129,13 +127,12 @@ async fn own_bad_certificate_fails_at_start_and_at_reload() -> TestResult {
 
 #[tokio::test]
 async fn revocation_closes_only_the_revoked_connection() -> TestResult {
-    let (authority, file) = (Authority::new("one"), tempfile::NamedTempFile::new()?);
+    let authority = Authority::new("one");
+    let file = tempfile::NamedTempFile::new()?;
     std::fs::write(&file, authority.revoke(9))?;
     let server = with(authority.identity(1, |_| ()).with_crl_file(&file)?).await?;
-    let (good, bad) = (
-        with(authority.identity(2, |_| ())).await?,
-        with(authority.identity(3, |_| ())).await?,
-    );
+    let good = with(authority.identity(2, |_| ())).await?;
+    let bad = with(authority.identity(3, |_| ())).await?;
     let local = server.account().await?;
     let account = good
         .remote
@@ -162,10 +159,8 @@ async fn expiry_closes_the_connection_unless_the_peer_has_renewed() -> TestResul
     let authority = Authority::new("one");
     let server = with(authority.identity(1, |_| ())).await?;
     let local = server.account().await?;
-    let (renewing, expiring) = (
-        with(authority.identity(2, expire_soon)).await?,
-        with(authority.identity(3, expire_soon)).await?,
-    );
+    let renewing = with(authority.identity(2, expire_soon)).await?;
+    let expiring = with(authority.identity(3, expire_soon)).await?;
     let account = renewing
         .remote
         .lookup::<Account>(server.addr(), "account")
@@ -186,16 +181,15 @@ async fn expiry_closes_the_connection_unless_the_peer_has_renewed() -> TestResul
 
 #[tokio::test]
 async fn renewal_counts_if_its_authority_is_trusted_later() -> TestResult {
-    let (old, new) = (Authority::new("old"), Authority::new("new"));
+    let old = Authority::new("old");
+    let new = Authority::new("new");
     let trusting_both = |[_, certificate, key]: [String; 3]| {
         Identity::from_pem(&(old.0.pem() + &new.0.pem()), &certificate, &key)
     };
     let server = with(old.identity(1, |_| ())).await?;
     let local = server.account().await?;
-    let (renewing, expiring) = (
-        with(old.identity(2, expire_soon)).await?,
-        with(old.identity(3, expire_soon)).await?,
-    );
+    let renewing = with(old.identity(2, expire_soon)).await?;
+    let expiring = with(old.identity(3, expire_soon)).await?;
     let account = renewing
         .remote
         .lookup::<Account>(server.addr(), "account")
@@ -220,11 +214,9 @@ async fn renewal_counts_if_its_authority_is_trusted_later() -> TestResult {
 
 #[tokio::test]
 async fn changed_files_are_reloaded() -> TestResult {
-    let (old, new, folder) = (
-        Authority::new("old"),
-        Authority::new("new"),
-        tempfile::tempdir()?,
-    );
+    let old = Authority::new("old");
+    let new = Authority::new("new");
+    let folder = tempfile::tempdir()?;
     let paths = ["ca.crt", "tls.crt", "tls.key"].map(|name| folder.path().join(name));
     let write = |authority: &Authority| {
         paths

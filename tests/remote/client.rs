@@ -50,10 +50,8 @@ pub fn member(seed: Option<&Node>) -> NodeBuilder {
 
 #[tokio::test]
 async fn client_follows_the_cluster_when_its_only_live_contact_leaves() -> TestResult {
-    let (first, silent) = (
-        member(None).start().await?,
-        std::net::UdpSocket::bind("127.0.0.1:0")?,
-    );
+    let first = member(None).start().await?;
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
     let client = Client::builder("shop")
         .contacts([silent.local_addr()?, addr(&first)])
         .identity(Identity::development_client("p", "web")?)
@@ -97,7 +95,8 @@ async fn calls_stay_in_order_while_grains_move() -> TestResult {
         .start()
         .await?;
     let counters: Vec<_> = (0..8).map(|key| client.grain::<Counter>(key)).collect();
-    let (watched, seed) = (client.clone(), first.clone());
+    let watched = client.clone();
+    let seed = first.clone();
     let churn = crate::spawn(async move {
         for _ in 0..2 {
             let other = member(Some(&seed)).start().await.unwrap();

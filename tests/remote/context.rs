@@ -86,12 +86,12 @@ async fn link(from: &crate::Node, latch: &Latch) -> Result<LinkRef, Box<dyn std:
 
 #[tokio::test]
 async fn context_crosses_two_nodes_and_does_not_leak() -> TestResult {
-    let (here, latch) = (node().await?, Latch::default());
-    let (a, b) = (link(&here, &latch).await?, link(&here, &latch).await?);
-    let (trace, tenant) = (
-        "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
-        " a=b,c;ü%20",
-    );
+    let here = node().await?;
+    let latch = Latch::default();
+    let a = link(&here, &latch).await?;
+    let b = link(&here, &latch).await?;
+    let trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+    let tenant = " a=b,c;ü%20";
     let context = MessageContext::new()
         .with_trace(trace)
         .with("tenant", tenant)
@@ -119,10 +119,8 @@ async fn custom_propagator_replaces_the_headers() -> TestResult {
             MessageContext::new().with("tenant", &*headers["x-tenant"])
         }
     }
-    let (here, there) = (
-        start(builder("p")?.propagator(Tenant)).await?,
-        start(builder("p")?.propagator(Tenant)).await?,
-    );
+    let here = start(builder("p")?.propagator(Tenant)).await?;
+    let there = start(builder("p")?.propagator(Tenant)).await?;
     there
         .system
         .spawn(Link {
@@ -139,8 +137,10 @@ async fn custom_propagator_replaces_the_headers() -> TestResult {
 
 #[tokio::test]
 async fn cancellation_follows_a_forwarded_ask() -> TestResult {
-    let (here, latch) = (node().await?, Latch::default());
-    let (a, b) = (link(&here, &latch).await?, link(&here, &latch).await?);
+    let here = node().await?;
+    let latch = Latch::default();
+    let a = link(&here, &latch).await?;
+    let b = link(&here, &latch).await?;
     let ask = a.forward(b.clone()).into_future();
     soon(async { while b.state().await.unwrap().1 != Some(false) {} }).await;
     drop(ask);
@@ -150,8 +150,10 @@ async fn cancellation_follows_a_forwarded_ask() -> TestResult {
 
 #[tokio::test]
 async fn failed_forward_is_not_reported_as_undelivered() -> TestResult {
-    let (here, latch) = (node().await?, Latch::default());
-    let (remote, stopped) = (link(&here, &latch).await?, link(&here, &latch).await?);
+    let here = node().await?;
+    let latch = Latch::default();
+    let remote = link(&here, &latch).await?;
+    let stopped = link(&here, &latch).await?;
     let local = here
         .system
         .spawn(Link {
@@ -174,12 +176,11 @@ async fn failed_forward_is_not_reported_as_undelivered() -> TestResult {
 
 #[tokio::test]
 async fn cycle_over_three_nodes_fails_its_last_ask() -> TestResult {
-    let (here, latch) = (node().await?, Latch::default());
-    let (a, b, c) = (
-        link(&here, &latch).await?,
-        link(&here, &latch).await?,
-        link(&here, &latch).await?,
-    );
+    let here = node().await?;
+    let latch = Latch::default();
+    let a = link(&here, &latch).await?;
+    let b = link(&here, &latch).await?;
+    let c = link(&here, &latch).await?;
     let error = soon(a.chain(vec![a.clone(), c, b], false))
         .await
         .unwrap_err()
@@ -198,8 +199,10 @@ async fn cycle_over_three_nodes_fails_its_last_ask() -> TestResult {
 
 #[tokio::test]
 async fn one_of_two_independent_asks_in_a_cycle_fails() -> TestResult {
-    let (here, latch) = (node().await?, Latch::default());
-    let (a, b) = (link(&here, &latch).await?, link(&here, &latch).await?);
+    let here = node().await?;
+    let latch = Latch::default();
+    let a = link(&here, &latch).await?;
+    let b = link(&here, &latch).await?;
     let asks = [
         a.chain(vec![b.clone()], true).into_future(),
         b.chain(vec![a.clone()], true).into_future(),
@@ -218,8 +221,10 @@ async fn one_of_two_independent_asks_in_a_cycle_fails() -> TestResult {
 
 #[tokio::test]
 async fn stored_reply_is_not_a_deadlock() -> TestResult {
-    let (here, latch) = (node().await?, Latch::default());
-    let (a, b) = (link(&here, &latch).await?, link(&here, &latch).await?);
+    let here = node().await?;
+    let latch = Latch::default();
+    let a = link(&here, &latch).await?;
+    let b = link(&here, &latch).await?;
     let waiting = a.await_kept(b.clone()).into_future();
     soon(async { while b.state().await.unwrap().1.is_none() {} }).await;
     soon(b.chain(vec![a], false)).await?;

@@ -13,7 +13,8 @@ use super::*;
 
 #[tokio::test]
 async fn untrusted_peers_are_rejected_on_both_sides() -> TestResult {
-    let (here, stranger) = (node().await?, start(builder("another phrase")?).await?);
+    let here = node().await?;
+    let stranger = start(builder("another phrase")?).await?;
     for (from, to) in [(&here, &stranger), (&stranger, &here)] {
         let refused = soon(from.remote.lookup::<Teller>(to.addr(), "teller"))
             .await
@@ -138,7 +139,8 @@ async fn wrong_configurations_say_what_to_do() -> TestResult {
 
 #[tokio::test]
 async fn asks_fail_at_once_when_the_peer_goes() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     let asked = account.clone();
@@ -153,7 +155,8 @@ async fn asks_fail_at_once_when_the_peer_goes() -> TestResult {
 
 #[tokio::test]
 async fn send_without_runtime_starts_a_dial() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let account = here.remote.lookup::<Account>(there.addr(), "account");
     let account = account.await?;
@@ -173,10 +176,8 @@ async fn send_without_runtime_starts_a_dial() -> TestResult {
 
 #[tokio::test]
 async fn canceled_ask_frees_its_pending_slot() -> TestResult {
-    let (here, there) = (
-        start(builder("a phrase for tests")?.pending_asks(1)).await?,
-        node().await?,
-    );
+    let here = start(builder("a phrase for tests")?.pending_asks(1)).await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     for _ in 0..3 {
@@ -201,7 +202,8 @@ async fn a_longer_timeout_of_a_call_does_not_outlast_the_ask_timeout() -> TestRe
 
 #[tokio::test]
 async fn an_actor_of_an_earlier_run_is_gone() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     let addr = there.addr();
@@ -252,7 +254,8 @@ async fn queues_to_a_silent_peer_are_bounded() -> TestResult {
 #[tokio::test]
 async fn pending_dial_does_not_delay_shutdown() -> TestResult {
     let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
-    let (addr, short) = (silent.local_addr()?, Duration::from_millis(50));
+    let addr = silent.local_addr()?;
+    let short = Duration::from_millis(50);
     // One dial has timed out, and one is still pending.
     let here = start(builder("a phrase for tests")?.dial_timeout(short)).await?;
     assert!(here.remote.ping(addr).await.is_err());
@@ -273,7 +276,8 @@ async fn pending_dial_does_not_delay_shutdown() -> TestResult {
 
 #[tokio::test]
 async fn shutdown_flushes_queued_frames() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let local = there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     for number in 0..5_000 {
@@ -312,7 +316,9 @@ async fn cable(to: SocketAddr) -> Result<Cable, std::io::Error> {
     let addr = near.local_addr()?;
     let (cut, state) = tokio::sync::watch::channel(false);
     spawn(async move {
-        let (mut there, mut back, mut from) = (vec![0; 65_536], vec![0; 65_536], None);
+        let mut there = vec![0; 65_536];
+        let mut back = vec![0; 65_536];
+        let mut from = None;
         loop {
             tokio::select! {
                 Ok((count, sender)) = near.recv_from(&mut there) => {
@@ -341,11 +347,10 @@ async fn a_cut_cable_is_noticed_and_a_mended_one_used_again() -> TestResult {
             builder.keep_alive(Duration::from_millis(400), Duration::from_millis(100)),
         )
     };
-    let (silent, listen) = (std::net::UdpSocket::bind("127.0.0.1:0")?, crate::nobody()?);
-    let (here, there) = (
-        start(quick()?).await?,
-        start(quick()?.bind(listen).advertise(silent.local_addr()?)).await?,
-    );
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
+    let listen = crate::nobody()?;
+    let here = start(quick()?).await?;
+    let there = start(quick()?.bind(listen).advertise(silent.local_addr()?)).await?;
     there.account().await?;
     let cable = cable(listen).await?;
     let account = soon(here.remote.lookup::<Account>(cable.addr, "account")).await?;

@@ -76,10 +76,8 @@ async fn full_mailbox_pauses_only_its_own_senders() -> TestResult {
         (MailboxKind::bounded(4), 0, 300),
         (MailboxKind::Unbounded, 200_000, 700),
     ] {
-        let (here, there) = (
-            start(builder("a phrase for tests")?.lanes(1)).await?,
-            node().await?,
-        );
+        let here = start(builder("a phrase for tests")?.lanes(1)).await?;
+        let there = node().await?;
         let latch = Latch::default();
         there
             .system
@@ -122,7 +120,8 @@ async fn backlog_limit_applies_to_all_peers_together() -> TestResult {
         .await?;
     there.account().await?;
     local.suspend()?;
-    let (padding, mut accepted) = (bytes::Bytes::from(vec![0; 1 << 20]), Vec::new());
+    let padding = bytes::Bytes::from(vec![0; 1 << 20]);
+    let mut accepted = Vec::new();
     for _ in 0..10 {
         let here = start(builder("p")?.lanes(1)).await?;
         let slow = here.remote.lookup::<Slow>(there.addr(), "slow").await?;
@@ -184,10 +183,8 @@ async fn full_grain_mailbox_pauses_remote_senders() -> TestResult {
 
 #[tokio::test]
 async fn large_message_keeps_its_order_and_lets_other_actors_pass() -> TestResult {
-    let (here, there) = (
-        start(builder("a phrase for tests")?.lanes(1)).await?,
-        node().await?,
-    );
+    let here = start(builder("a phrase for tests")?.lanes(1)).await?;
+    let there = node().await?;
     let local = there
         .system
         .spawn(Slow {
@@ -217,10 +214,8 @@ async fn large_message_keeps_its_order_and_lets_other_actors_pass() -> TestResul
 
 #[tokio::test]
 async fn lower_size_limit_applies_at_the_sender() -> TestResult {
-    let (here, there) = (
-        node().await?,
-        start(builder("a phrase for tests")?.message_limit(1000)).await?,
-    );
+    let here = node().await?;
+    let there = start(builder("a phrase for tests")?.message_limit(1000)).await?;
     there.account().await?;
     let account = here
         .remote
@@ -237,10 +232,8 @@ async fn lower_size_limit_applies_at_the_sender() -> TestResult {
 #[tokio::test]
 async fn compression_applies_above_the_threshold() -> TestResult {
     for algorithm in [Compression::Lz4, Compression::Zstd] {
-        let (here, there) = (
-            start(builder("a phrase for tests")?.compression(algorithm)).await?,
-            node().await?,
-        );
+        let here = start(builder("a phrase for tests")?.compression(algorithm)).await?;
+        let there = node().await?;
         there.account().await?;
         let account = here
             .remote
@@ -294,7 +287,8 @@ async fn full_mailbox_pauses_a_client_through_any_member() -> TestResult {
         .await?;
     for name in ["a", "b", "c", "d", "e", "f"] {
         host.spawn::<Named>(()).name(name).await?;
-        let (actor, mut sent) = (client.lookup_global::<Named>(name).await?, 0);
+        let actor = client.lookup_global::<Named>(name).await?;
+        let mut sent = 0;
         host.system().suspend(name);
         while actor.take(vec![0; 20_000].into()).tell().is_ok() {
             client
@@ -313,7 +307,8 @@ async fn full_mailbox_pauses_a_client_through_any_member() -> TestResult {
 
 #[tokio::test]
 async fn reply_that_does_not_fit_the_queue_fails_its_ask() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let account = here
         .remote

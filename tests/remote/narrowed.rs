@@ -30,7 +30,8 @@ impl Till {
 
 #[tokio::test]
 async fn a_reference_to_another_node_can_be_narrowed() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let till = there.system.spawn(Till(1)).name("till").await?;
     let found = soon(here.remote.lookup::<Till>(there.addr(), "till")).await?;
     let ledger: LedgerRef = found.narrow();

@@ -24,7 +24,8 @@ pub fn accounts() -> ActorKind<Account> {
 
 #[tokio::test]
 async fn spawn_top_level_and_child() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let spawn = || here.remote.spawn::<Account>(there.addr(), 5).name("a");
     assert_eq!(
         spawn().await,
@@ -53,7 +54,8 @@ async fn spawn_top_level_and_child() -> TestResult {
 
 #[tokio::test]
 async fn restart_suspend_and_reinstate() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.remote.register(accounts());
     let account = here.remote.spawn::<Account>(there.addr(), 5).await?;
     account.deposit(10).await?;
@@ -70,12 +72,11 @@ async fn restart_suspend_and_reinstate() -> TestResult {
 
 #[tokio::test]
 async fn router_drops_a_stopped_remote_routee() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.remote.register(accounts());
-    let (a, b) = (
-        here.remote.spawn::<Account>(there.addr(), 0).await?,
-        here.remote.spawn::<Account>(there.addr(), 0).await?,
-    );
+    let a = here.remote.spawn::<Account>(there.addr(), 0).await?;
+    let b = here.remote.spawn::<Account>(there.addr(), 0).await?;
     let group = Router::<Account, Group>::group(&here.system).build();
     group.add(&a)?;
     group.add(&b)?;
@@ -94,10 +95,8 @@ async fn router_drops_a_stopped_remote_routee() -> TestResult {
 async fn pool_moves_the_jobs_of_a_lost_worker() -> TestResult {
     let here =
         start(builder("a phrase for tests")?.dial_timeout(Duration::from_millis(500))).await?;
-    let (nodes, pool) = (
-        [node().await?, node().await?],
-        WorkPool::<u64>::named("jobs").start(&here.system).await?,
-    );
+    let nodes = [node().await?, node().await?];
+    let pool = WorkPool::<u64>::named("jobs").start(&here.system).await?;
     let mut workers = Vec::new();
     for node in &nodes {
         workers.push(node.system.spawn(Sink).name("sink").await?);

@@ -37,7 +37,8 @@ impl Desk {
 
 #[tokio::test]
 async fn remote_calls_have_the_priority_of_their_handler() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let local = there.system.spawn(Desk(String::new())).name("desk").await?;
     let desk = here.remote.lookup::<Desk>(there.addr(), "desk").await?;
     let alarm = here

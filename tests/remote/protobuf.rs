@@ -27,7 +27,8 @@ impl Bundler {
 
 #[tokio::test]
 async fn arguments_and_replies_cross_nodes() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.system.spawn(Bundler).name("bundler").await?;
     let bundler = here
         .remote

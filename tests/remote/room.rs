@@ -23,7 +23,8 @@ async fn narrow() -> Result<Node, Box<dyn std::error::Error>> {
 /// Returns a node whose queue to an unresponsive peer is full, and the number of queued messages.
 async fn stuck() -> Result<(Node, AccountRef, std::net::UdpSocket, u64), Box<dyn std::error::Error>>
 {
-    let (here, there) = (narrow().await?, node().await?);
+    let here = narrow().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     let addr = there.addr();
@@ -40,7 +41,8 @@ async fn stuck() -> Result<(Node, AccountRef, std::net::UdpSocket, u64), Box<dyn
 async fn senders_that_wait_lose_nothing_and_keep_their_order() -> TestResult {
     const SENDERS: u64 = 4;
     const EACH: u64 = 5_000;
-    let (here, there) = (narrow().await?, node().await?);
+    let here = narrow().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     let senders: Vec<_> = (0..SENDERS)
@@ -78,7 +80,8 @@ async fn senders_that_wait_lose_nothing_and_keep_their_order() -> TestResult {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sequential_asks_wait_for_capacity_in_order() -> TestResult {
-    let (here, there) = (narrow().await?, node().await?);
+    let here = narrow().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     let mut answers = Vec::new();
@@ -95,7 +98,8 @@ async fn sequential_asks_wait_for_capacity_in_order() -> TestResult {
 
 #[tokio::test]
 async fn unpolled_waiters_do_not_block_others() -> TestResult {
-    let (here, there) = (narrow().await?, node().await?);
+    let here = narrow().await?;
+    let there = node().await?;
     there.account().await?;
     let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
     while account.note(0).tell().is_ok() {}

@@ -17,7 +17,8 @@ fn client(name: &str) -> RemoteBuilder {
 
 #[tokio::test]
 async fn client_certificate_can_only_call() -> TestResult {
-    let (here, there) = (start(client("web")).await?, start(builder("p")?).await?);
+    let here = start(client("web")).await?;
+    let there = start(builder("p")?).await?;
     there.remote.register(accounts());
     there.account().await?;
     there
@@ -126,7 +127,8 @@ async fn restricted_peer_can_neither_join_nor_replace_a_member() -> TestResult {
 #[tokio::test]
 async fn clients_cannot_take_the_connections_of_nodes() -> TestResult {
     let there = start(builder("p")?.max_connections(1, 1).max_handshakes(1)).await?;
-    let (first, second) = (start(client("a")).await?, start(client("b")).await?);
+    let first = start(client("a")).await?;
+    let second = start(client("b")).await?;
     first.remote.ping(there.addr()).await?;
     let refused = second.remote.ping(there.addr()).await;
     assert!(

@@ -74,7 +74,8 @@ async fn differing(node: &Node, count: u64) {
 
 #[tokio::test]
 async fn builds_that_agree_on_some_methods_can_call_those() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let local = there.account().await?;
     let old = soon(here.remote.lookup::<OldAccount>(there.addr(), "account")).await?;
     old.note(7).tell()?;
@@ -102,7 +103,8 @@ async fn builds_that_agree_on_some_methods_can_call_those() -> TestResult {
 
 #[tokio::test]
 async fn tells_that_the_receiver_cannot_read_are_dead_letters_there() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let local = there.account().await?;
     let letters = there.system.dead_letters(8);
     let old = soon(here.remote.lookup::<OldAccount>(there.addr(), "account")).await?;
@@ -123,7 +125,8 @@ async fn tells_that_the_receiver_cannot_read_are_dead_letters_there() -> TestRes
 
 #[tokio::test]
 async fn builds_that_agree_on_nothing_find_no_reference() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let refused = soon(here.remote.lookup::<FirstAccount>(there.addr(), "account"))
         .await
@@ -145,7 +148,8 @@ async fn builds_that_agree_on_nothing_find_no_reference() -> TestResult {
 
 #[tokio::test]
 async fn a_build_that_knows_less_is_served() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let small = soon(here.remote.lookup::<SmallAccount>(there.addr(), "account")).await?;
     assert_eq!(soon(small.deposit(3).into_future()).await?, 3);
@@ -154,7 +158,9 @@ async fn a_build_that_knows_less_is_served() -> TestResult {
 
 #[tokio::test]
 async fn handshake_reports_schema_differences() -> TestResult {
-    let (here, there, same) = (node().await?, node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
+    let same = node().await?;
     there.account().await?;
     same.account().await?;
     here.system
@@ -175,7 +181,8 @@ async fn handshake_reports_schema_differences() -> TestResult {
 
 #[tokio::test]
 async fn newly_served_protocol_is_announced_on_open_connections() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     soon(here.remote.ping(there.addr())).await?;
     there.account().await?;
     here.system
@@ -199,7 +206,8 @@ async fn newly_served_protocol_is_announced_on_open_connections() -> TestResult 
 
 #[tokio::test]
 async fn served_protocols_are_announced_on_every_address() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     let again = async || -> Result<Node, Box<dyn std::error::Error>> {
         let system = here.system.clone();
@@ -220,7 +228,8 @@ async fn served_protocols_are_announced_on_every_address() -> TestResult {
 
 #[tokio::test]
 async fn earlier_lookups_are_compared_too() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     there.account().await?;
     soon(here.remote.lookup::<OldAccount>(there.addr(), "account")).await?;
     let third = node().await?;

@@ -53,13 +53,13 @@ async fn remote(here: &Node, there: &Node, name: &str) -> WatcherRef {
 
 #[tokio::test]
 async fn notification_comes_once_after_the_last_message() -> TestResult {
-    let (here, there, log) = (node().await?, node().await?, Log::default());
+    let here = node().await?;
+    let there = node().await?;
+    let log = Log::default();
     let watcher = here.system.spawn(Watcher(log.clone())).await?;
-    let (a, b, c) = (
-        remote(&here, &there, "a").await,
-        remote(&here, &there, "b").await,
-        remote(&here, &there, "c").await,
-    );
+    let a = remote(&here, &there, "a").await;
+    let b = remote(&here, &there, "b").await;
+    let c = remote(&here, &there, "c").await;
     for other in [&a, &a, &b, &c] {
         watcher.follow(other.clone()).await?;
     }
@@ -78,12 +78,11 @@ async fn notification_comes_once_after_the_last_message() -> TestResult {
 #[tokio::test]
 async fn watch_outlasts_the_ask_timeout_and_ends_with_the_node() -> TestResult {
     let here = start(builder("a phrase for tests")?.ask_timeout(Duration::from_secs(2))).await?;
-    let (there, events) = (
-        node().await?,
-        here.system
-            .events()
-            .subscribe::<ConnectionEvent>(akt::system::Subscribe::lagging(8)),
-    );
+    let there = node().await?;
+    let events = here
+        .system
+        .events()
+        .subscribe::<ConnectionEvent>(akt::system::Subscribe::lagging(8));
     let actor = remote(&here, &there, "a").await;
     let mut stopped = std::pin::pin!(actor.stopped());
     assert!(
@@ -106,7 +105,8 @@ async fn watch_outlasts_the_ask_timeout_and_ends_with_the_node() -> TestResult {
 
 #[tokio::test]
 async fn restarted_node_has_lost_its_actors() -> TestResult {
-    let (here, there) = (node().await?, node().await?);
+    let here = node().await?;
+    let there = node().await?;
     let actor = remote(&here, &there, "a").await;
     there.remote.shutdown().await;
     let again = start(builder("a phrase for tests")?.bind(there.addr())).await?;

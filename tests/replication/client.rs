@@ -25,15 +25,15 @@ fn start(node: &Node) -> Replicator {
 #[test]
 fn client_reads_and_writes_through_the_replicas() {
     let [a, b, c] = three(|grains| grains);
-    let (first, client, second) = (start(&a), start(&c), start(&b));
+    let first = start(&a);
+    let client = start(&c);
+    let second = start(&b);
     until("the client knows both replicas", || {
         client.replicas().len() == 2
     });
     assert_eq!(client.replicas(), first.replicas());
-    let (set, unused) = (
-        Key::<ORSet<u64>>::new("set"),
-        Key::<GCounter>::new("unused"),
-    );
+    let set = Key::<ORSet<u64>>::new("set");
+    let unused = Key::<GCounter>::new("unused");
     c.run(soon(async {
         first.update(&unused, All, |count| count.increment(1)).await?;
         for (n, level) in (0..).zip([Local, Majority, All]) {
@@ -138,7 +138,8 @@ fn unacknowledged_write_is_kept_until_a_replica_has_it() {
     // The only replica stops between the client's read and its write.
     let mut update = Box::pin(client.update(&key, Local, |count| count.increment(1)));
     // Blocking the client's only runtime thread keeps the first poll from getting the reply.
-    let ((resume, resumed), (pause, paused)) = (mpsc::channel::<()>(), mpsc::channel());
+    let (resume, resumed) = mpsc::channel::<()>();
+    let (pause, paused) = mpsc::channel();
     c.spawn(async move {
         pause.send(()).unwrap();
         resumed.recv().unwrap_err();

@@ -32,13 +32,13 @@ fn single_node() -> Cluster {
 #[test]
 fn member_counts_once_it_starts_a_replicator_and_loads_everything() {
     let [a, b, c] = three(|grains| grains);
-    let (first, second) = (start(&a), start(&b));
+    let first = start(&a);
+    let second = start(&b);
     assert_eq!(first.replicas().len(), 2);
-    let (set, gone) = (Key::<ORSet<u64>>::new("set"), Key::<GCounter>::new("gone"));
-    let (large, text) = (
-        Key::<LWWRegister<String>>::new("large"),
-        "x".repeat(1 << 20),
-    );
+    let set = Key::<ORSet<u64>>::new("set");
+    let gone = Key::<GCounter>::new("gone");
+    let large = Key::<LWWRegister<String>>::new("large");
+    let text = "x".repeat(1 << 20);
     a.run(async {
         for n in 0..20 {
             assert_eq!(
@@ -74,7 +74,8 @@ fn member_counts_once_it_starts_a_replicator_and_loads_everything() {
 fn crashed_replica_blocks_all_but_not_majority() {
     let [a, b, c] = three(|grains| grains);
     let [first, second, _] = [&a, &b, &c].map(start);
-    let (key, crashed) = (Key::<GCounter>::new("count"), c.remote.node());
+    let key = Key::<GCounter>::new("count");
+    let crashed = c.remote.node();
     assert!(!first.forget(crashed));
     c.kill();
     // `kill` does not wait for the runtime, so the node could still acknowledge a write.
@@ -307,7 +308,9 @@ async fn replicas_are_selected_by_role() {
 #[test]
 fn update_made_after_leaving_is_replicated() {
     let [a, b, _c] = three(|grains| grains);
-    let (first, second, key) = (start(&a), start(&b), || Key::<GCounter>::new("count"));
+    let first = start(&a);
+    let second = start(&b);
+    let key = || Key::<GCounter>::new("count");
     b.system
         .on_shutdown(akt::system::Phase::DRAIN, "update", move || async move {
             second

@@ -191,7 +191,8 @@ fn paused_node_does_not_block_others() {
     let [healthy, _] = [&b, &c].map(|member| {
         member.inbox(|inbox| member.pubsub.topic::<String>("text")?.subscribe(inbox))
     });
-    let ((resume, resumed), (pause, paused)) = (mpsc::channel::<()>(), mpsc::channel());
+    let (resume, resumed) = mpsc::channel::<()>();
+    let (pause, paused) = mpsc::channel();
     // Blocks the node's only runtime thread, and with it the socket.
     c.node.spawn(async move {
         pause.send(()).unwrap();

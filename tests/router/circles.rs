@@ -52,7 +52,8 @@ fn circle(answer: Result<(), AskError<AskError>>) -> String {
 #[test]
 fn deadlock_through_single_target_router_is_detected_immediately() {
     on_every_runtime(|system| async move {
-        let (a, b) = (caller(&system, "a").await, caller(&system, "b").await);
+        let a = caller(&system, "a").await;
+        let b = caller(&system, "b").await;
         let inner = group(of(&system), &[&b]);
         let routers = [
             group(of(&system), &[&b]),
@@ -78,7 +79,8 @@ fn deadlock_through_single_target_router_is_detected_immediately() {
 #[test]
 fn no_deadlock_if_another_routee_can_reply() {
     in_virtual_time(|system| async move {
-        let (a, b) = (caller(&system, "a").await, caller(&system, "b").await);
+        let a = caller(&system, "a").await;
+        let b = caller(&system, "b").await;
         let within = Duration::from_secs(1);
         let inner = group(of(&system), &[&a]);
         let inner = inner.reference();

@@ -15,13 +15,12 @@ async fn while_sending(
     reference: <Worker as Actor>::Ref,
     change: impl Future<Output = ()>,
 ) -> usize {
-    let (over, taken) = (
-        Arc::new(AtomicBool::new(false)),
-        Arc::new(AtomicUsize::new(0)),
-    );
+    let over = Arc::new(AtomicBool::new(false));
+    let taken = Arc::new(AtomicUsize::new(0));
     let senders: Vec<_> = (0..3)
         .map(|_| {
-            let (reference, over) = (reference.clone(), Arc::clone(&over));
+            let reference = reference.clone();
+            let over = Arc::clone(&over);
             let taken = Arc::clone(&taken);
             task(async move {
                 while !over.load(Ordering::Acquire) {

@@ -112,7 +112,8 @@ async fn every_kind_of_value_is_read_back() {
 async fn wrong_keys_are_an_error_and_overwrite_nothing() {
     let vault = Vault::default();
     note(&vault.node().await, 1, "a").await;
-    let (commits, key) = (vault.store.commits(), vault.key(1).await);
+    let commits = vault.store.commits();
+    let key = vault.key(1).await;
     let error = vault.start(vault.under(2)).await.unwrap_err();
     assert!(error.contains("wrong master key"), "{error}");
     let empty = Encryption::new(master(1), MemoryKeyStore::new());
@@ -257,7 +258,8 @@ async fn erasure_deletes_everything_and_the_grain_starts_again() {
 #[tokio::test(start_paused = true)]
 async fn writes_in_flight_do_not_survive_erasure() {
     let vault = Vault::default();
-    let (node, other) = (vault.node().await, vault.node().await);
+    let node = vault.node().await;
+    let other = vault.node().await;
     note(&node, 1, "a").await;
     note(&other, 2, "sender").await;
     vault.store.inject(Fault::Stalled);
@@ -292,12 +294,12 @@ async fn interrupted_erasure_is_finished_by_the_next_activation() {
             .await
             .unwrap()
     };
-    let (node, store, without_cache) = (vault.node().await, connect().await, connect().await);
+    let node = vault.node().await;
+    let store = connect().await;
+    let without_cache = connect().await;
     note(&node, 1, "a").await;
-    let (old, old_key) = (
-        store.activate(vec![account(1)]).await.unwrap(),
-        vault.key(1).await,
-    );
+    let old = store.activate(vec![account(1)]).await.unwrap();
+    let old_key = vault.key(1).await;
     vault.store.inject(Fault::Down);
     assert!(store.erase(&account(1)).await.is_err());
     vault.store.heal();
@@ -325,8 +327,10 @@ async fn interrupted_erasure_is_finished_by_the_next_activation() {
 
 #[tokio::test]
 async fn erasure_reaches_backups_and_leaves_no_copy_of_the_key() {
-    let (folder, backups) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let (node, (_, keys)) = (node_in(folder.path()).await, open(folder.path()).await);
+    let folder = tempfile::tempdir().unwrap();
+    let backups = tempfile::tempdir().unwrap();
+    let node = node_in(folder.path()).await;
+    let (_, keys) = open(folder.path()).await;
     for key in [1, 1, 1, 1, 2] {
         note(&node, key, "a").await;
     }
@@ -371,7 +375,8 @@ async fn erasure_ends_activations_on_other_nodes() {
 
 #[tokio::test(start_paused = true)]
 async fn projection_waits_for_a_missing_master_key_instead_of_skipping() {
-    let (vault, log) = (Vault::default(), Log::default());
+    let vault = Vault::default();
+    let log = Log::default();
     let start = async |encryption| {
         let log = log.clone();
         let projection = Projection::new("p", Feed::events::<Account>(), move |event, _| {

@@ -69,7 +69,8 @@ async fn failing_compensation_suspends_and_is_resumed_after_a_restart() {
     node.shutdown().await;
 
     let node = world.node(700, STUCK).await;
-    let (saga, metrics) = (node.saga::<Script>("a"), Metrics::of(node.system()));
+    let saga = node.saga::<Script>("a");
+    let metrics = Metrics::of(node.system());
     assert_eq!(suspended(&node).await, ["a"]);
     assert_eq!(node.suspended_sagas::<Transfer>(10).await, Ok(Vec::new()));
     assert!(matches!(

@@ -79,7 +79,8 @@ async fn serve(_: &Path) {
 }
 
 async fn run(node: &Node, id: u64) {
-    let (saga, began) = (node.saga::<Transfer>(id.to_string()), Instant::now());
+    let saga = node.saga::<Transfer>(id.to_string());
+    let began = Instant::now();
     let mut ticks = tokio::time::interval(Duration::from_millis(200));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
@@ -127,7 +128,8 @@ async fn open_accounts(url: &str) {
 #[tokio::main]
 async fn verify(url: &str, count: u64) {
     let node = configure(builder(url), url).await.start().await.unwrap();
-    let (mut expected, mut refunds) = (vec![OPENING; ACCOUNTS as usize], 0);
+    let mut expected = vec![OPENING; ACCOUNTS as usize];
+    let mut refunds = 0;
     for ids in Vec::from_iter(0..count).chunks(200) {
         let status = |id: &u64| node.saga::<Transfer>(id.to_string()).status().into_future();
         for (id, status) in ids.iter().zip(join_all(ids.iter().map(status)).await) {
@@ -147,10 +149,8 @@ async fn verify(url: &str, count: u64) {
     assert_eq!(balances, expected);
     assert!(refunds > 0);
     soon(node.projection("balances").caught_up()).await.unwrap();
-    let (projections, select) = (
-        node.projections(),
-        "SELECT amount FROM balances ORDER BY id",
-    );
+    let projections = node.projections();
+    let select = "SELECT amount FROM balances ORDER BY id";
     let rows = projections.query(select, ()).await.unwrap();
     let table = rows.iter().map(|row| row[0].as_i64().unwrap() as u64);
     assert_eq!(Vec::from_iter(table), balances);
@@ -177,8 +177,10 @@ fn transfer_through(mut harness: Harness, url: &str, failures: &[Failure]) {
         }
     };
     for (round, failure) in failures.iter().cycle().take(rounds).enumerate() {
-        let (first, end) = (count * round / rounds, count * (round + 1) / rounds);
-        let (victim, caller) = (round % 3, (round + 1) % 3);
+        let first = count * round / rounds;
+        let end = count * (round + 1) / rounds;
+        let victim = round % 3;
+        let caller = (round + 1) % 3;
         harness.send(caller, &format!("{first} {end}"));
         wait_for(&mut harness, first + (end - first) / 4);
         match *failure {
@@ -202,7 +204,8 @@ fn transfer_through(mut harness: Harness, url: &str, failures: &[Failure]) {
 
 #[test]
 fn sqlite_transfers_survive_a_kill() {
-    let (harness, folder) = (Harness::new(serve), tempfile::tempdir().unwrap());
+    let harness = Harness::new(serve);
+    let folder = tempfile::tempdir().unwrap();
     let url = format!("sqlite:{}/shared.db", folder.path().display());
     transfer_through(harness, &url, &[Failure::Kill]);
 }

@@ -131,7 +131,8 @@ async fn waiting_sagas_use_neither_the_store_nor_memory() {
             ctx.call(ctx.grain::<Account>(1).deposit(1)).await
         })
     };
-    let (store, keys) = (MemoryStore::new(), Counting::default());
+    let store = MemoryStore::new();
+    let keys = Counting::default();
     let node =
         scripted(store.clone(), 0, code).encryption(Encryption::new(master(1), keys.clone()));
     let node = node.start().await.unwrap();

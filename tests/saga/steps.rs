@@ -33,7 +33,8 @@ async fn transfer_completes_or_is_refunded_and_starts_once() {
 #[tokio::test(start_paused = true)]
 async fn grain_starts_a_saga_with_a_durable_send() {
     let node = World::default().node(0, NOTHING).await;
-    let (account, saga) = (node.grain::<Account>(1), node.saga::<Transfer>("a"));
+    let account = node.grain::<Account>(1);
+    let saga = node.saga::<Transfer>("a");
     account.deposit(5).await.unwrap();
     let start = account.send_transfer("a".into(), transfer(1, 2, 5));
     let (result, started) = tokio::join!(soon(saga.result()), async { start.await });

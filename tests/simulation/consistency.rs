@@ -87,7 +87,9 @@ impl Run {
     }
 
     fn start(&mut self, node: usize) {
-        let (history, time, is_strict) = (self.history.clone(), self.time.clone(), self.is_strict);
+        let history = self.history.clone();
+        let time = self.time.clone();
+        let is_strict = self.is_strict;
         self.sim.start(node);
         self.sim.spawn(node, move |node| {
             register::load(
@@ -108,7 +110,9 @@ impl Run {
 
     fn inject_fault(&mut self) {
         let sim = &mut self.sim;
-        let (a, b, fault) = (sim.random(NODES), sim.random(NODES), sim.random(7));
+        let a = sim.random(NODES);
+        let b = sim.random(NODES);
+        let fault = sim.random(7);
         let length = SECOND / 10 * (5 + sim.random(90) as u32);
         println!(
             "{:?}: fault {fault} on {a} and {b} for {length:?}",
@@ -216,7 +220,8 @@ fn checker_rejects_a_lease_that_does_not_expire() {
 fn checker_rejects_a_database_that_ignores_epochs() {
     for ignores_tokens in [false, true] {
         let mut run = Run::new(seed(), true, ignores_tokens);
-        let (key, database) = (register::SINGLETON, run.database.clone());
+        let key = register::SINGLETON;
+        let database = run.database.clone();
         let Row { token, value } = database.rows.lock().unwrap()[&key];
         let owner = run.isolate_singleton(1.0);
         let began = run.time.fetch_add(1, Ordering::Relaxed);

@@ -163,10 +163,12 @@ fn late_load_by_a_previous_owner_neither_writes_nor_displaces_the_owner() {
 /// Also prints the failover times, in virtual time. `AKT_RUNS` sets the number of crashes.
 #[test]
 fn voters_that_lose_their_disks_are_replaced() {
-    let (mut sim, mut times) = (cluster(5, true), Vec::new());
+    let mut sim = cluster(5, true);
+    let mut times = Vec::new();
     for turn in 0..std::env::var("AKT_RUNS").map_or(3, |runs| runs.parse().unwrap()) {
         let victim = voters(&mut sim, 0, 5)[turn % 5];
-        let (key, other) = (key_on(&sim, victim), (victim + 1) % 5);
+        let key = key_on(&sim, victim);
+        let other = (victim + 1) % 5;
         let count = add(&mut sim, other, key).unwrap();
         let phase = SECOND / 100 * sim.random(100) as u32;
         sim.run_for(phase);
@@ -191,7 +193,8 @@ fn unresponsive_voter_is_logged() {
     let follower = voters(&mut sim, 0, 3)[1];
     sim.crash(follower);
     sim.run_for(5 * SECOND);
-    let (logged, addr) = (warnings.take(), sim.addr(follower).to_string());
+    let logged = warnings.take();
+    let addr = sim.addr(follower).to_string();
     let names_it = |line: &str| line.contains("voter is not responding") && line.contains(&addr);
     assert!(logged.lines().any(names_it), "{logged}");
 }
@@ -200,7 +203,8 @@ fn unresponsive_voter_is_logged() {
 fn rolling_restart_of_all_voters_fails_no_call_and_logs_no_warning() {
     let warnings = akt_tests::support::Warnings::capture();
     for (nodes, has_disk) in [(2, false), (3, true), (5, false)] {
-        let (mut sim, mut counts) = (cluster(nodes, has_disk), 0);
+        let mut sim = cluster(nodes, has_disk);
+        let mut counts = 0;
         for victim in 0..nodes {
             let (stop, mut stopped) = tokio::sync::oneshot::channel();
             let load = sim.spawn((victim + 1) % nodes, move |node| async move {

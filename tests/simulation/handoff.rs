@@ -36,7 +36,8 @@ fn cluster() -> (Simulation, [[u64; 2]; 2]) {
     sim.start_all();
     voters(&mut sim, 0, 3);
     sim.run_for(SECOND);
-    let (node, mut seen) = (sim.node(0).unwrap(), BTreeMap::new());
+    let node = sim.node(0).unwrap();
+    let mut seen = BTreeMap::new();
     let mut pairs = (0..).filter_map(|key| {
         let placed = node.grains().explain::<Relay>(&key).unwrap();
         (placed.owner == Some(node.cluster().local_node())).then_some(())?;

@@ -157,10 +157,8 @@ fn reference_follows_its_actor_through_leaves_without_loss() {
     })
     .unwrap();
     let sender = sim.spawn(3, |node| async move {
-        let (actor, mut ticks) = (
-            node.lookup::<Worker>("a").await.unwrap(),
-            tokio::time::interval(SECOND / 200),
-        );
+        let actor = node.lookup::<Worker>("a").await.unwrap();
+        let mut ticks = tokio::time::interval(SECOND / 200);
         for number in 0..800 {
             ticks.tick().await;
             actor.note(number).send().await.unwrap();
@@ -222,11 +220,10 @@ fn crash_relocates_actors_with_their_options_despite_a_bad_one() {
 /// The file has a snapshot and later entries. `BLESS=1` writes it if it is missing.
 #[tokio::test]
 async fn data_directory_of_format_1_opens() {
-    let (folder, log) = (tempfile::tempdir().unwrap(), Log::default());
-    let (golden, file) = (
-        concat!(env!("CARGO_MANIFEST_DIR"), "/compat/cluster-1.redb.zst"),
-        folder.path().join("cluster.redb"),
-    );
+    let folder = tempfile::tempdir().unwrap();
+    let log = Log::default();
+    let golden = concat!(env!("CARGO_MANIFEST_DIR"), "/compat/cluster-1.redb.zst");
+    let file = folder.path().join("cluster.redb");
     let start = |name| {
         workers(log.clone())(0, akt::Node::builder(name))
             .handle_signals(false)

@@ -131,9 +131,12 @@ pub struct Record {
 
 /// Reads and writes every register forever. `now` must be strictly increasing across all nodes.
 pub async fn load(node: Node, is_strict: bool, now: impl Fn() -> i64, record: impl Fn(Record)) {
-    let (node, now, record) = (&node, &now, &record);
+    let node = &node;
+    let now = &now;
+    let record = &record;
     futures_util::future::join_all((0..=NAMED).map(|key| async move {
-        let (mut ticks, mut named) = (tokio::time::interval(SECOND / 2), None);
+        let mut ticks = tokio::time::interval(SECOND / 2);
+        let mut named = None;
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         for turn in key.. {
             ticks.tick().await;

@@ -138,7 +138,8 @@ impl Member {
     /// Performs the state transition selected by `how`.
     #[handler]
     pub(crate) fn turn(&mut self, how: u64, ctx: &mut Ctx<Self>) {
-        let (was, waits) = (ctx.state(), ctx.stashed());
+        let was = ctx.state();
+        let waits = ctx.stashed();
         match how {
             0 => ctx.become_(MemberState::Foul),
             // This fails if the state stack is full.
@@ -288,7 +289,8 @@ impl Member {
                     .run_once(delay, move |this: &mut Self, _| this.rang(1, number, true));
             }
             2 => {
-                let (number, mut left) = (self.arm(2), 3);
+                let number = self.arm(2);
+                let mut left = 3;
                 ctx.timer("again")
                     .run_every(delay, move |this: &mut Self, ctx| {
                         left -= 1;

@@ -239,7 +239,8 @@ impl Ledger {
             self.postponed.get()
         );
         let errands = self.errands().map(|(what, errands)| {
-            let (heard, dropped) = (errands.heard.get(), errands.dropped.get());
+            let heard = errands.heard.get();
+            let dropped = errands.dropped.get();
             format!("{what}: {heard} heard, {dropped} dropped")
         });
         let others = format!(

@@ -144,7 +144,8 @@ fn check_memory(samples: &[Memory]) {
         let measures: Vec<_> = samples.iter().map(measure).collect();
         let middle = median(&measures[third..2 * third]);
         let last = median(&measures[2 * third..]);
-        let (before, after) = (middle / 1_000_000, last / 1_000_000);
+        let before = middle / 1_000_000;
+        let after = last / 1_000_000;
         println!("  {what}: {before} MB, then {after} MB");
         assert!(
             last <= middle + middle * percent / 100 + bytes,
@@ -173,7 +174,8 @@ async fn until(what: &str, virtual_time: bool, so: impl AsyncFn() -> bool) {
 
 /// Terminates all actors and waits until the system is idle.
 async fn calm(gust: Gust) {
-    let (virtual_time, witnesses) = (gust.virtual_time, &gust.witnesses);
+    let virtual_time = gust.virtual_time;
+    let witnesses = &gust.witnesses;
     for place in gust.field.iter() {
         let member = place.lock().unwrap().take();
         member.inspect(|member| member.kill());
@@ -234,7 +236,8 @@ async fn blow(drivers: impl Iterator<Item = Gust>, end: End) -> (u64, Vec<Memory
         let samples = if gust.number == 0 { SAMPLES } else { 0 };
         gusts.spawn(gust.blow(end, samples));
     }
-    let (mut steps, mut samples) = (0, Vec::new());
+    let mut steps = 0;
+    let mut samples = Vec::new();
     while let Some(done) = gusts.join_next().await {
         let (made, seen) = done.expect("no driver fails");
         steps += made;
@@ -297,7 +300,8 @@ async fn soak(plan: Plan) -> String {
     let all_counted = async || ledger.messages_add_up();
     until("every message is accounted for", virtual_time, all_counted).await;
     let summary = format!("{steps} steps by {GUSTS} drivers\n  {}", ledger.summary());
-    let (fill, soak) = (filled - begin, filled.elapsed());
+    let fill = filled - begin;
+    let soak = filled.elapsed();
     println!("{places} places, filled in {fill:?}; {soak:?}: {summary}");
     if plan.steps.is_none() {
         check_memory(&samples);

@@ -369,7 +369,8 @@ impl Gust {
 
     async fn ask(&mut self, member: MemberRef) {
         self.ledger.asked.add(1);
-        let (token, choice) = (self.dice.next(), self.dice.below(64));
+        let token = self.dice.next();
+        let choice = self.dice.below(64);
         let other = self.pick().unwrap_or_else(|| member.clone());
         let ask: Ask<u64> = match choice {
             0 => member.burst(token).into_future(),
@@ -445,7 +446,8 @@ impl Gust {
     }
 
     fn adopt(&mut self, parent: MemberRef) {
-        let (ledger, place) = (Arc::clone(&self.ledger), self.place());
+        let ledger = Arc::clone(&self.ledger);
+        let place = self.place();
         let field = Arc::clone(&self.field);
         self.asks.spawn(async move {
             match soon("an adoption", parent.adopt()).await {

@@ -194,7 +194,8 @@ fn stop_and_shutdown_reach_the_sources_of_a_restarting_flow() {
                 of([7]).via_restarting(1, BACKOFF, &heartbeats),
             )
         };
-        let (stopped, truncated) = (start(), start());
+        let stopped = start();
+        let truncated = start();
         kit.settle().await;
         stopped.stop();
         kit.settle().await;

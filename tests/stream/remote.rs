@@ -100,7 +100,8 @@ struct Shared {
 
 #[test]
 fn elements_make_a_round_trip_in_order() {
-    let (server, client) = (Host::start(), Host::start());
+    let server = Host::start();
+    let client = Host::start();
     let shared = server.share(of(0..5000), &client);
     let echo = shared.download.run(&client.system, shared.upload);
     assert_eq!(
@@ -115,7 +116,9 @@ fn elements_make_a_round_trip_in_order() {
 
 #[test]
 fn backpressure_and_cancellation_cross_nodes() {
-    let (server, client, tracker) = (Host::start(), Host::start(), Tracker::default());
+    let server = Host::start();
+    let client = Host::start();
+    let tracker = Tracker::default();
     let shared = server.share(tracker.endless(), &client);
     let echo = shared.download.run(&client.system, shared.upload);
     until("the queues fill", || tracker.pulled() > STREAM_BUFFER);
@@ -133,7 +136,8 @@ fn backpressure_and_cancellation_cross_nodes() {
 
 #[test]
 fn a_failure_crosses_nodes() {
-    let (server, client) = (Host::start(), Host::start());
+    let server = Host::start();
+    let client = Host::start();
     let shared = server.share(failing_after(3), &client);
     let echo = shared.download.run(&client.system, shared.upload);
     for error in [
@@ -149,7 +153,8 @@ fn a_failure_crosses_nodes() {
 
 #[test]
 fn a_lost_node_fails_its_readers_and_writers() {
-    let (server, client) = (Host::start(), Host::start());
+    let server = Host::start();
+    let client = Host::start();
     let mut shared = server.share(of(0..), &client);
     let upload = of(0..).run(&client.system, shared.upload);
     assert_eq!(outside(shared.uploaded.try_next()).unwrap(), Some(0));
@@ -209,7 +214,8 @@ fn references_fail_when_a_process_ends_under_load() {
     if let Ok(addr) = std::env::var(Server::BIND) {
         return Server::main(&addr);
     }
-    let (client, mut server) = (Host::start(), Server::spawn("127.0.0.1:0"));
+    let client = Host::start();
+    let mut server = Server::spawn("127.0.0.1:0");
     let addr = server.addr;
     for (is_graceful, restarts) in [(false, true), (true, true), (false, false)] {
         let (output, echoed) = SinkRef::channel(&client.system).unwrap();
@@ -224,7 +230,8 @@ fn references_fail_when_a_process_ends_under_load() {
         }));
         let upload = of(0..).run(&client.system, input);
         let readers = [Source::try_from_stream(download).boxed(), echoed].map(|source| {
-            let (tracker, mut expected) = (Tracker::default(), 0..);
+            let tracker = Tracker::default();
+            let mut expected = 0..;
             let in_order = sink::for_each(move |n: u64| assert_eq!(Some(n), expected.next()));
             (tracker.track(source).run(&client.system, in_order), tracker)
         });
@@ -254,7 +261,8 @@ fn references_fail_when_a_process_ends_under_load() {
 
 #[test]
 fn a_graceful_shutdown_is_not_a_normal_end_for_the_reader() {
-    let (server, client) = (Host::start(), Host::start());
+    let server = Host::start();
+    let client = Host::start();
     let shared = server.share(of(0..), &client);
     let download = collect(&client.system, shared.download);
     outside(server.system.shutdown());

@@ -69,7 +69,8 @@ fn a_stream_that_never_waits_can_be_aborted() {
 #[test]
 fn shutdown_drains_streams_and_reports_truncation() {
     check(async |kit| {
-        let (emitted, received) = (Tracker::default(), Tracker::default());
+        let emitted = Tracker::default();
+        let received = Tracker::default();
         let slow = |source: Source<u64>| source.async_boundary().throttle(100, SECOND).boxed();
         let endless = collect(kit.system(), received.track(slow(emitted.endless())));
         let finite = collect(kit.system(), slow(of(0..3)));

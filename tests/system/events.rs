@@ -42,7 +42,8 @@ impl Guard {
 }
 
 fn guard() -> (Guard, Log, Latch) {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let actor = Guard {
         log: log.clone(),
         latch: latch.clone(),

@@ -151,7 +151,8 @@ impl Hermit {
 #[test]
 fn extensions_are_dropped_outside_the_last_actor() {
     one_thread().block_on(soon(async {
-        let (log, latch) = (Log::default(), Latch::default());
+        let log = Log::default();
+        let latch = Latch::default();
         let elsewhere = ActorSystem::new("elsewhere").unwrap();
         let desk = Desk {
             log: log.clone(),

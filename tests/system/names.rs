@@ -232,7 +232,9 @@ fn of_two_spawns_of_one_name_exactly_one_wins() {
             let start = Arc::new(Barrier::new(4));
             let racers: Vec<_> = (0..4)
                 .map(|racer| {
-                    let (system, name, start) = (system.clone(), name.clone(), Arc::clone(&start));
+                    let system = system.clone();
+                    let name = name.clone();
+                    let start = Arc::clone(&start);
                     task(async move {
                         start.wait().await;
                         if racer % 2 == 0 {

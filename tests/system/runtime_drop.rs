@@ -118,9 +118,11 @@ fn node(runtime: &Runtime) -> (ActorSystem, Remote) {
 
 #[test]
 fn remoting_does_not_keep_a_system_whose_runtime_has_gone() {
-    let (one, other) = (threads(1), threads(1));
+    let one = threads(1);
+    let other = threads(1);
     let kept = {
-        let (here, there) = (node(&one), node(&other));
+        let here = node(&one);
+        let there = node(&other);
         let addr = there.1.local_addr();
         let guest = one.block_on(soon(here.1.lookup::<Guest>(addr, "guest")));
         let answer = one.block_on(soon(guest.unwrap().host()));

@@ -50,7 +50,8 @@ impl Guest {
 }
 
 fn guest() -> (Guest, Log, Latch) {
-    let (log, latch) = (Log::default(), Latch::default());
+    let log = Log::default();
+    let latch = Latch::default();
     let actor = Guest {
         log: log.clone(),
         latch: latch.clone(),
@@ -264,7 +265,8 @@ fn hooks_run_in_their_phases_in_reverse_order() {
             (Phase::LEAVE, "leave 2"),
             (Phase::CLOSE, "close 2"),
         ] {
-            let (log, guest) = (log.clone(), guest.clone());
+            let log = log.clone();
+            let guest = guest.clone();
             let hook = move || async move {
                 let answer = guest.greet().await.is_ok();
                 log.add(format!("{name}, messaging {answer}"));

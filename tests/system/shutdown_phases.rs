@@ -176,7 +176,9 @@ fn hooks_before_the_actors_phase_spawn_and_message_actors() {
     with(std::convert::identity, |system| async move {
         let log = Log::default();
         for phase in [Phase::BEFORE_STOP, Phase::LEAVE, Phase::DRAIN, Phase::CLOSE] {
-            let (log, inner, name) = (log.clone(), system.clone(), phase.to_string());
+            let log = log.clone();
+            let inner = system.clone();
+            let name = phase.to_string();
             let hook = move || async move {
                 let latch = Latch::default();
                 let answer = match inner.spawn(Guest { latch }).await {
@@ -352,7 +354,8 @@ fn hooks_of_a_concurrent_phase_run_at_once() {
 fn hooks_may_be_added_until_their_phase_begins() {
     with(std::convert::identity, |system| async move {
         let log = Log::default();
-        let (inner, inner_log) = (system.clone(), log.clone());
+        let inner = system.clone();
+        let inner_log = log.clone();
         let hook = move || async move {
             note(&inner, Phase::CLOSE, "added in time", &inner_log);
             let late = inner.on_shutdown(Phase::DRAIN, "too late", || async {});

@@ -129,7 +129,8 @@ fn a_second_signal_kills_at_once() {
 fn wired_signals_wait_for_a_shutdown_by_other_means() {
     one_thread().block_on(async {
         let system = ActorSystem::new("test").unwrap();
-        let (first, second) = (system.shutdown_on_signals(), system.shutdown_on_signals());
+        let first = system.shutdown_on_signals();
+        let second = system.shutdown_on_signals();
         let report = soon(system.shutdown()).await;
         assert_eq!(soon(first.unwrap()).await, report);
         assert_eq!(soon(second.unwrap()).await, report);

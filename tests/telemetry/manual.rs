@@ -15,7 +15,9 @@ fn manual_lists_the_catalog() {
     const HEAD: &str = "| Metric | Type | Meaning |\n|---|---|---|\n";
     let rows = catalog().map(|metric| {
         let labels = format!("{{{}}}", metric.labels.join(",")).replace("{}", "");
-        let (name, kind, help) = (metric.name, metric.kind.as_str(), metric.help);
+        let name = metric.name;
+        let kind = metric.kind.as_str();
+        let help = metric.help;
         format!("| `{name}{labels}` | {kind} | {help} |")
     });
     let expected = rows.collect::<Vec<_>>().join("\n");

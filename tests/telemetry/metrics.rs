@@ -72,7 +72,8 @@ fn slow_handlers_are_always_timed_and_fast_ones_are_estimated() {
 fn backlogs_failures_and_dead_letters_are_reported() {
     quiet_planned_panics();
     in_virtual_time(async |system| {
-        let (metrics, latch) = (Metrics::of(&system), Latch::default());
+        let metrics = Metrics::of(&system);
+        let latch = Latch::default();
         let of_desks = |name| number(&metrics, name, &["Desk"]).unwrap();
         let stuck = system.spawn(Desk(latch.clone())).await.unwrap();
         stuck.wait().tell().unwrap();
@@ -137,7 +138,8 @@ fn metrics_do_not_enlarge_idle_actors() {
             // The actors keep running, so that the next ones cannot reuse their pooled memory.
             (ALLOCATOR.allocated() - before) / ACTORS
         };
-        let (off, on) = (bytes_per_actor(false).await, bytes_per_actor(true).await);
+        let off = bytes_per_actor(false).await;
+        let on = bytes_per_actor(true).await;
         assert!(on <= off + 16, "{off} bytes without metrics, {on} with");
     });
 }

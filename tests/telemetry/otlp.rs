@@ -39,7 +39,8 @@ async fn run_node(role: &str) {
         // This message is in no trace, so it must have no span.
         desk.await.unwrap().work().await.unwrap();
     } else if role == "front" {
-        let (remote, seed) = (node.remote().unwrap(), seed.unwrap().parse().unwrap());
+        let remote = node.remote().unwrap();
+        let seed = seed.unwrap().parse().unwrap();
         let desk = remote.lookup::<Desk>(seed, "desk").await.unwrap();
         let order = node.grain::<Order>(7);
         let pay = move || {
@@ -107,12 +108,11 @@ fn check_trace(received: &Received) {
         assert_eq!(text(resource, "service.name"), service);
         span
     };
-    let (request, pay) = (find("front", "GET /pay"), find("orders", "Order/pay"));
+    let request = find("front", "GET /pay");
+    let pay = find("orders", "Order/pay");
     // Without OTEL_SERVICE_NAME, the service is the system's name.
-    let (commit, file) = (
-        find("orders", "akt.store.commit"),
-        find("shop", "Desk/file"),
-    );
+    let commit = find("orders", "akt.store.commit");
+    let file = find("shop", "Desk/file");
     let keyed = find("orders", "Order/add");
     assert!(request.parent_span_id.is_empty());
     for (child, parent) in [(pay, request), (commit, pay), (file, pay), (keyed, request)] {
@@ -418,7 +418,8 @@ fn a_dead_collector_costs_bounded_memory() {
             }
             ALLOCATOR.allocated()
         };
-        let (before, after) = (allocated_after(500).await, allocated_after(5000).await);
+        let before = allocated_after(500).await;
+        let after = allocated_after(5000).await;
         // Keeping the spans would take more than 10 MB.
         assert!(after < before + 3_000_000, "{before} bytes, then {after}");
         node.shutdown().await;

@@ -39,7 +39,8 @@ impl Drop for Server {
 #[tokio::test]
 #[ignore = "needs .ci/services"]
 async fn prometheus_scrapes_a_node() {
-    let (node, folder) = (exercised_node().await, tempfile::tempdir().unwrap());
+    let node = exercised_node().await;
+    let folder = tempfile::tempdir().unwrap();
     let metrics = Metrics::of(node.system());
     let path = |name| folder.path().join(name).display().to_string();
     fs::write(path("metrics"), metrics.prometheus()).unwrap();

@@ -64,7 +64,8 @@ impl PushMetricExporter for Recorder {
 
 #[tokio::test]
 async fn each_collection_reads_current_values() {
-    let (system, recorder) = (ActorSystem::new("test").unwrap(), Recorder::default());
+    let system = ActorSystem::new("test").unwrap();
+    let recorder = Recorder::default();
     let provider = SdkMeterProvider::builder()
         .with_periodic_exporter(recorder.clone())
         .build();
@@ -97,7 +98,8 @@ async fn message_spans_start_traces_and_failed_commits_are_errors() {
     if role().is_none() {
         return Process::start("traced", "", &[]).finish();
     }
-    let (recorder, memory) = (record_spans(), Arc::new(MemoryStore::new()));
+    let recorder = record_spans();
+    let memory = Arc::new(MemoryStore::new());
     let store: Arc<dyn Store> = memory.clone();
     let builder = Node::builder("shop").store(store).grain::<Order>();
     let node = builder
@@ -111,7 +113,8 @@ async fn message_spans_start_traces_and_failed_commits_are_errors() {
 
     let spans = recorder.spans.lock().unwrap();
     let find = |name| spans.iter().find(|span| span.name == name).unwrap();
-    let (handler, commit) = (find("Order/add"), find("akt.store.commit"));
+    let handler = find("Order/add");
+    let commit = find("akt.store.commit");
     assert_eq!(handler.parent_span_id, SpanId::INVALID);
     assert_eq!(commit.parent_span_id, handler.span_context.span_id());
     assert!(matches!(commit.status, Status::Error { .. }), "{commit:?}");
@@ -124,7 +127,8 @@ async fn local_messages_continue_the_innermost_trace() {
     }
     quiet_planned_panics();
     let recorder = record_spans();
-    let (system, latch) = (ActorSystem::new("test").unwrap(), Latch::default());
+    let system = ActorSystem::new("test").unwrap();
+    let latch = Latch::default();
     let own = latch.clone();
     let desk = system.spawn_with(move || Desk(own.clone())).await.unwrap();
 

@@ -26,7 +26,8 @@ pub struct Received {
 /// Starts a receiver, and returns its URL.
 pub async fn start() -> (String, Arc<Mutex<Received>>) {
     let received = Arc::new(Mutex::new(Received::default()));
-    let (for_traces, for_metrics) = (received.clone(), received.clone());
+    let for_traces = received.clone();
+    let for_metrics = received.clone();
     let traces = move |headers: HeaderMap, body: Bytes| async move {
         let mut received = for_traces.lock().unwrap();
         received.headers.push(headers);

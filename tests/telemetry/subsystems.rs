@@ -46,7 +46,8 @@ pub async fn exercised_node() -> Node {
     }
     let seed = first.remote().unwrap().local_addr().to_string();
     let second = start(Some(seed)).await.unwrap();
-    let (here, there) = (Metrics::of(first.system()), Metrics::of(second.system()));
+    let here = Metrics::of(first.system());
+    let there = Metrics::of(second.system());
     let rebalances = || number(&here, "akt_grain_rebalance_duration_seconds", &[]);
     until("rebalanced", || rebalances() >= Some(1)).await;
     let is_placed = |key| {

@@ -36,7 +36,8 @@ async fn ended(kit: &TestKit, name: &str) -> ClerkRef {
 #[test]
 fn dead_letters_are_matched_by_their_fields() {
     testkit::run(async |kit| {
-        let (one, two) = (ended(&kit, "one").await, ended(&kit, "two").await);
+        let one = ended(&kit, "one").await;
+        let two = ended(&kit, "two").await;
         one.file(1).tell().unwrap_err();
         two.nothing().tell().unwrap_err();
         two.file(2).tell().unwrap_err();

@@ -362,7 +362,8 @@ fn replies_are_expected_within_the_patience() {
 fn a_probe_that_is_dropped_stops_and_frees_its_name() {
     testkit::run(async |kit| {
         let probe = kit.probe_named::<u32>("it");
-        let (other, recipient) = (probe.within(SECOND), probe.recipient());
+        let other = probe.within(SECOND);
+        let recipient = probe.recipient();
         drop(probe);
         kit.settle().await;
         recipient.tell(1).unwrap();
@@ -381,7 +382,8 @@ fn ignore_filter_may_inspect_its_probe() {
     testkit::run(async |kit| {
         let probe = kit.probe::<u32>();
         let other = kit.probe::<u32>();
-        let (inside, seen) = (probe.clone(), other.recipient());
+        let inside = probe.clone();
+        let seen = other.recipient();
         probe.ignore(move |number| {
             // Both calls access the inbox that is receiving this message.
             let before = format!("{inside:?}");

@@ -1,16 +1,17 @@
-//! Checks that the libraries bind or assign one value per statement.
+//! Checks that each statement binds or assigns one value.
 
 use crate::source::{before, inside};
 use crate::workspace::{Violation, Workspace};
 
-const LIBRARIES: [&str; 3] = ["akt/src/", "akt-macros/src/", "akt-codegen/src/"];
+/// The CI fixtures are test inputs, and the bank benchmark reports the line counts of its programs.
+const EXEMPT: [&str; 2] = [".ci/fixtures/", "benches/benches/bank/"];
 
 /// Rejects `let (a, b) = (x, y);` and `(a, b) = (x, y);`. Destructuring the result of a call is
 /// allowed, and so is matching several values at once with `if let` or `let ... else`.
 fn one_value_per_statement(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for file in workspace.rust() {
-        if !LIBRARIES.iter().any(|root| file.path.starts_with(root)) {
+        if EXEMPT.iter().any(|root| file.path.starts_with(root)) {
             continue;
         }
         let code = file.code();
@@ -55,7 +56,7 @@ mod tests {
     use crate::workspace::holds;
 
     #[test]
-    fn libraries_bind_one_value_per_statement() {
+    fn statements_bind_one_value() {
         holds(one_value_per_statement);
     }
 
@@ -72,13 +73,13 @@ mod tests {
             if let (Some(a), Some(b)) = (x, y) {}
             let (a, b) = (x, y).into();
         }";
-        planted([("akt/src/a.rs", code), ("tests/a.rs", code)]).breaks(
+        planted([("tests/a.rs", code), ("benches/benches/bank/a.rs", code)]).breaks(
             one_value_per_statement,
             [
-                ("akt/src/a.rs:2:", "one statement each"),
-                ("akt/src/a.rs:3:", "one statement each"),
-                ("akt/src/a.rs:5:", "one statement each"),
-                ("akt/src/a.rs:6:", "one statement each"),
+                ("tests/a.rs:2:", "one statement each"),
+                ("tests/a.rs:3:", "one statement each"),
+                ("tests/a.rs:5:", "one statement each"),
+                ("tests/a.rs:6:", "one statement each"),
             ],
         );
     }

@@ -10,7 +10,7 @@
 //! | `restrictions.rs` | `unsafe` only in listed files; no I/O in `proto` |
 //! | `modules.rs` | No file is outside the module tree |
 //! | `leftovers.rs` | No unfinished work, ignored tests or sleeping tests |
-//! | `bindings.rs` | No statement in the libraries binds unrelated values as a tuple |
+//! | `bindings.rs` | No statement binds unrelated values as a tuple |
 //! | `paths.rs` | No machine-specific paths or registries |
 //! | `codes.rs` | Every `AKT` code has a compile-fail test and an explanation |
 //! | `contracts.rs` | Contract lock files are complete |

@@ -51,7 +51,8 @@ pub(crate) type Rule = fn(&Workspace) -> Vec<Violation>;
 impl Workspace {
     /// Reads every text file under `root`, except build output and version control data.
     pub(crate) fn read(root: &Path) -> Self {
-        let (mut files, mut binaries) = (Vec::new(), Vec::new());
+        let mut files = Vec::new();
+        let mut binaries = Vec::new();
         let mut folders = vec![root.to_path_buf()];
         while let Some(folder) = folders.pop() {
             let entries = fs::read_dir(&folder).expect("the folder can be read");

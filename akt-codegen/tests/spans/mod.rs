@@ -78,7 +78,8 @@ impl Spans<'_> {
 
     /// `fn deposit: 7:12 deposit`
     fn line(&mut self, what: &str, span: Span) {
-        let (start, token) = (span.start(), span.source_text().unwrap_or_default());
+        let start = span.start();
+        let token = span.source_text().unwrap_or_default();
         let line = self.source.get(start.line - 1).copied().unwrap_or_default();
         let there: String = line.chars().skip(start.column).collect();
         let location = if !token.is_empty() && there.starts_with(&token) {

@@ -33,7 +33,8 @@ pub(crate) struct Error {
 impl fmt::Display for Error {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut lines = self.text.lines();
-        let (first, location) = (lines.next().unwrap_or_default(), self.location);
+        let first = lines.next().unwrap_or_default();
+        let location = self.location;
         writeln!(
             formatter,
             "{}:{} {} {first}",
@@ -240,7 +241,8 @@ fn without_one(tokens: &TokenStream) -> Vec<TokenStream> {
     let tokens: Vec<TokenTree> = tokens.clone().into_iter().collect();
     let mut all = Vec::new();
     for (index, token) in tokens.iter().enumerate() {
-        let (before, after) = (&tokens[..index], &tokens[index + 1..]);
+        let before = &tokens[..index];
+        let after = &tokens[index + 1..];
         let with = |middle: Option<TokenTree>| {
             before
                 .iter()

@@ -115,7 +115,8 @@ fn wait_for_three_voters(node: &Node, runtime: &Runtime) {
 #[test]
 fn cert_never_overwrites_and_protects_keys() {
     let dir = tempfile::tempdir().unwrap();
-    let (dir, url) = (dir.path(), String::new());
+    let dir = dir.path();
+    let url = String::new();
     let akt = Akt { dir, url };
     akt.expect("cert node one", 1, "akt cert ca");
     akt.expect("cert ca", 0, "ca.key");
@@ -146,7 +147,8 @@ fn cert_never_overwrites_and_protects_keys() {
 #[test]
 fn inspects_drains_and_recovers_a_cluster() {
     let dir = tempfile::tempdir().unwrap();
-    let (dir, url) = (dir.path(), String::new());
+    let dir = dir.path();
+    let url = String::new();
     let mut akt = Akt { dir, url };
     for words in [
         "cert ca",
@@ -257,7 +259,8 @@ impl akt::saga::Saga for Booking {
 #[test]
 fn lists_signals_and_controls_sagas() {
     let admin = Admin::builder().listen("127.0.0.1:0").token(TOKEN);
-    let (dir, runtime) = (tempfile::tempdir().unwrap(), Runtime::new().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let runtime = Runtime::new().unwrap();
     let node = Node::builder("shop")
         .read_env(false)
         .handle_signals(false)

@@ -31,7 +31,8 @@ pub fn start(per_side: usize) -> Vec<Port> {
             .map(|_| bind(([127, 0, 0, 1], 0).into()))
             .collect::<Vec<_>>()
     };
-    let (public, reserved) = (Arc::new(sockets()), sockets());
+    let public = Arc::new(sockets());
+    let reserved = sockets();
     let port = |(public, listen): (&UdpSocket, UdpSocket)| Port {
         listen: listen.local_addr().unwrap(),
         public: public.local_addr().unwrap(),
@@ -46,7 +47,8 @@ pub fn start(per_side: usize) -> Vec<Port> {
                 let _ = sockets[from].send_to(&packet, listen);
             }
         });
-        let (sockets, ports) = (Arc::clone(&public), ports.clone());
+        let sockets = Arc::clone(&public);
+        let ports = ports.clone();
         thread::spawn(move || {
             let mut packet = [0; MAX_PAYLOAD + 1];
             loop {

@@ -32,7 +32,9 @@ pub async fn measure(caller: impl Caller) {
 }
 
 async fn tells(caller: &impl Caller) -> f64 {
-    let (before, began, mut sent) = (caller.ask().await, Instant::now(), 0);
+    let before = caller.ask().await;
+    let began = Instant::now();
+    let mut sent = 0;
     while began.elapsed() < DURATION {
         caller.tell(256, 1024).await;
         sent += 256;

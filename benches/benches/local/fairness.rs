@@ -71,8 +71,10 @@ fn latencies(times: &[f64]) -> Figures {
 /// Asks an idle actor from an external thread. A runtime thread could run the actor inline and
 /// bypass the run queues.
 fn idle_actor(bench: &Bench) -> Results {
-    let (flooded, idle) = (flood(bench), bench.spawn(Flooded { seen: 7 }));
-    let (start, time) = (now(), bench.time);
+    let flooded = flood(bench);
+    let idle = bench.spawn(Flooded { seen: 7 });
+    let start = now();
+    let time = bench.time;
     let mut times = Vec::new();
     while start.elapsed() < time {
         let asked = now();

@@ -102,7 +102,8 @@ async fn things(system: &ActorSystem, count: u64, named: bool) -> Vec<ThingRef> 
 }
 
 fn actors(bench: &Bench, name: &str, named: bool) -> Results {
-    let (system, count) = (bench.system().clone(), count(bench));
+    let system = bench.system().clone();
+    let count = count(bench);
     // Exclude one-time initialization from the cost per actor.
     bench.spawn(Thing { handled: 0 });
     let before = resident_bytes();
@@ -123,7 +124,8 @@ fn named(bench: &Bench) -> Results {
 
 /// Queues 8-byte messages behind a waiting handler, drains them, and repeats.
 fn queued(bench: &Bench) -> Results {
-    let (thing, count) = (bench.spawn(Thing { handled: 0 }), count(bench));
+    let thing = bench.spawn(Thing { handled: 0 });
+    let count = count(bench);
     let mut results = Vec::new();
     for (round, name) in (1..).zip(["memory: queued message", "memory: the same, again"]) {
         let (open, until) = oneshot::channel();
@@ -144,7 +146,8 @@ fn handled(bench: &Bench, thing: ThingRef, count: u64) {
 }
 
 fn stashed(bench: &Bench) -> Results {
-    let (system, count) = (bench.system().clone(), count(bench));
+    let system = bench.system().clone();
+    let count = count(bench);
     let thing = bench.finish(async move {
         let thing = system.spawn(Thing { handled: 0 });
         thing.stash(count as usize).await.unwrap()
@@ -166,7 +169,8 @@ fn stashed(bench: &Bench) -> Results {
 
 /// Measures messages scheduled an hour ahead.
 fn timer(bench: &Bench) -> Results {
-    let (thing, count) = (bench.spawn(Thing { handled: 0 }), count(bench));
+    let thing = bench.spawn(Thing { handled: 0 });
+    let count = count(bench);
     let scheduler = bench.system().scheduler();
     let before = resident_bytes();
     let later = Duration::from_secs(3600);
@@ -183,7 +187,8 @@ fn timer(bench: &Bench) -> Results {
 
 /// Measures watches from existing actors on a single target.
 fn watcher(bench: &Bench) -> Results {
-    let (system, count) = (bench.system().clone(), count(bench));
+    let system = bench.system().clone();
+    let count = count(bench);
     let watched = bench.spawn(Thing { handled: 0 });
     bench.finish(async move {
         let things = things(&system, count, false).await;

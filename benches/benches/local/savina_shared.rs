@@ -105,7 +105,8 @@ fn chameneos(bench: &Bench) -> Results {
     let mut all = 0;
     let per_second = fill(bench.time, 1, |meetings| {
         let goal = DONE.now() + 1;
-        let (mall, going) = (mall.clone(), creatures.clone());
+        let mall = mall.clone();
+        let going = creatures.clone();
         let start = now();
         bench.task(async move {
             mall.open(meetings).tell().unwrap();
@@ -178,7 +179,8 @@ impl Table {
         if self.taken[seat] || self.taken[next] {
             who.refused().tell().unwrap();
         } else {
-            (self.taken[seat], self.taken[next]) = (true, true);
+            self.taken[seat] = true;
+            self.taken[next] = true;
             self.meals += 1;
             who.eat().tell().unwrap();
         }
@@ -188,7 +190,8 @@ impl Table {
     pub fn done(&mut self, seat: usize) {
         let next = (seat + 1) % self.taken.len();
         assert!(self.taken[seat] && self.taken[next]);
-        (self.taken[seat], self.taken[next]) = (false, false);
+        self.taken[seat] = false;
+        self.taken[next] = false;
     }
 
     #[handler]
@@ -290,7 +293,8 @@ impl Writer {
 
     fn request(&mut self, ctx: &Ctx<Self>) {
         self.lot = lot(self.lot);
-        let (word, me) = ((self.lot >> 33) % WORDS, ctx.this());
+        let word = (self.lot >> 33) % WORDS;
+        let me = ctx.this();
         if (self.lot >> 20).is_multiple_of(10) {
             self.dictionary.write(word, self.lot, me).tell().unwrap();
         } else {

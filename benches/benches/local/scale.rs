@@ -64,7 +64,8 @@ impl Member {
 
 fn run(bench: &Bench) -> Results {
     let town = Arc::<Town>::default();
-    let (system, shared) = (bench.system().clone(), Arc::clone(&town));
+    let system = bench.system().clone();
+    let shared = Arc::clone(&town);
     bench.finish(async move {
         let mut members = Vec::with_capacity(ACTORS as usize);
         for _ in 0..ACTORS {
@@ -77,7 +78,8 @@ fn run(bench: &Bench) -> Results {
         assert!(shared.members.set(members).is_ok());
     });
     let members = town.members.get().unwrap();
-    let (start, busy) = (now(), own_time());
+    let start = now();
+    let busy = own_time();
     for (token, member) in members.iter().take(TOKENS as usize).enumerate() {
         member.token(token as u64, 1).tell().unwrap();
     }

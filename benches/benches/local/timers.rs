@@ -63,7 +63,8 @@ impl Keeper {
 fn set_and_cancel(bench: &Bench) -> Results {
     let keeper = bench.spawn(Keeper { rung: 0 });
     let per_second = fill(bench.time, 1, |timers| {
-        let (keeper, scheduler) = (keeper.clone(), bench.system().scheduler());
+        let keeper = keeper.clone();
+        let scheduler = bench.system().scheduler();
         bench.finish(async move {
             let start = now();
             for _ in 0..timers {

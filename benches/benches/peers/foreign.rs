@@ -89,7 +89,8 @@ impl Program {
             }
         }
         let out = akt_benches::folder().map_err(|error| error.to_string())?;
-        let (out, here) = (out.display().to_string(), folder.display().to_string());
+        let out = out.display().to_string();
+        let here = folder.display().to_string();
         let command = |words: &[&str]| -> Vec<OsString> {
             let word = |word: &&str| word.replace("{out}", &out).replace("{here}", &here).into();
             words.iter().map(word).collect()

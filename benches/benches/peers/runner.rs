@@ -83,7 +83,8 @@ impl Plan {
     /// Returns the median over all rounds for each supported workload and framework.
     pub(crate) fn run(&mut self, workloads: &[&str], entrants: &[Entrant]) -> Vec<Row> {
         let mut rows = Vec::new();
-        let (begin, all) = (now(), u32::try_from(workloads.len()).unwrap_or(u32::MAX));
+        let begin = now();
+        let all = u32::try_from(workloads.len()).unwrap_or(u32::MAX);
         for (done, workload) in (1u32..).zip(workloads) {
             let start = now();
             let due = QUICK * done / all;
@@ -131,7 +132,8 @@ impl Plan {
             shortest = shortest.min(begin.elapsed());
             run
         });
-        (self.patience, self.shortest) = (patience, shortest);
+        self.patience = patience;
+        self.shortest = shortest;
         let (figures, disturbed) = run?;
         Ok(Figures {
             disturbed,

@@ -46,8 +46,10 @@ pub async fn serve(socket: UdpSocket, transport: quinn::TransportConfig) {
     tokio::spawn(async move {
         let connection = endpoint.accept().await.unwrap().await.unwrap();
         let (send, recv) = connection.accept_bi().await.unwrap();
-        let (mut send, mut recv) = (BufWriter::new(send), BufReader::with_capacity(BUFFER, recv));
-        let (mut message, mut count) = (vec![0; BUFFER], 0);
+        let mut send = BufWriter::new(send);
+        let mut recv = BufReader::with_capacity(BUFFER, recv);
+        let mut message = vec![0; BUFFER];
+        let mut count = 0;
         while let Ok(size) = recv.read_u32().await {
             if size == 0 {
                 send.write_u64(count).await.unwrap();
@@ -78,9 +80,10 @@ pub async fn call(socket: UdpSocket, transport: quinn::TransportConfig, server: 
         .await
         .unwrap();
     let (send, recv) = connection.open_bi().await.unwrap();
-    let (mut send, mut recv) = (BufWriter::with_capacity(BUFFER, send), BufReader::new(recv));
-    let ((queue, mut queued), (waiting, mut callers)) =
-        (mpsc::channel(1024), mpsc::unbounded_channel());
+    let mut send = BufWriter::with_capacity(BUFFER, send);
+    let mut recv = BufReader::new(recv);
+    let (queue, mut queued) = mpsc::channel(1024);
+    let (waiting, mut callers) = mpsc::unbounded_channel();
     let channel = Channel(queue);
     tokio::spawn(async move {
         let mut batch = Vec::new();

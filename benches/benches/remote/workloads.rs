@@ -25,7 +25,9 @@ pub async fn measure(caller: impl Caller) {
 
 /// Sends growing batches of up to 16 MiB, and waits for each one to be handled.
 async fn tells(caller: &impl Caller, size: usize) -> f64 {
-    let (before, began, mut sent) = (caller.ask().await, Instant::now(), 0);
+    let before = caller.ask().await;
+    let began = Instant::now();
+    let mut sent = 0;
     while began.elapsed() < DURATION {
         let count = u64::clamp(sent, 64, (16 << 20) / size as u64);
         caller.tell(count, size).await;
@@ -36,7 +38,8 @@ async fn tells(caller: &impl Caller, size: usize) -> f64 {
 }
 
 async fn asks(caller: &impl Caller, tasks: usize) -> f64 {
-    let (began, mut set) = (Instant::now(), tokio::task::JoinSet::new());
+    let began = Instant::now();
+    let mut set = tokio::task::JoinSet::new();
     for caller in vec![caller.clone(); tasks] {
         set.spawn(async move {
             let mut count = 0.0;

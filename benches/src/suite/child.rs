@@ -34,7 +34,8 @@ pub fn calm<T>(
         let Ok((run, others)) = once() else { break };
         *patience = patience.saturating_sub(start.elapsed());
         if others < least {
-            (best, least) = (run, others);
+            best = run;
+            least = others;
         }
     }
     Ok((best, least > DISTURBED))
@@ -49,7 +50,8 @@ pub fn measured<T: DeserializeOwned>(
     command: &mut Command,
     limit: Duration,
 ) -> Result<(T, f64), String> {
-    let (busy, start) = (Busy::now(), now());
+    let busy = Busy::now();
+    let start = now();
     let mut child = command
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
@@ -64,7 +66,8 @@ pub fn measured<T: DeserializeOwned>(
         .zip(Busy::now())
         .map(|(before, after)| before.others(after, passed, cores));
     let text = |reader: JoinHandle<String>| reader.join().unwrap_or_default();
-    let (printed, complaint) = (text(output.0), text(output.1));
+    let printed = text(output.0);
+    let complaint = text(output.1);
     if !ended? {
         let mut lines = complaint.lines().filter(|line| !line.trim().is_empty());
         // The panic message is on the second line.
@@ -119,7 +122,8 @@ mod tests {
 
     /// Returns the outcome and the number of attempts for the given noise levels.
     fn after(patience: Duration, shares: &[f64]) -> (usize, bool, usize) {
-        let (mut patience, mut runs) = (patience, 0);
+        let mut patience = patience;
+        let mut runs = 0;
         let result = calm(&mut patience, || {
             runs += 1;
             Ok((runs, shares[runs - 1]))

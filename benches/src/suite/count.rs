@@ -140,7 +140,8 @@ impl Branch {
 
     /// Returns the children of an inner actor.
     pub fn children(&self) -> impl Iterator<Item = Self> + Send + use<> {
-        let (first, each) = (self.first, self.leaves / BRANCHES);
+        let first = self.first;
+        let each = self.leaves / BRANCHES;
         (0..BRANCHES).map(move |child| Self::new(first + child * each, each))
     }
 

@@ -35,7 +35,8 @@ pub fn fill(time: Duration, unit: u64, mut run: impl FnMut(u64) -> Duration) -> 
 /// warmup.
 pub fn repeat(time: Duration, operations: u64, mut run: impl FnMut(u64) -> Duration) -> f64 {
     run(operations);
-    let (mut all, mut took) = (0, Duration::ZERO);
+    let mut all = 0;
+    let mut took = Duration::ZERO;
     while took < time {
         took += run(operations).max(Duration::from_nanos(1));
         all += operations;

@@ -46,9 +46,14 @@ fn machine_ticks(stat: &str) -> Option<u64> {
     let line = stat.lines().find_map(|line| line.strip_prefix("cpu "))?;
     let mut ticks = line.split_whitespace().map(str::parse::<u64>);
     let mut next = || ticks.next()?.ok();
-    let (user, nice, system) = (next()?, next()?, next()?);
-    let (_idle, _waiting) = (next()?, next()?);
-    let (hard, soft, stolen) = (next()?, next()?, next()?);
+    let user = next()?;
+    let nice = next()?;
+    let system = next()?;
+    let _idle = next()?;
+    let _waiting = next()?;
+    let hard = next()?;
+    let soft = next()?;
+    let stolen = next()?;
     Some(user + nice + system + hard + soft + stolen)
 }
 

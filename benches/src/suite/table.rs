@@ -78,7 +78,8 @@ pub fn page(rows: &[Row], workloads: &[&str], own: &str, columns: &[Column]) -> 
                 let is_best = !column.floor && best.is_some_and(|best| value >= best);
                 let bold = if is_best { "**" } else { "" };
                 let noisy = if row.disturbed { "~" } else { "" };
-                let (min, max) = (millions(row.min?), millions(row.max?));
+                let min = millions(row.min?);
+                let max = millions(row.max?);
                 Some(format!(
                     "{noisy}{bold}{}{bold} ({min}–{max})",
                     millions(value)

@@ -320,7 +320,8 @@ fn spawn<F: Framework>(f: &F, actors: u64) -> Vec<Vec<F::Counter>> {
     let goal = STARTED.now() + share * WORKERS as u64;
     let (sender, receiver) = channel();
     for lane in 0..WORKERS {
-        let (owned, sender) = (f.clone(), sender.clone());
+        let owned = f.clone();
+        let sender = sender.clone();
         f.task(lane, async move {
             let mut counters = Vec::with_capacity(share as usize);
             for _ in 0..share {

@@ -109,10 +109,8 @@ impl Harness {
             .stdout(Stdio::piped())
             .spawn()
             .unwrap();
-        let (lines, sender) = (
-            BufReader::new(child.stdout.take().unwrap()).lines(),
-            self.sender.clone(),
-        );
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let sender = self.sender.clone();
         thread::spawn(move || {
             let mut lines = lines.map_while(Result::ok).chain([EXITED.to_owned()]);
             lines.try_for_each(|line| sender.send((node, line)))

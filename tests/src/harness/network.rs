@@ -101,10 +101,8 @@ impl Network {
                     && !ports[node].blocked.contains(&from)
                     && random.below(100) >= ports[node].loss
                 {
-                    let (to, delay) = (
-                        ports[node].listen,
-                        sender.distance.abs_diff(ports[node].distance),
-                    );
+                    let to = ports[node].listen;
+                    let delay = sender.distance.abs_diff(ports[node].distance);
                     if delay.is_zero() {
                         // The receiver may be down.
                         let _ = sender.public.send_to(&packet[..length], to);

@@ -62,8 +62,8 @@ pub async fn run(server: Option<String>) {
     };
     if let Some((peer, address)) = server.as_ref().and_then(|server| server.split_once(' ')) {
         // A lookup asks only the peers that are already connected.
-        let (peer, address): (PeerId, Multiaddr) =
-            (peer.parse().unwrap(), address.parse().unwrap());
+        let peer: PeerId = peer.parse().unwrap();
+        let address: Multiaddr = address.parse().unwrap();
         swarm.add_peer_address(peer, address.clone());
         swarm.dial(address.with_p2p(peer).unwrap()).unwrap();
         loop {

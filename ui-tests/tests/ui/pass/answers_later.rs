@@ -82,7 +82,8 @@ impl<T: Clone + Into<u64> + Send + Sync + 'static> Ledger<T> {
         more: u64,
     ) -> impl Future<Output = u64> + Send + 'static {
         self.begun += 1;
-        let (kept, this) = (self.kept.clone(), ctx.this());
+        let kept = self.kept.clone();
+        let this = ctx.this();
         async move {
             // The actor keeps handling messages, so this ask does not deadlock.
             let begun = this.begun().await.unwrap_or(0);

@@ -125,7 +125,8 @@ fn works() {
         "`cfg` leaves one"
     );
 
-    let (locked, open) = (0b01, 0b10);
+    let locked = 0b01;
+    let open = 0b10;
     let of = |message: P| message.manner();
     let manner = of(P::Unlock {
         code: 1,

@@ -93,7 +93,8 @@ fn read_again<T: Wire + PartialEq + std::fmt::Debug>(value: &T) {
 #[akt::main]
 #[test]
 async fn works() -> Result<(), Box<dyn std::error::Error>> {
-    let (at, begun) = (SystemTime(5), std::time::SystemTime::now());
+    let at = SystemTime(5);
+    let begun = std::time::SystemTime::now();
     read_again(&Round {
         at,
         ended: Some(at),
