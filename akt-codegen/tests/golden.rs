@@ -52,7 +52,7 @@ fn expansions_match() {
 
 /// Checks the spans that go-to-definition relies on.
 #[test]
-fn references_stand_at_the_tokens_of_the_user() {
+fn references_have_user_token_spans() {
     let mut seen = 0;
     let mut wrong = Vec::new();
     for case in cases() {

@@ -273,7 +273,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn rows_come_in_order_and_the_first_bad_one_ends_them() {
+    fn rows_are_ordered_and_stop_at_first_error() {
         let later = row_with("minute", "16");
         let bad = row_with("origin", "?");
         let flights = flights_of(&[ROW, ROW, &later, &bad, ROW], None).unwrap();
@@ -322,7 +322,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_missing_file_is_named_with_what_to_do() {
+    fn missing_file_error_suggests_a_fix() {
         let shown = Flights::open(Path::new("no/such/file"), None)
             .unwrap_err()
             .to_string();

@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_that_cannot_be_written_is_refused_at_once() {
+    fn unwritable_path_is_rejected_immediately() {
         let scratch = Scratch::new("refused");
         for path in [
             scratch.0.clone(),

@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_holds_as_many_flights_as_the_rate_says() {
+    fn flights_per_second_match_rate() {
         let rate = |rate| NonZeroU32::new(rate).unwrap();
         assert_eq!(due(0, rate(4)), Duration::ZERO);
         assert_eq!(due(1, rate(4)), Duration::from_millis(250));
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_those_that_are_too_early_rest() {
+    async fn only_early_flights_wait() {
         let mut pace = Pace::begin(NonZeroU32::MIN);
         assert!(pace.rest().is_none());
         assert!(pace.rest().is_some(), "the second one is due in a second");

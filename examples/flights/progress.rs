@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_drawn_ten_times_a_second_and_cleared() {
+    fn bar_is_drawn_ten_times_per_second_and_cleared() {
         let screen = Screen::default();
         let mut progress = Progress::new(Some(Box::new(screen.clone())), 1000);
         for millis in 0..1000 {
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn it_shows_share_date_count_and_rate() {
+    fn bar_shows_share_date_count_and_rate() {
         let shown = line(
             168_388,
             336_776,
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_terminal_ends_it() {
+    fn closed_terminal_stops_progress_bar() {
         let screen = Screen {
             closed: true,
             ..Screen::default()

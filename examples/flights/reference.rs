@@ -208,7 +208,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn the_first_error_ends_it() {
+    fn first_error_stops_counting() {
         let bad = crate::row::tests::row_with("distance", "far");
         let flights = data::tests::flights_of(&[crate::row::tests::ROW, &bad], None).unwrap();
         assert!(matches!(

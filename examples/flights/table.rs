@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_align_and_long_texts_are_shortened() {
+    fn columns_align_and_long_strings_are_shortened() {
         let mut table = example();
         table.sums(["all".to_owned(), "1,007".to_owned()]);
         let lines = written(&table, Style::new(false));

@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_results_have_none() {
+    fn equal_results_have_no_differences() {
         assert!(differences(&totals(), &totals()).is_empty());
         assert_eq!(differences(&totals(), &totals()).to_string(), "");
     }
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_are_listed() {
+    fn only_first_differences_are_listed() {
         let expected = totals();
         let mut found = expected.clone();
         for tally in found.aircraft.values_mut() {

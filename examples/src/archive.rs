@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn packed_lines_come_back() {
+    fn packed_lines_round_trip() {
         let packed = pack(b"a,b\n1,2\n3,4\n", 3).unwrap();
         assert_eq!(Archive::from_bytes(packed.clone()).unwrap().rows(), 2);
         assert_eq!(read(packed).unwrap(), ["a,b", "1,2", "3,4"]);
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_promise_is_noticed_at_the_end() {
+    fn wrong_declared_size_is_detected_at_end() {
         let packed = pack(b"a\n1\n2\n", 3).unwrap();
         for place in [24, 32] {
             let mut body = packed.clone();

@@ -41,7 +41,7 @@ impl Door {
 }
 
 #[test]
-fn a_handler_is_there_in_its_states_only() {
+fn handler_is_available_only_in_its_states() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let letters = system.dead_letters(16);
@@ -114,7 +114,7 @@ impl Ward {
 }
 
 #[test]
-fn urgent_messages_come_first_and_equals_in_their_order() {
+fn highest_priority_comes_first_and_ties_keep_order() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
         let log = Log::default();
@@ -197,7 +197,7 @@ impl Desk {
 }
 
 #[test]
-fn a_reply_may_be_kept_handed_on_and_dropped() {
+fn reply_can_be_kept_forwarded_or_dropped() {
     on_every_runtime(|system| async move {
         let desk = system.spawn(Desk::default()).await.unwrap();
         let other = system.spawn(Desk::default()).await.unwrap();

@@ -108,7 +108,7 @@ fn reply_from_before_restart_is_discarded() {
 }
 
 #[test]
-fn a_request_ends_at_the_deadline_that_it_inherits() {
+fn request_times_out_at_inherited_deadline() {
     in_virtual_time(|system| async move {
         let (actor, _latch, log) = caller(&system).await;
         let context = MessageContext::new().within(3 * SECOND);
@@ -211,7 +211,7 @@ fn a_bound_is_exact_while_messages_wait_for_an_exclusive_request() {
 }
 
 #[test]
-fn messages_that_wait_inside_count_as_waiting() {
+fn deferred_messages_count_as_queued() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = caller(&system).await;
         let waiting = || actor.stats().unwrap().mailbox;
@@ -472,7 +472,7 @@ impl Ticker {
 }
 
 #[test]
-fn ticks_that_are_made_up_for_end_with_their_timer() {
+fn catch_up_ticks_are_canceled_with_their_timer() {
     in_virtual_time(|system| async move {
         for how in 0..4 {
             let latch = Latch::default();
@@ -500,7 +500,7 @@ fn ticks_that_are_made_up_for_end_with_their_timer() {
 }
 
 #[test]
-fn an_interval_may_be_longer_than_every_clock() {
+fn overflowing_interval_is_accepted() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let own = log.clone();

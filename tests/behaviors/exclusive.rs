@@ -93,7 +93,7 @@ fn priority(stable: bool) -> MailboxKind {
 }
 
 #[test]
-fn urgent_messages_come_first_behind_an_exclusive_request() {
+fn priority_applies_behind_exclusive_request() {
     in_virtual_time(|system| async move {
         for stable in [true, false] {
             let begun = begun(&system, priority(stable)).await;
@@ -117,7 +117,7 @@ fn urgent_messages_come_first_behind_an_exclusive_request() {
 }
 
 #[test]
-fn each_sender_has_its_turn_behind_an_exclusive_request() {
+fn sender_fairness_applies_behind_exclusive_request() {
     in_virtual_time(|system| async move {
         let begun = begun(&system, MailboxKind::Fair { capacity: None }).await;
         let ward = &begun.ward;
@@ -141,7 +141,7 @@ fn each_sender_has_its_turn_behind_an_exclusive_request() {
 }
 
 #[test]
-fn urgent_messages_come_first_when_a_restart_ends_the_exclusive_request() {
+fn priority_applies_when_restart_ends_exclusive_request() {
     in_virtual_time(|system| async move {
         let begun = begun(&system, priority(true)).await;
         let ward = &begun.ward;

@@ -70,7 +70,7 @@ async fn busy(system: &ActorSystem, mailbox: MailboxKind) -> (BusyRef, Latch, Lo
 }
 
 #[test]
-fn pipes_beyond_the_limit_are_not_run_and_say_so() {
+fn pipes_beyond_limit_are_rejected() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = busy(&system, MailboxKind::Unbounded).await;
         soon(actor.pipes(5)).await.unwrap();

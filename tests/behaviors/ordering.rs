@@ -141,7 +141,7 @@ fn terminated_follows_messages_behind_in_flight_limit() {
 const MESSAGES: u32 = 1_000;
 
 #[test]
-fn messages_that_wait_at_the_limit_are_not_overtaken_by_newer_ones() {
+fn messages_waiting_at_limit_are_not_overtaken() {
     on_every_runtime(|system| async move {
         let (patient, latch, log) = patient(&system).await;
         latch.open(usize::try_from(MESSAGES).unwrap());

@@ -188,7 +188,7 @@ fn unstash_keeps_order_and_precedes_newer_messages() {
 }
 
 #[test]
-fn a_full_stash_gives_the_message_back() {
+fn full_stash_returns_message() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let notes = system.spawn(notes(&log)).stash(2).await.unwrap();
@@ -246,7 +246,7 @@ fn timer_fires_once_at_deadline() {
 }
 
 #[test]
-fn a_cancelled_timer_is_not_heard_even_if_it_had_rung() {
+fn canceled_timer_is_not_delivered_after_firing() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let notes = system.spawn(notes(&log)).await.unwrap();
@@ -315,7 +315,7 @@ fn a_callback_may_cancel_its_own_timer() {
 }
 
 #[test]
-fn timers_end_with_their_actor_and_with_its_restart() {
+fn timers_are_canceled_on_stop_and_restart() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let factory = {
@@ -374,7 +374,7 @@ fn piped_result_arrives_while_actor_continues() {
 }
 
 #[test]
-fn a_pipe_ends_at_its_limit_and_its_future_is_dropped() {
+fn pipe_timeout_drops_its_future() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let notes = system.spawn(notes(&log)).await.unwrap();
@@ -402,7 +402,7 @@ fn a_panic_of_a_piped_future_is_an_outcome() {
 }
 
 #[test]
-fn a_cancelled_pipe_is_not_heard_and_its_future_is_dropped() {
+fn canceled_pipe_drops_its_future_without_result() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let notes = system.spawn(notes(&log)).await.unwrap();
@@ -416,7 +416,7 @@ fn a_cancelled_pipe_is_not_heard_and_its_future_is_dropped() {
 }
 
 #[test]
-fn pipes_end_with_their_actor_and_its_restart() {
+fn pipes_are_canceled_on_stop_and_restart() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let factory = {

@@ -187,7 +187,7 @@ fn requests_wait_for_capacity_and_are_bounded() {
 }
 
 #[test]
-fn a_request_ends_at_its_limit() {
+fn request_times_out() {
     in_virtual_time(|system| async move {
         let (actor, latch, log) = open(&system).await;
         soon(actor.request_within(Duration::from_secs(2)))
@@ -202,7 +202,7 @@ fn a_request_ends_at_its_limit() {
 }
 
 #[test]
-fn a_cancelled_request_is_not_heard_and_lets_others_go_on() {
+fn canceled_request_skips_callback_and_unblocks_others() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = open(&system).await;
         assert_eq!(soon(actor.request_and_cancel()).await, Ok((true, false)));
@@ -247,7 +247,7 @@ fn other_messages_wait_for_an_exclusive_request_in_their_order() {
 }
 
 #[test]
-fn actors_that_request_of_each_other_do_not_wait_for_ever() {
+fn mutual_requests_do_not_hang() {
     on_every_runtime(|system| async move {
         let (one, _, first) = open(&system).await;
         let (two, _, second) = open(&system).await;
@@ -265,7 +265,7 @@ fn actors_that_request_of_each_other_do_not_wait_for_ever() {
 }
 
 #[test]
-fn a_panic_of_a_callback_is_one_of_its_actor() {
+fn callback_panic_fails_its_actor() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = open(&system).await;
         soon(actor.panic_later()).await.unwrap();

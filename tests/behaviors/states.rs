@@ -47,7 +47,7 @@ impl Editor {
 }
 
 #[test]
-fn states_are_left_in_the_reverse_order_and_the_first_one_stays() {
+fn states_pop_in_reverse_order_and_initial_state_remains() {
     on_every_runtime(|system| async move {
         let editor = system.spawn(Editor::default()).await.unwrap();
         for writing in [true, false] {
@@ -94,7 +94,7 @@ fn stash_overflow_is_a_dead_letter_and_fails_the_ask() {
 }
 
 #[test]
-fn a_restart_begins_in_the_first_state_with_nothing_stacked() {
+fn restart_resets_state_stack() {
     on_every_runtime(|system| async move {
         let editor = system.spawn_with(Editor::default).await.unwrap();
         assert_eq!(soon(editor.become_stacked(true)).await, Ok(true));

@@ -282,7 +282,7 @@ fn a_joining_node_takes_its_share() {
 }
 
 #[test]
-fn grains_of_a_killed_node_come_back_elsewhere() {
+fn grains_of_killed_node_are_reactivated_elsewhere() {
     let start = |name, seeds: &[_]| {
         let suspect = Duration::from_millis(700);
         let down = Duration::from_millis(1400);

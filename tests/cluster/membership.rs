@@ -86,7 +86,7 @@ fn a_killed_node_is_noticed() {
 }
 
 #[test]
-fn a_node_that_is_started_again_joins_as_another() {
+fn restarted_node_joins_as_new_incarnation() {
     let [first, second, third] = three(no_kinds);
     let old = third.remote.node();
     third.run(third.cluster.leave());
@@ -152,7 +152,7 @@ fn a_node_that_joins_after_it_should_have_left_leaves_again() {
 }
 
 #[tokio::test]
-async fn a_node_whose_seeds_are_silent_says_so() {
+async fn unresponsive_seeds_are_reported() {
     let system = ActorSystem::new("lonely").unwrap();
     let remote = remoting(&system).await;
     // Bind and release a port to get one with no listener.

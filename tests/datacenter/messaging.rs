@@ -210,7 +210,7 @@ async fn learned_members_outlast_the_endpoint_and_an_outage() {
 }
 
 #[tokio::test]
-async fn member_without_a_datacenter_does_not_take_a_foreign_grain_for_its_own() {
+async fn member_without_datacenter_does_not_host_foreign_grain() {
     let plane = plane();
     let node = |local| bare(config(local, &plane).trust(["eu", "us"]));
     let (eu, _us) = pair(node("eu"), node("us").grain::<Counter>()).await;

@@ -49,7 +49,7 @@ async fn linked(nodes: &[Node], members: usize) {
 }
 
 #[tokio::test]
-async fn topic_crosses_once_in_order_and_is_buffered_up_to_a_limit() {
+async fn topic_crosses_once_in_order_with_bounded_buffer() {
     let network = Network::default();
     let nodes = four(&network).await;
     let mut services = Vec::new();

@@ -53,7 +53,7 @@ fn large_message_is_chunked_between_small_messages() {
 }
 
 #[test]
-fn how_large_a_message_may_be_can_be_set() {
+fn maximum_message_size_is_configurable() {
     in_virtual_time(|system| async move {
         const MIB: usize = 1024 * 1024;
         let (notes, mut noted) = mpsc::unbounded_channel();
@@ -80,7 +80,7 @@ fn how_large_a_message_may_be_can_be_set() {
 
 /// A new incarnation starts while chunks of the previous one are in transit.
 #[test]
-fn a_stored_message_arrives_also_when_the_next_run_cuts_it_otherwise() {
+fn stored_message_arrives_after_chunk_size_changes() {
     for (yields, size) in [(0, None), (2, None), (0, Some(1024)), (2, Some(1024))] {
         in_virtual_time(|system| async move {
             let (notes, mut noted) = mpsc::unbounded_channel();
@@ -131,7 +131,7 @@ fn one_consumer_takes_messages_of_several_types() {
 }
 
 #[test]
-fn a_message_that_is_too_large_for_chunks_is_given_back() {
+fn message_too_large_to_chunk_is_returned() {
     in_virtual_time(|system| async move {
         let plan = Plan::new();
         let depot = depot(&system, &plan).await;

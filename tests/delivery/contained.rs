@@ -84,7 +84,7 @@ fn range(duds: usize, errors: &Count) -> Range {
 }
 
 #[test]
-fn messages_and_errors_that_panic_wherever_they_are_dropped_end_no_delivery() {
+fn panics_in_message_and_error_drops_keep_delivery_running() {
     on_every_runtime(|system| async move {
         let shells = Count::new();
         let errors = Count::new();
@@ -105,7 +105,7 @@ fn messages_and_errors_that_panic_wherever_they_are_dropped_end_no_delivery() {
 }
 
 #[test]
-fn errors_that_panic_wherever_they_are_dropped_end_no_worker() {
+fn panics_in_error_drops_keep_workers_running() {
     on_every_runtime(|system| async move {
         let shells = Count::new();
         let errors = Count::new();
@@ -150,7 +150,7 @@ impl Drop for Mine {
 }
 
 #[test]
-fn a_store_that_panics_beside_messages_that_do_ends_its_delivery_alone() {
+fn store_and_message_panics_stop_only_their_delivery() {
     in_virtual_time(|system| async move {
         let shells = Count::new();
         let stores = Count::new();

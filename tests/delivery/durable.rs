@@ -150,7 +150,7 @@ fn a_shutdown_waits_until_confirmations_are_written() {
 }
 
 #[test]
-fn runs_of_a_nameless_producer_are_known_by_their_queue() {
+fn unnamed_producer_incarnations_are_identified_by_queue() {
     in_virtual_time(|system| async move {
         let plan = Plan::new();
         let depot = depot(&system, &plan).await;
@@ -343,7 +343,7 @@ fn a_store_that_keeps_failing_ends_the_delivery() {
 }
 
 #[test]
-fn a_store_that_panics_ends_its_delivery_alone() {
+fn store_panic_stops_only_its_delivery() {
     in_virtual_time(|system| async move {
         let plan = Plan::new();
         let depot = depot(&system, &plan).await;
@@ -435,7 +435,7 @@ fn unstorable_message_is_returned_without_blocking_others() {
 }
 
 #[test]
-fn a_message_that_was_given_up_is_not_stored_any_more() {
+fn abandoned_message_is_removed_from_store() {
     in_virtual_time(|system| async move {
         let plan = Plan::failing(1, usize::MAX, true);
         let depot = depot(&system, &plan).await;

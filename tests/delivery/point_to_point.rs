@@ -106,7 +106,7 @@ fn poison_message_goes_to_hook_and_delivery_continues() {
 }
 
 #[test]
-fn a_hook_that_panics_ends_nothing() {
+fn hook_panic_is_contained() {
     in_virtual_time(|system| async move {
         let plan = Plan::failing(1, usize::MAX, false);
         let depot = depot(&system, &plan).await;
@@ -122,7 +122,7 @@ fn a_hook_that_panics_ends_nothing() {
 }
 
 #[test]
-fn a_slow_consumer_holds_its_producer_back() {
+fn slow_consumer_applies_backpressure() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let plan = Plan::waiting(&latch);
@@ -150,7 +150,7 @@ fn a_slow_consumer_holds_its_producer_back() {
 }
 
 #[test]
-fn the_mailbox_holds_as_many_as_are_in_flight() {
+fn mailbox_holds_only_in_flight_messages() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let plan = Plan::waiting(&latch);
@@ -183,7 +183,7 @@ fn the_mailbox_holds_as_many_as_are_in_flight() {
 }
 
 #[test]
-fn a_consumer_that_stops_ends_the_delivery_and_gives_messages_back() {
+fn stopped_consumer_ends_delivery_and_returns_messages() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
         let depot = depot(&system, &Plan::waiting(&latch)).await;
@@ -205,7 +205,7 @@ fn a_consumer_that_stops_ends_the_delivery_and_gives_messages_back() {
 }
 
 #[test]
-fn a_later_run_of_the_same_name_fences_the_earlier_one() {
+fn new_incarnation_fences_earlier_one() {
     in_virtual_time(|system| async move {
         let plan = Plan::new();
         let depot = depot(&system, &plan).await;
@@ -257,7 +257,7 @@ fn accepted_messages_are_delivered_after_last_handle_drops() {
 }
 
 #[test]
-fn stopping_says_how_many_are_not_confirmed() {
+fn stop_reports_unconfirmed_count() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let depot = depot(&system, &Plan::waiting(&latch)).await;
@@ -290,7 +290,7 @@ fn a_delivery_of_a_runtime_that_has_ended_does_not_start() {
 }
 
 #[test]
-fn a_message_that_can_never_be_taken_is_given_up_as_well() {
+fn message_that_is_never_accepted_is_abandoned() {
     in_virtual_time(|system| async move {
         let depots = Router::<Depot, _>::group(&system).broadcast().build();
         depots.add(&depot(&system, &Plan::new()).await).unwrap();
@@ -306,7 +306,7 @@ fn a_message_that_can_never_be_taken_is_given_up_as_well() {
 }
 
 #[test]
-fn a_message_that_panics_when_it_is_dropped_ends_its_delivery_alone() {
+fn panic_in_message_drop_stops_only_its_delivery() {
     on_every_runtime(|system| async move {
         let bin = system.spawn(Bin).await.unwrap();
         let bombs = Delivery::to(&bin).start(&system).await.unwrap();
@@ -450,7 +450,7 @@ fn many_senders_share_one_window() {
 }
 
 #[test]
-fn a_retry_waits_as_long_as_it_is_set_to() {
+fn retry_uses_configured_delay() {
     in_virtual_time(|system| async move {
         let plan = Plan::failing(1, 1, false);
         let depot = depot(&system, &plan).await;

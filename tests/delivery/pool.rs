@@ -127,7 +127,7 @@ fn a_busy_worker_that_is_added_again_gets_no_more_jobs() {
 }
 
 #[test]
-fn a_job_that_always_fails_is_given_up_after_trying_all_workers() {
+fn failing_job_is_abandoned_after_trying_all_workers() {
     in_virtual_time(|system| async move {
         let plans = [
             Plan::failing(1, usize::MAX, false),
@@ -159,7 +159,7 @@ fn a_job_that_always_fails_is_given_up_after_trying_all_workers() {
 }
 
 #[test]
-fn jobs_that_were_not_done_are_there_for_the_next_pool() {
+fn unfinished_jobs_pass_to_next_pool() {
     in_virtual_time(|system| async move {
         let queue = MemoryQueue::new();
         let start = || {

@@ -70,7 +70,7 @@ fn a_delivery_whose_runtime_has_ended_did_not_panic() {
 
 /// A task that never sleeps would keep virtual time from advancing, and this test would time out.
 #[test]
-fn an_idle_producer_sleeps_however_long_it_is_idle() {
+fn idle_producer_never_wakes() {
     let (done, is_done) = channel();
     thread(move || {
         virtual_time().block_on(async {

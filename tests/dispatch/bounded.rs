@@ -56,7 +56,7 @@ fn numbers(log: &Log) -> Vec<u64> {
 }
 
 #[test]
-fn a_tell_to_a_full_mailbox_gives_the_message_back() {
+fn tell_to_full_mailbox_returns_message() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = narrow();
         let actor = system.spawn(actor).await.unwrap();
@@ -202,7 +202,7 @@ fn signals_need_no_capacity() {
 }
 
 #[test]
-fn a_mailbox_for_one_serves_many() {
+fn mailbox_of_capacity_one_serves_many_senders() {
     on_every_runtime(|system| async move {
         let messages: u64 = if cfg!(akt_sanitize) { 50 } else { 300 };
         let (actor, _, log) = narrow();

@@ -189,7 +189,7 @@ fn timers_fire_while_actors_are_flooded() {
 }
 
 #[test]
-fn a_long_queue_does_not_delay_a_short_one_until_its_end() {
+fn long_queue_does_not_starve_short_one() {
     one_thread().block_on(async {
         const FLOOD: u64 = 200_000;
         let system = ActorSystem::new("fair").unwrap();
@@ -209,7 +209,7 @@ fn a_long_queue_does_not_delay_a_short_one_until_its_end() {
 }
 
 #[test]
-fn a_computing_handler_holds_up_one_worker_only() {
+fn computing_handler_blocks_only_one_worker() {
     threads(2).block_on(async {
         let system = ActorSystem::new("busy").unwrap();
         let go = Arc::new(AtomicBool::new(false));
@@ -252,7 +252,7 @@ impl Slow {
 }
 
 #[test]
-fn a_worker_with_more_than_it_can_do_wakes_one_that_sleeps() {
+fn overloaded_worker_wakes_parked_worker() {
     threads(2).block_on(async {
         let system = ActorSystem::new("pair").unwrap();
         let now = Arc::default();
@@ -425,7 +425,7 @@ fn runtime_shutdown_terminates_actors_and_fails_outside_asks() {
 }
 
 #[test]
-fn a_runtime_may_go_while_others_send_and_spawn() {
+fn runtime_shutdown_races_sends_and_spawns() {
     let rounds = if cfg!(akt_sanitize) { 5 } else { 40 };
     for round in 0..rounds {
         let runtime = threads(1 + round % 2);
@@ -465,7 +465,7 @@ fn a_runtime_may_go_while_others_send_and_spawn() {
 }
 
 #[test]
-fn a_tree_may_be_as_deep_as_it_likes() {
+fn deep_actor_tree_is_supported() {
     let depth = if cfg!(akt_sanitize) { 2_000 } else { 30_000 };
     for runtime in [one_thread(), threads(2)] {
         runtime.block_on(async {
@@ -501,7 +501,7 @@ fn a_parent_may_have_very_many_children() {
 }
 
 #[test]
-fn a_future_that_wakes_itself_gives_the_thread_back() {
+fn self_waking_future_yields_thread() {
     let (done, ended) = std::sync::mpsc::channel();
     // Use a separate thread, because a timeout cannot fire on a thread that never yields.
     let polling = move || {

@@ -198,7 +198,7 @@ fn timers_fire_while_handler_blocks_driver_thread() {
 }
 
 #[test]
-fn when_all_workers_are_kept_others_go_on() {
+fn actors_run_while_all_workers_are_blocked() {
     threads(2).block_on(async {
         let system = ActorSystem::new("kept").unwrap();
         let flag = Arc::new(AtomicBool::new(false));
@@ -238,7 +238,7 @@ async fn usual(member: &MemberRef, asks: usize) -> Duration {
 }
 
 #[test]
-fn beside_a_flooded_actor_others_answer_within_a_millisecond() {
+fn flooded_actor_keeps_other_replies_under_a_millisecond() {
     // Sanitizers slow everything down.
     let limit = Duration::from_millis(if cfg!(akt_sanitize) { 100 } else { 1 });
     threads(2).block_on(async {

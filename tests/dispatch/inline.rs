@@ -511,7 +511,7 @@ fn handler_blocking_on_ask_does_not_block_callee() {
 }
 
 #[test]
-fn handlers_have_the_runtime_of_their_system_wherever_they_are_asked() {
+fn inline_handlers_use_runtime_of_their_system() {
     threads(2).block_on(async {
         let own = tokio::runtime::Handle::current().id();
         let system = ActorSystem::new("runtime").unwrap();

@@ -281,7 +281,7 @@ fn signals_use_no_capacity_in_any_mailbox() {
 }
 
 #[test]
-fn mailboxes_with_a_lock_end_like_others() {
+fn locking_mailboxes_terminate_like_others() {
     on_every_runtime(|system| async move {
         for kind in [
             MailboxKind::Fair { capacity: None },

@@ -87,7 +87,7 @@ async fn parent(system: &ActorSystem) -> (ParentRef, Arc<AtomicUsize>, Arc<Atomi
 }
 
 #[test]
-fn births_without_end_keep_no_newborn_waiting() {
+fn endless_spawn_chain_does_not_starve_new_actors() {
     threads(2).block_on(async {
         let system = ActorSystem::builder("chain").workers(1).start().unwrap();
         let (parent, started, over) = parent(&system).await;

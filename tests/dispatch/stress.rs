@@ -291,7 +291,7 @@ async fn system_is_empty(system: &ActorSystem) {
 }
 
 #[test]
-fn a_storm_leaves_nothing_behind() {
+fn stress_run_leaks_nothing() {
     quiet_planned_panics();
     let steps = if cfg!(akt_sanitize) { 150 } else { 1500 };
     on_every_runtime(|system| async move {

@@ -138,7 +138,7 @@ fn a_named_dispatcher_runs_its_actors_on_its_own_threads() {
 }
 
 #[test]
-fn blocked_threads_of_one_dispatcher_keep_no_other_waiting() {
+fn blocked_dispatcher_does_not_block_others() {
     let test = async |system: ActorSystem| {
         let gate = Gate::default();
         let io = system.spawn(worker().0).dispatcher("io").await.unwrap();
@@ -156,7 +156,7 @@ fn blocked_threads_of_one_dispatcher_keep_no_other_waiting() {
 }
 
 #[test]
-fn a_pinned_actor_has_a_thread_for_itself_which_ends_with_it() {
+fn pinned_actor_owns_thread_until_termination() {
     let test = async |system: ActorSystem| {
         let pinned = system.spawn(worker().0).pinned().await.unwrap();
         let first = soon(pinned.same_thread()).await.unwrap();
@@ -182,7 +182,7 @@ fn a_pinned_actor_has_a_thread_for_itself_which_ends_with_it() {
 }
 
 #[test]
-fn a_blocking_handler_keeps_no_worker_and_the_order_of_its_actor() {
+fn blocking_handler_frees_worker_and_keeps_message_order() {
     let test = async |system: ActorSystem| {
         let (worker_, log) = worker();
         let blocker = system.spawn(worker_).await.unwrap();
@@ -230,7 +230,7 @@ fn an_actor_in_a_blocking_handler_can_be_stopped() {
 }
 
 #[test]
-fn the_watchdog_tells_once_which_handler_blocks() {
+fn watchdog_reports_blocking_handler_once() {
     let limit = Duration::from_millis(50);
     let test = async |system: ActorSystem| {
         let events = system.events();
@@ -255,7 +255,7 @@ fn the_watchdog_tells_once_which_handler_blocks() {
 }
 
 #[test]
-fn slow_handlers_of_one_actor_leave_others_their_turn() {
+fn slow_handlers_do_not_starve_other_actors() {
     let test = async |system: ActorSystem| {
         let flooded = system.spawn(worker().0).await.unwrap();
         let other = system.spawn(worker().0).await.unwrap();
@@ -322,7 +322,7 @@ async fn most_in_a_row(busy: &[BusyRef], handled: &AtomicU32, each: u32, time: D
 }
 
 #[test]
-fn slow_handlers_leave_other_tasks_their_turn_from_the_first_slice_on() {
+fn slow_handlers_yield_to_tasks_from_first_slice() {
     one_thread().block_on(soon(async {
         let system = ActorSystem::new("test").unwrap();
         let handled = Arc::new(AtomicU32::new(0));
@@ -362,7 +362,7 @@ fn a_turn_may_be_as_short_as_one_message() {
 }
 
 #[test]
-fn a_blocking_handler_that_never_got_its_thread_ends_with_the_runtime() {
+fn queued_blocking_handler_is_dropped_on_runtime_shutdown() {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .max_blocking_threads(1)

@@ -136,7 +136,7 @@ async fn reads(reader: &ReaderRef) -> TestResult {
 }
 
 #[tokio::test]
-async fn handlers_borrow_from_messages_of_the_process() -> TestResult {
+async fn handlers_borrow_from_local_messages() -> TestResult {
     let system = ActorSystem::new("test")?;
     reads(&system.spawn(Reader::default()).await?).await
 }
@@ -179,7 +179,7 @@ async fn a_view_that_cannot_be_written_fails_its_ask() -> TestResult {
 
 /// Calls accept anything that coerces to `&str` or `&[u8]` in a function call.
 #[tokio::test]
-async fn callers_lend_whatever_holds_a_text_or_bytes() -> TestResult {
+async fn borrowed_arguments_accept_any_string_or_bytes() -> TestResult {
     let system = ActorSystem::new("test")?;
     let reader = system.spawn(Reader::default()).await?;
     for name in &["Ada", "Bob"] {
@@ -207,7 +207,7 @@ fn a_handler_is_an_ordinary_method() {
 }
 
 #[test]
-fn arguments_are_shown_but_for_those_that_are_redacted() {
+fn arguments_are_shown_unless_redacted() {
     use akt::testkit;
 
     testkit::run(async |kit| {

@@ -55,7 +55,7 @@ impl Drop for Scratch {
 /// The environment variable that passes the lock file's path to a child process.
 const FILE: &str = "AKT_TESTS_LOCK_FILE";
 
-/// [`a_lock_is_written_when_it_is_asked_for`] also runs this in a child process.
+/// [`lock_is_written_on_request`] also runs this in a child process.
 #[test]
 fn a_lock_agrees_with_itself() -> TestResult {
     if let Some(file) = env::var_os(FILE) {
@@ -69,7 +69,7 @@ fn a_lock_agrees_with_itself() -> TestResult {
 }
 
 #[test]
-fn a_lock_is_written_when_it_is_asked_for() -> TestResult {
+fn lock_is_written_on_request() -> TestResult {
     let file = Scratch::new("written");
     let check = |value: &str| {
         let mut test = Command::new(env::current_exe()?);

@@ -55,7 +55,7 @@ fn compiled(wanted: Option<&str>) -> String {
 }
 
 #[test]
-fn the_code_of_one_type_is_printed_when_it_is_asked_for() {
+fn requested_type_expansion_is_printed() {
     let printed = compiled(Some("Transfer"));
     let mut lines = printed
         .lines()
@@ -80,7 +80,7 @@ fn nothing_is_printed_unasked() {
 
 /// Cargo rebuilds a crate when an environment variable that it read has changed.
 #[test]
-fn crates_of_users_are_built_anew_for_it_and_akt_is_not() {
+fn dump_variable_rebuilds_user_crates_but_not_akt() {
     for (crate_name, asks) in [("bank", true), ("akt", false)] {
         let program = format!("dump_in_{crate_name}");
         let mut rustc = compiler(&program);

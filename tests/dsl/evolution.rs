@@ -147,7 +147,7 @@ fn old_order() -> first::Order {
 }
 
 #[tokio::test]
-async fn the_next_version_serves_the_one_before() -> TestResult {
+async fn new_version_serves_previous_version() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let shop = there

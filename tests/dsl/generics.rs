@@ -136,7 +136,7 @@ async fn grains_of_several_types_live_side_by_side() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_default_knows_the_actor_and_its_parameters() -> TestResult {
+async fn argument_default_can_use_actor_type_parameters() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let scale = Scale::<u32>(std::marker::PhantomData);
@@ -152,7 +152,7 @@ struct Page<T> {
 }
 
 #[test]
-fn a_lock_tells_the_types_of_one_message_apart() {
+fn lock_distinguishes_generic_message_instantiations() {
     let lock = SchemaLock::new()
         .message::<Page<u8>>()
         .message::<Page<Page<String>>>()

@@ -89,7 +89,7 @@ async fn handler_timeout_applies_to_remote_protocol_callers() -> TestResult {
 }
 
 #[test]
-fn the_limit_of_a_grain_comes_with_its_reference() {
+fn grain_reference_carries_handler_timeout() {
     let nodes = three(|grains| grains.register::<Riddle>());
     let [here, there, _] = &nodes;
     there.run(async {

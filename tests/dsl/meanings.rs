@@ -154,7 +154,7 @@ fn refusal<T: std::fmt::Debug>(answer: Result<T, AskError>) -> String {
 }
 
 #[tokio::test]
-async fn a_meaning_that_is_not_known_is_refused() -> TestResult {
+async fn unknown_message_version_is_rejected() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let till = there
@@ -176,7 +176,7 @@ async fn a_meaning_that_is_not_known_is_refused() -> TestResult {
 }
 
 #[tokio::test]
-async fn an_earlier_meaning_becomes_the_present_one_or_is_refused() -> TestResult {
+async fn older_message_version_is_converted_or_rejected() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     there
@@ -213,7 +213,7 @@ async fn incompatible_reply_is_rejected_after_handler_runs() -> TestResult {
 
 /// Only their names distinguish two arguments of the same type.
 #[tokio::test]
-async fn arguments_that_change_places_are_not_mistaken_for_each_other() -> TestResult {
+async fn reordered_arguments_are_not_confused() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let before = node().await?;
@@ -244,7 +244,7 @@ async fn arguments_that_change_places_are_not_mistaken_for_each_other() -> TestR
 
 /// Marking an argument as unused does not change its wire name.
 #[test]
-fn an_argument_that_is_not_used_has_its_name() {
+fn unused_argument_keeps_its_name() {
     let types = |methods: Vec<MethodInfo>, name| {
         let method = methods.into_iter().find(|method| method.name == name);
         method.map(|method| method.fingerprint)
@@ -294,7 +294,7 @@ fn renamed_items_are_found_by_both_versions() {
 /// To change a field's meaning when nodes both read and write it, keep the old and new fields
 /// together for one release.
 #[test]
-fn a_meaning_changes_without_a_refusal_in_two_releases() -> TestResult {
+fn message_version_changes_over_two_releases_without_rejection() -> TestResult {
     #[message(part)]
     #[derive(Debug, PartialEq)]
     struct Before {

@@ -283,7 +283,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_bytes_of_a_peer_panic(
+    fn peer_bytes_never_cause_panic(
         random in prop::collection::vec(any::<u8>(), 0..600),
         flips in prop::collection::vec((any::<usize>(), any::<u8>()), 1..8),
         cut in any::<usize>(),

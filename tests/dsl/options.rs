@@ -109,7 +109,7 @@ async fn handlers_accept_aliases() -> TestResult {
 }
 
 #[tokio::test]
-async fn local_handlers_are_for_references_of_the_process() -> TestResult {
+async fn local_handlers_require_local_reference() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let desk = there.system.spawn(Desk::default()).name("desk").await?;

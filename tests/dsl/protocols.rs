@@ -247,7 +247,7 @@ impl Tower {
 }
 
 #[tokio::test]
-async fn callers_of_an_earlier_version_of_a_protocol_mean_its_defaults() -> TestResult {
+async fn older_protocol_callers_get_argument_defaults() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     there.system.spawn(Tower).name("tower").await?;
@@ -366,7 +366,7 @@ impl Page {
 }
 
 #[test]
-fn a_grain_that_came_as_a_protocol_is_called_wherever_it_is() {
+fn grain_is_callable_through_received_protocol_reference() {
     let nodes = three(|grains| grains.register::<Page>());
     let [here, there, _] = &nodes;
     there.run(async {
@@ -512,7 +512,7 @@ async fn a_mock_of_a_protocol_is_called_from_another_node() -> TestResult {
 }
 
 #[test]
-fn references_by_a_protocol_survive_in_tests_that_write_every_message() {
+fn protocol_references_survive_forced_serialization() {
     TestKit::builder().always_serialize().run(async |kit| {
         let (exchange, mock) = kit.mock::<dyn Exchange>();
         let till = kit.spawn(Till { balance: 4 }).await.unwrap();

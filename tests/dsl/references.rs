@@ -74,7 +74,7 @@ async fn account(
 }
 
 #[tokio::test]
-async fn a_reference_leads_home_from_every_node() -> TestResult {
+async fn reference_resolves_from_every_node() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let third = node().await?;
@@ -115,7 +115,7 @@ async fn reference_survives_round_trip() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_reference_to_one_that_has_ended_says_so() -> TestResult {
+async fn reference_to_terminated_actor_reports_it() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let (_, distant) = account(&there, &here, "echo").await?;
@@ -135,7 +135,7 @@ async fn a_reference_to_one_that_has_ended_says_so() -> TestResult {
 }
 
 #[test]
-fn references_survive_in_tests_that_write_every_message() {
+fn references_survive_forced_serialization() {
     TestKit::builder().always_serialize().run(async |kit| {
         let one = kit.spawn(Account::default()).await.unwrap();
         let other = kit.spawn(Account::default()).await.unwrap();

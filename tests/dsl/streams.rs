@@ -196,7 +196,7 @@ async fn values_come_in_order_from_another_node() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_sender_is_never_further_ahead_of_another_node_than_its_credit() -> TestResult {
+async fn remote_sender_never_exceeds_credit() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let (_, sent, distant) = source(&there, &here).await?;
@@ -212,7 +212,7 @@ async fn a_sender_is_never_further_ahead_of_another_node_than_its_credit() -> Te
 }
 
 #[tokio::test]
-async fn a_stream_that_is_pulled_is_little_ahead_of_its_reader() -> TestResult {
+async fn pulled_stream_has_bounded_prefetch() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let (local, sent, distant) = source(&there, &here).await?;
@@ -242,7 +242,7 @@ async fn a_stream_that_is_pulled_is_little_ahead_of_its_reader() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_stream_that_panics_breaks_off_and_harms_no_reader() -> TestResult {
+async fn panicking_stream_aborts_without_affecting_reader() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let (local, _, distant) = source(&there, &here).await?;
@@ -278,7 +278,7 @@ async fn sender_is_notified_when_remote_reader_drops() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_stream_of_another_node_that_breaks_off_says_why() -> TestResult {
+async fn aborted_remote_stream_reports_cause() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let (local, _, distant) = source(&there, &here).await?;
@@ -388,7 +388,7 @@ async fn streams_are_sent_in_messages_and_forwarded() -> TestResult {
 }
 
 #[test]
-fn streams_survive_in_tests_that_write_every_message() {
+fn streams_survive_forced_serialization() {
     TestKit::builder().always_serialize().run(async |kit| {
         let source = kit.spawn(Source::default()).await.unwrap();
         let numbers = source.count(10, 2).await.unwrap();

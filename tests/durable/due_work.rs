@@ -126,7 +126,7 @@ async fn reminders_of_the_start_hook_fire() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn start_hook_keeps_a_reminder_that_is_due_on_a_faster_clock() {
+async fn start_hook_keeps_reminder_due_on_faster_clock() {
     // The reminder is due at 4 s. Another node, whose clock is ahead, may wake the grain before.
     for (woken_at, expiries) in [(3500, 1), (2500, 0)] {
         for store in both_stores() {
@@ -330,7 +330,7 @@ async fn errors_are_logged_counted_and_kept_for_a_week() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn sender_is_told_of_each_error_once_under_random_faults() {
+async fn sender_is_notified_of_each_error_once_under_faults() {
     let mut random = akt_tests::support::Seeded::new();
     let store = MemoryStore::new();
     let node = start_all(store.clone(), 0).await;

@@ -133,7 +133,7 @@ async fn key_lasts_an_hour_or_while_it_is_among_the_last() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn task_of_an_earlier_deploy_keeps_keys_for_the_new_time_limit() {
+async fn task_of_earlier_deploy_honors_new_key_retention() {
     let store = MemoryStore::new();
     let node = start_as::<first::Till>(store.clone(), 0).await;
     charge_all(&till(&node), 0..1500).await;

@@ -390,7 +390,7 @@ async fn busy_grain_aborts_and_frees_the_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn grain_that_hears_nothing_prevents_a_late_commit() {
+async fn grain_without_outcome_prevents_late_commit() {
     let (store, node, [a, b]) = bank().await;
     store.inject(Fault::Stalled);
     let late = tokio::spawn(node.transaction((a.take(3), b.add(3))).into_future());

@@ -341,7 +341,7 @@ async fn listed_fields_are_dropped_silently() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn former_name_does_not_bring_back_a_stale_value() {
+async fn former_name_does_not_restore_stale_value() {
     let store = MemoryStore::new();
     old::edit(&store, |cart| cart.visits = 1).await;
     careless::edit(&store, |cart| cart.views = 2).await;

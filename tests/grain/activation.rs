@@ -221,7 +221,7 @@ pub(crate) fn single_node(register: fn(GrainsBuilder) -> GrainsBuilder) -> (Acto
 }
 
 #[tokio::test]
-async fn a_grain_is_there_when_it_is_called_and_keeps_its_state() {
+async fn grain_activates_on_call_and_keeps_state() {
     let (system, grains) = single_node(notebooks);
     assert_eq!(grains.count(), 0);
     let notebook = system.grain::<Notebook>(7);
@@ -238,7 +238,7 @@ async fn a_grain_is_there_when_it_is_called_and_keeps_its_state() {
 }
 
 #[tokio::test]
-async fn a_grain_is_called_later_whether_it_is_there_or_not() {
+async fn delayed_call_activates_grain() {
     let (system, grains) = single_node(notebooks);
     let notebook = system.grain::<Notebook>(7);
     notebook.note(1).after(Duration::from_millis(5)).unwrap();
@@ -255,7 +255,7 @@ async fn grains_call_each_other() {
 }
 
 #[tokio::test]
-async fn calls_without_a_service_or_a_kind_say_so() {
+async fn calls_without_service_or_kind_report_error() {
     let system = ActorSystem::new("bare").unwrap();
     let error = system.grain::<Notebook>(1).notes().await.unwrap_err();
     assert_eq!(error, AskError::NotSent(SendFault::NoGrains));
@@ -386,7 +386,7 @@ async fn a_grain_in_the_middle_of_a_handler_is_not_idle() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leaving_memory_loses_no_message() {
+async fn passivation_loses_no_message() {
     let (system, grains) = single_node(|grains| grains.register::<Fleeting>());
     let activations = || ACTIVATIONS.load(Ordering::Relaxed);
     let callers: Vec<_> = (0..4_u64)
@@ -455,7 +455,7 @@ async fn stopping_grain_hands_backlog_to_next_activation() {
 }
 
 #[tokio::test]
-async fn a_failed_start_fails_the_calls_and_the_next_one_tries_again() {
+async fn failed_start_fails_calls_and_next_call_retries() {
     let (system, grains) = single_node(|grains| grains.register::<Stubborn>());
     let stubborn = system.grain::<Stubborn>(1);
     for _ in 0..3 {
@@ -521,7 +521,7 @@ async fn activation_retries_end_if_no_message_is_handled() {
 }
 
 #[tokio::test]
-async fn a_grain_that_does_not_end_can_be_killed() {
+async fn stuck_grain_can_be_killed() {
     let (system, grains) = single_node(|grains| grains.register::<Stuck>());
     let stuck = system.grain::<Stuck>(1);
     let hung = stuck.hang().into_future();

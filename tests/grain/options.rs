@@ -78,7 +78,7 @@ fn activation_uses_system_dependencies_and_declared_passivation() {
 }
 
 #[test]
-fn an_activation_that_does_not_start_in_time_fails_its_calls() {
+fn start_timeout_fails_calls() {
     in_virtual_time(|system| async move {
         let _grains = grains(&system);
         let before = tokio::time::Instant::now();
@@ -96,7 +96,7 @@ fn an_activation_that_does_not_start_in_time_fails_its_calls() {
 }
 
 #[test]
-fn a_grain_is_called_by_the_clock_wherever_it_is() {
+fn scheduled_call_activates_grain() {
     in_virtual_time(|system| async move {
         system.insert_extension(std::sync::Arc::new("EUR".to_owned()));
         let grains = grains(&system);

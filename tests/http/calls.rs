@@ -42,7 +42,7 @@ fn with(mut value: Value, field: &str, new: Value) -> Value {
 }
 
 #[test]
-fn values_come_back_as_they_were_sent() {
+fn values_round_trip() {
     let server = Server::public();
     let echo = |body| reply(server.post(&format!("{ECHO}/sample"), body));
     assert_eq!(echo(json!({ "sample": sample() })), sample());

@@ -66,7 +66,7 @@ async fn sweep() {
 }
 
 #[test]
-fn those_that_were_not_used_for_longest_go_first() {
+fn least_recently_used_are_evicted_first() {
     evicting(Eviction::lru(4).fraction(0.0), |system| async move {
         let pages = pages(&system, 6).await;
         for page in &pages[2..] {
@@ -90,7 +90,7 @@ fn those_that_were_not_used_for_longest_go_first() {
 }
 
 #[test]
-fn those_that_were_used_last_go_first() {
+fn most_recently_used_are_evicted_first() {
     evicting(Eviction::mru(4).fraction(0.0), |system| async move {
         let mut pages = pages(&system, 4).await;
         sweep().await;
@@ -107,7 +107,7 @@ fn those_that_were_used_last_go_first() {
 }
 
 #[test]
-fn those_that_were_used_least_go_first() {
+fn least_frequently_used_are_evicted_first() {
     evicting(Eviction::lfu(3).fraction(0.5), |system| async move {
         let pages = pages(&system, 4).await;
         for (page, times) in pages.iter().zip([3, 1, 4, 2]) {
@@ -125,7 +125,7 @@ fn those_that_were_used_least_go_first() {
 }
 
 #[test]
-fn actors_that_are_in_use_or_are_held_stay() {
+fn busy_or_held_actors_are_not_evicted() {
     evicting(Eviction::lru(0).fraction(1.0), |system| async move {
         let latch = Latch::default();
         let busy = Page {
@@ -170,7 +170,7 @@ fn actors_that_are_in_use_or_are_held_stay() {
 }
 
 #[test]
-fn many_actors_are_swept_again_and_again_and_others_run_meanwhile() {
+fn repeated_sweeps_do_not_starve_other_actors() {
     const ACTORS: usize = 8_000;
     const LIMIT: usize = 4_800;
     evicting(Eviction::lru(LIMIT).fraction(0.0), |system| async move {

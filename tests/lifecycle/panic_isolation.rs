@@ -194,7 +194,7 @@ impl Parent {
 }
 
 #[test]
-fn a_failure_whose_text_panics_loses_no_other_order() {
+fn panic_in_failure_display_loses_no_system_message() {
     quiet_planned_panics();
     // The parent blocks one thread. On the other, the child fails and the stopper then stops the
     // parent, which therefore receives both system messages in one batch.

@@ -144,7 +144,7 @@ fn idle_passivation_runs_the_stop_hook_with_its_reason() {
 }
 
 #[test]
-fn each_message_begins_the_idle_time_anew() {
+fn each_message_resets_idle_time() {
     in_virtual_time(|system| async move {
         let guest = system.spawn(guest().0).passivate(IDLE).await.unwrap();
         for _ in 0..5 {
@@ -171,7 +171,7 @@ impl Clinger {
 }
 
 #[test]
-fn an_actor_that_clings_to_memory_keeps_no_other_there() {
+fn slow_stop_hook_does_not_delay_other_passivations() {
     in_virtual_time(|system| async move {
         let before = system.spawn(guest().0).passivate(IDLE).await.unwrap();
         let clinger = system.spawn(Clinger).await.unwrap();
@@ -192,7 +192,7 @@ fn an_actor_without_passivation_stays() {
 }
 
 #[test]
-fn idle_time_is_counted_from_the_end_of_a_handler_that_waits() {
+fn idle_time_starts_when_async_handler_completes() {
     in_virtual_time(|system| async move {
         let (actor, log, latch) = guest();
         let guest = system.spawn(actor).passivate(IDLE).await.unwrap();
@@ -242,7 +242,7 @@ fn deferred_reply_prevents_passivation() {
 }
 
 #[test]
-fn a_parent_stays_until_its_last_child_has_ended() {
+fn parent_is_not_passivated_while_it_has_children() {
     in_virtual_time(|system| async move {
         let guest = system.spawn(guest().0).passivate(IDLE).await.unwrap();
         let one = guest.spawn_child().await.unwrap();
@@ -271,7 +271,7 @@ fn stashed_message_prevents_passivation() {
 }
 
 #[test]
-fn a_suspended_actor_stays_and_its_reinstatement_counts_as_use() {
+fn suspension_prevents_passivation_and_reinstatement_counts_as_use() {
     in_virtual_time(|system| async move {
         let guest = system.spawn(guest().0).passivate(IDLE).await.unwrap();
         guest.suspend().unwrap();
@@ -286,7 +286,7 @@ fn a_suspended_actor_stays_and_its_reinstatement_counts_as_use() {
 }
 
 #[test]
-fn timers_of_its_own_do_not_keep_an_actor_in_memory() {
+fn own_timers_do_not_prevent_passivation() {
     in_virtual_time(|system| async move {
         let (actor, log, _) = guest();
         let guest = system.spawn(actor).passivate(IDLE).await.unwrap();
@@ -300,7 +300,7 @@ fn timers_of_its_own_do_not_keep_an_actor_in_memory() {
 }
 
 #[test]
-fn an_actor_may_be_kept_in_memory_by_itself_and_by_others() {
+fn actor_or_others_can_prevent_passivation() {
     in_virtual_time(|system| async move {
         let guest = system.spawn(guest().0).passivate(IDLE).await.unwrap();
         guest.pause_passivation().unwrap();
@@ -320,7 +320,7 @@ fn an_actor_may_be_kept_in_memory_by_itself_and_by_others() {
 }
 
 #[test]
-fn an_actor_leaves_after_so_many_messages_when_none_waits() {
+fn message_limit_passivates_once_mailbox_is_empty() {
     on_every_runtime(|system| async move {
         let (actor, log, _) = guest();
         let after = Passivation::Messages(3);
@@ -412,7 +412,7 @@ fn message_during_passivation_is_a_dead_letter() {
 }
 
 #[test]
-fn a_kill_of_an_actor_that_leaves_is_a_kill() {
+fn kill_during_passivation_is_reported_as_kill() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let log = Log::default();

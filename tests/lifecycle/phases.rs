@@ -134,7 +134,7 @@ fn failed_start_retries_with_fresh_state_and_backoff() {
 }
 
 #[test]
-fn a_start_that_takes_too_long_is_given_up() {
+fn slow_start_times_out() {
     testkit::run(async |kit| {
         let log = Log::default();
         let slow = Slow {
@@ -157,7 +157,7 @@ fn a_start_that_takes_too_long_is_given_up() {
 }
 
 #[test]
-fn the_limit_of_a_start_holds_for_restarts_too() {
+fn start_timeout_applies_to_restarts() {
     testkit::run(async |kit| {
         let log = Log::default();
         let built = AtomicU32::new(0);
@@ -181,7 +181,7 @@ fn the_limit_of_a_start_holds_for_restarts_too() {
 }
 
 #[test]
-fn a_stop_hook_that_takes_too_long_is_given_up() {
+fn slow_stop_hook_times_out() {
     testkit::run(async |kit| {
         let log = Log::default();
         let slow = Slow {
@@ -225,7 +225,7 @@ fn completed_hook_leaves_no_timer() {
 }
 
 #[test]
-fn a_suspended_actor_takes_messages_and_handles_none_until_it_is_reinstated() {
+fn suspended_actor_queues_messages_until_reinstated() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let slow = system.spawn(Slow::new(&log)).name("slow").await.unwrap();

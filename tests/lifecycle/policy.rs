@@ -290,7 +290,7 @@ async fn restarted(system: &ActorSystem, strategy: Strategy) -> Vec<u32> {
 }
 
 #[test]
-fn a_strategy_says_which_siblings_are_restarted_as_well() {
+fn strategy_selects_siblings_to_restart() {
     on_every_runtime(|system| async move {
         assert_eq!(restarted(&system, Strategy::OneForOne).await, [1, 0, 0]);
         assert_eq!(restarted(&system, Strategy::OneForAll).await, [1, 1, 1]);
@@ -383,7 +383,7 @@ fn escalation_uses_parents_decider_not_its_strategy() {
 }
 
 #[test]
-fn a_sibling_that_waits_in_a_handler_is_restarted_all_the_same() {
+fn sibling_awaiting_in_handler_is_restarted() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let boss = system
@@ -405,7 +405,7 @@ fn a_sibling_that_waits_in_a_handler_is_restarted_all_the_same() {
 }
 
 #[test]
-fn an_escalated_failure_is_one_of_the_parent() {
+fn escalated_failure_fails_parent() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let boss = system
@@ -551,7 +551,7 @@ fn consecutive_restarts_back_off_and_keep_messages() {
 }
 
 #[test]
-fn an_actor_that_pauses_before_a_restart_can_be_stopped_at_once() {
+fn actor_in_restart_backoff_stops_immediately() {
     in_virtual_time(|system| async move {
         let hour = Duration::from_secs(3600);
         let worker = system

@@ -221,7 +221,7 @@ fn bound_holds(set: Option<usize>) {
 }
 
 #[test]
-fn an_actor_that_is_stopped_killed_or_fails_does_not_come_back() {
+fn stopped_killed_or_failed_actor_is_not_reactivated() {
     on_every_runtime(|system| async move {
         quiet_planned_panics();
         let mut letters = 0;
@@ -302,7 +302,7 @@ fn drain_lets_next_activation_handle_backlog() {
 }
 
 #[test]
-fn a_drain_takes_no_earlier_stop_back() {
+fn drain_does_not_override_earlier_stop() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
         let world = World {
@@ -429,7 +429,7 @@ impl Counter {
 }
 
 #[test]
-fn threads_that_race_with_passivation_lose_nothing_and_keep_their_order() {
+fn sends_racing_passivation_keep_order_without_loss() {
     const SENDERS: usize = 4;
     const ROUNDS: usize = if cfg!(akt_sanitize) { 500 } else { 5_000 };
     threads(3).block_on(async {

@@ -166,7 +166,7 @@ fn a_slow_start_holds_the_name_and_hides_the_actor() {
 }
 
 #[test]
-fn messages_to_an_actor_that_fails_to_start_are_answered() {
+fn asks_fail_when_start_fails() {
     on_every_runtime(|system| async move {
         let (actor, _, _) = starter(How::PanicLate);
         let early = system.spawn(actor).start().unwrap();

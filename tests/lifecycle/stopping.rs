@@ -55,7 +55,7 @@ fn notes() -> (Notes, Log, Latch) {
 }
 
 #[test]
-fn an_actors_own_messages_wait_while_its_handler_awaits_and_others_run() {
+fn awaiting_handler_blocks_only_its_own_actor() {
     on_every_runtime(|system| async move {
         let (actor, log, latch) = notes();
         let waiting = system.spawn(actor).await.unwrap();
@@ -228,7 +228,7 @@ fn perpetual() -> (Perpetual, Arc<AtomicU64>) {
 }
 
 #[test]
-fn drain_ends_although_new_messages_never_cease() {
+fn drain_completes_under_continuous_sends() {
     on_every_runtime(|system| async move {
         for from_inside in [false, true] {
             let (actor, handled) = perpetual();
@@ -310,7 +310,7 @@ fn kill_overtakes_a_stop_that_waits() {
 }
 
 #[test]
-fn an_actor_stops_itself_after_its_answer() {
+fn actor_stops_itself_after_reply() {
     on_every_runtime(|system| async move {
         let (actor, log, latch) = notes();
         let actor = system.spawn(actor).await.unwrap();

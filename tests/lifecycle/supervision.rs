@@ -191,7 +191,7 @@ fn every_kind_of_failure_restarts() {
 }
 
 #[test]
-fn without_a_factory_the_first_failure_is_the_end() {
+fn failure_without_factory_terminates_actor() {
     on_every_runtime(|system| async move {
         for late in [false, true] {
             let plan = Plan::default();
@@ -336,7 +336,7 @@ fn children_end_before_their_parent_restarts() {
 }
 
 #[test]
-fn a_childs_failure_is_its_own() {
+fn child_failure_does_not_affect_parent() {
     on_every_runtime(|system| async move {
         let plan = Plan::default();
         let worker = system.spawn_with(plan.factory()).await.unwrap();
@@ -350,7 +350,7 @@ fn a_childs_failure_is_its_own() {
 }
 
 #[test]
-fn a_stop_that_comes_during_the_restart_is_heeded_without_a_hook() {
+fn stop_during_restart_skips_stop_hook() {
     in_virtual_time(|system| async move {
         let plan = Plan::default();
         let worker = system.spawn_with(plan.factory()).await.unwrap();
@@ -376,7 +376,7 @@ fn a_stop_that_comes_during_the_restart_is_heeded_without_a_hook() {
 }
 
 #[test]
-fn a_failure_and_a_stop_in_one_handler_stop() {
+fn stop_overrides_failure_in_same_handler() {
     on_every_runtime(|system| async move {
         let plan = Plan::default();
         let worker = system.spawn_with(plan.factory()).await.unwrap();

@@ -127,7 +127,7 @@ async fn lenient(system: &ActorSystem, faults: &Faults) -> BossRef {
 }
 
 #[test]
-fn a_sibling_that_pauses_before_its_restart_is_stopped_with_the_others() {
+fn sibling_in_restart_backoff_is_stopped_with_others() {
     in_virtual_time(|system| async move {
         let (boss, kids) = family(&system).await;
         // The first restart in the window is immediate. The second follows a backoff.
@@ -191,7 +191,7 @@ fn resume_after_failed_hook_restarts_and_reruns_it() {
 }
 
 #[test]
-fn a_reinstated_actor_keeps_its_state_though_an_earlier_one_had_failed() {
+fn reinstated_actor_keeps_state_despite_earlier_failure() {
     on_every_runtime(|system| async move {
         let kid = system
             .spawn_with(Faults::default().factory())
@@ -294,7 +294,7 @@ fn start_delayed_by_child_is_still_reported() {
 }
 
 #[test]
-fn siblings_come_back_together_with_the_one_that_failed() {
+fn siblings_restart_together_with_failed_actor() {
     in_virtual_time(|system| async move {
         let (_, kids) = family(&system).await;
         // The first restart in the window is immediate. The second follows a backoff.

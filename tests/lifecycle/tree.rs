@@ -96,7 +96,7 @@ fn a_killed_parent_kills_its_children() {
 }
 
 #[test]
-fn a_kill_hurries_children_that_are_stopping() {
+fn kill_reaches_stopping_children() {
     testkit::run(async |kit| {
         let log = Log::default();
         let mut root = tree(&log);
@@ -113,7 +113,7 @@ fn a_kill_hurries_children_that_are_stopping() {
 }
 
 #[test]
-fn a_parent_forgets_a_child_that_ended() {
+fn parent_removes_terminated_child() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let root = system.spawn(tree(&log)).name("root").await.unwrap();

@@ -182,7 +182,7 @@ impl Shadow {
 }
 
 #[test]
-fn an_actor_may_end_with_the_one_that_it_watches() {
+fn watcher_can_terminate_with_watched_actor() {
     on_every_runtime(|system| async move {
         let of = system.spawn(target()).await.unwrap();
         let shadow = system.spawn(Shadow { of: of.clone() }).await.unwrap();
@@ -279,7 +279,7 @@ fn rewatch_notifies_once() {
 }
 
 #[test]
-fn watchers_stay_over_a_restart_and_watches_too() {
+fn watchers_and_watches_survive_restart() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let latch = Latch::default();
@@ -387,7 +387,7 @@ fn watches_racing_termination_are_notified_once() {
 }
 
 #[test]
-fn waiting_for_the_end_may_be_given_up_again_and_again() {
+fn wait_for_termination_can_be_canceled_repeatedly() {
     on_every_runtime(|system| async move {
         let target = system.spawn(target()).await.unwrap();
         for _ in 0..1000 {

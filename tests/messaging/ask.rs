@@ -101,7 +101,7 @@ fn handler_error_is_a_reply_and_actor_continues() {
 }
 
 #[test]
-fn a_panic_is_answered_at_once() {
+fn panic_fails_ask_immediately() {
     on_every_runtime(|system| async move {
         let actor = system.spawn(answers().0).await.unwrap();
         assert_eq!(soon(actor.burst()).await, Err(AskError::Panicked));
@@ -114,7 +114,7 @@ fn a_panic_is_answered_at_once() {
 }
 
 #[test]
-fn asks_behind_a_panic_are_answered_when_the_actor_ends() {
+fn asks_queued_behind_panic_fail_on_termination() {
     on_every_runtime(|system| async move {
         let (actor, latch, _) = answers();
         let actor = system.spawn(actor).await.unwrap();
@@ -136,7 +136,7 @@ fn asks_behind_a_panic_are_answered_when_the_actor_ends() {
 }
 
 #[test]
-fn many_asks_in_flight_get_their_own_answers() {
+fn concurrent_asks_get_their_own_replies() {
     on_every_runtime(|system| async move {
         let actor = system.spawn(answers().0).await.unwrap();
         let asks: Vec<_> = (0..1000)
@@ -202,7 +202,7 @@ fn a_call_with_a_timeout_sends_nothing_before_it_is_awaited() {
 }
 
 #[test]
-fn dropping_an_ask_lets_the_message_be_handled_and_drops_the_answer() {
+fn dropped_ask_is_handled_and_its_reply_discarded() {
     on_every_runtime(|system| async move {
         let (actor, latch, log) = answers();
         let actor = system.spawn(actor).await.unwrap();

@@ -186,7 +186,7 @@ fn unsent_message_is_returned_unchanged() {
 }
 
 #[test]
-fn a_panic_does_not_leave_its_context_behind() {
+fn panic_does_not_leak_context() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let factory = {
@@ -202,7 +202,7 @@ fn a_panic_does_not_leave_its_context_behind() {
 }
 
 #[test]
-fn asks_end_at_the_deadline_that_they_inherit() {
+fn asks_time_out_at_inherited_deadline() {
     in_virtual_time(|system| async move {
         let next = system.spawn(notes(&Log::default())).await.unwrap();
         let first = system
@@ -377,7 +377,7 @@ fn deadlocking_ask_fails_immediately_with_the_cycle() {
 }
 
 #[test]
-fn a_deadlock_is_found_without_any_time_going_by() {
+fn deadlock_is_detected_without_advancing_time() {
     in_virtual_time(|system| async move {
         let all = callers(&system, 3).await;
         let before = tokio::time::Instant::now();
@@ -459,7 +459,7 @@ fn ask_after_reply_is_not_a_deadlock() {
 }
 
 #[test]
-fn two_actors_that_ask_each_other_at_the_same_time_are_freed() {
+fn simultaneous_mutual_asks_do_not_hang() {
     on_every_runtime(|system| async move {
         let all = callers(&system, 2).await;
         for _ in 0..50 {

@@ -106,7 +106,7 @@ async fn heard(friends: &[FriendRef; 2]) -> [Vec<String>; 2] {
 }
 
 #[test]
-fn friends_that_ask_each_other_whenever_they_are_asked_come_to_rest() {
+fn mutual_asks_in_handlers_terminate() {
     on_every_runtime(|system| async move {
         let friends = friends(&system).await;
         for round in 1..=3 {

@@ -64,7 +64,7 @@ fn delayed_call_keeps_its_context_and_can_be_canceled() {
 }
 
 #[test]
-fn references_that_are_no_mailbox_know_their_system_as_well() {
+fn delayed_calls_work_through_indirect_references() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let clerk = system.spawn(Clerk(log.clone())).await.unwrap();

@@ -196,7 +196,7 @@ fn aborted_stream_is_distinguished_from_completed_one() {
 }
 
 #[test]
-fn a_weak_reference_keeps_nothing_and_finds_its_actor_while_it_lives() {
+fn weak_reference_upgrades_only_while_actor_is_alive() {
     on_every_runtime(|system| async move {
         let actor = system.spawn(numbers(&Log::default())).await.unwrap();
         let weak = actor.downgrade().unwrap();
@@ -212,7 +212,7 @@ fn a_weak_reference_keeps_nothing_and_finds_its_actor_while_it_lives() {
 }
 
 #[test]
-fn weak_references_race_the_end() {
+fn weak_references_race_termination() {
     on_every_runtime(|system| async move {
         for _ in 0..200 {
             let actor = system.spawn(numbers(&Log::default())).await.unwrap();

@@ -79,7 +79,7 @@ fn ask_faults() -> Vec<AskError> {
 }
 
 #[test]
-fn local_errors_say_what_to_do() {
+fn local_errors_suggest_a_fix() {
     check_all(send_faults());
     check_all(ask_faults());
     check_all([
@@ -114,7 +114,7 @@ fn local_errors_say_what_to_do() {
 }
 
 #[test]
-fn errors_of_schedules_say_what_to_do() {
+fn schedule_errors_suggest_a_fix() {
     check_all([
         ScheduleError::NameTaken("nightly".to_owned()),
         ScheduleError::NameInvalid(String::new()),
@@ -130,7 +130,7 @@ fn errors_of_schedules_say_what_to_do() {
 }
 
 #[test]
-fn errors_between_nodes_say_what_to_do() {
+fn remote_errors_suggest_a_fix() {
     let parser = || io::Error::other("no PEM");
     check_all([
         RemoteError::NoAddress,
@@ -223,7 +223,7 @@ struct Kiosk;
 impl Kiosk {}
 
 #[tokio::test]
-async fn errors_that_only_the_runtime_makes_say_what_to_do() -> Result<(), Box<dyn Error>> {
+async fn runtime_errors_suggest_a_fix() -> Result<(), Box<dyn Error>> {
     let system = ActorSystem::new("texts")?;
     let watcher = system.spawn(Watcher).await?;
     let elsewhere = system.grain::<Kiosk>(1);

@@ -131,7 +131,7 @@ fn a_narrowed_reference_calls_the_handlers_of_the_actor() {
 }
 
 #[test]
-fn actors_of_different_types_stand_behind_one_type_of_reference() {
+fn different_actor_types_share_one_reference_type() {
     on_every_runtime(|system| async move {
         let account = system.spawn(account().0).await.unwrap();
         let sums = system.spawn(Sums(vec![1, 2])).await.unwrap();
@@ -299,7 +299,7 @@ struct Holder {
 impl Holder {}
 
 #[test]
-fn a_full_mailbox_gives_the_message_back_and_lets_an_ask_wait() {
+fn full_mailbox_returns_tell_and_delays_ask() {
     in_virtual_time(|system| async move {
         let (actor, log, latch) = account();
         let account = system.spawn(actor).await.unwrap();
@@ -510,7 +510,7 @@ fn a_reentrant_handler_is_reentrant_for_narrowed_references() {
 }
 
 #[test]
-fn the_limit_of_a_handler_holds_for_narrowed_references() {
+fn handler_timeout_applies_to_narrowed_references() {
     in_virtual_time(|system| async move {
         let helper = system.spawn(Helper).await.unwrap();
         let boss = system.spawn(Boss { helper }).await.unwrap();

@@ -21,7 +21,7 @@ async fn three(system: &ActorSystem) -> Vec<MoodyRef> {
 }
 
 #[test]
-fn ends_with_the_first_replies_in_the_order_of_asking() {
+fn completes_with_first_replies_in_call_order() {
     in_virtual_time(|system| async move {
         let actors = three(&system).await;
         let start = Instant::now();
@@ -59,7 +59,7 @@ fn deadline_reports_missing_replies() {
 }
 
 #[test]
-fn failures_are_no_replies_and_all_that_ended_is_the_end() {
+fn failures_are_not_replies_and_aggregate_completes() {
     in_virtual_time(|system| async move {
         let actor = moody(&system).await.0;
         let gone = gone(&system).await;
@@ -142,7 +142,7 @@ fn reply_ready_at_deadline_is_included() {
 }
 
 #[test]
-fn without_more_it_ends_within_its_default() {
+fn default_timeout_applies() {
     in_virtual_time(|_| async move {
         let start = Instant::now();
         let endless = std::future::pending::<Result<(), ()>>();
@@ -191,7 +191,7 @@ fn boundary_counts_are_defined() {
 }
 
 #[test]
-fn the_rest_is_dropped_at_the_end_and_with_the_aggregate() {
+fn remaining_calls_are_dropped_on_completion_or_drop() {
     in_virtual_time(|_| async move {
         let log = Log::default();
         let call = |after: Duration| {

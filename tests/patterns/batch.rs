@@ -29,7 +29,7 @@ fn replies_are_in_call_order() {
 }
 
 #[test]
-fn each_failure_stands_in_its_place() {
+fn failures_keep_their_position() {
     in_virtual_time(|system| async move {
         let (actor, _) = moody(&system).await;
         let gone = gone(&system).await;
@@ -40,7 +40,7 @@ fn each_failure_stands_in_its_place() {
 }
 
 #[test]
-fn a_large_batch_to_a_small_mailbox_is_answered() {
+fn large_batch_to_small_mailbox_gets_all_replies() {
     on_every_runtime(|system| async move {
         let (actor, log) = moody(&system).await;
         let answers = ask_all((0..3000).map(|number| actor.double(number))).await;
@@ -51,7 +51,7 @@ fn a_large_batch_to_a_small_mailbox_is_answered() {
 }
 
 #[test]
-fn no_more_than_so_many_run_and_they_begin_in_order() {
+fn concurrency_is_limited_and_calls_start_in_order() {
     in_virtual_time(|_| async move {
         let running = AtomicUsize::new(0);
         let most = AtomicUsize::new(0);
@@ -78,7 +78,7 @@ fn no_more_than_so_many_run_and_they_begin_in_order() {
 }
 
 #[test]
-fn calls_that_are_ready_at_once_do_not_keep_the_thread() {
+fn ready_calls_yield_thread() {
     in_virtual_time(|_| async move {
         let calls = (0..10_000_u64).map(|call| std::future::ready(Ok::<_, AskError>(call)));
         let mut batch = ask_all(calls);
@@ -157,7 +157,7 @@ fn tells_stop_at_the_first_refusal_and_return_the_rest() {
 }
 
 #[test]
-fn messages_to_a_recipient_come_back_in_their_order() {
+fn messages_to_recipient_are_returned_in_order() {
     in_virtual_time(|system| async move {
         let (actor, log) = moody(&system).await;
         let recipient: Recipient<Parcel> = actor.recipient();

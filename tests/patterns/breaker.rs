@@ -223,7 +223,7 @@ fn errors_unrelated_to_actor_are_not_counted() {
 }
 
 #[test]
-fn opened_by_hand_it_stays_open_until_it_is_reset() {
+fn forced_open_lasts_until_reset() {
     in_virtual_time(|_| async move {
         let (breaker, changes) = nervous();
         let clone = breaker.clone();
@@ -262,7 +262,7 @@ fn a_fallback_gets_the_error_and_gives_the_result() {
 }
 
 #[test]
-fn a_listener_may_use_the_breaker_and_its_panic_goes_no_further() {
+fn listener_can_use_breaker_and_its_panic_is_contained() {
     in_virtual_time(|_| async move {
         let breaker = Arc::new(std::sync::OnceLock::<Breaker>::new());
         let inside = Arc::clone(&breaker);
@@ -360,7 +360,7 @@ impl Piper {
 }
 
 #[test]
-fn a_piped_call_through_a_breaker_is_refused_while_it_is_open() {
+fn open_breaker_rejects_piped_call() {
     in_virtual_time(|system| async move {
         let log = Log::default();
         let (breaker, changes) = nervous();

@@ -68,7 +68,7 @@ fn a_closure_that_waits_holds_up_its_own_messages_only() {
 }
 
 #[test]
-fn a_closure_that_panics_starts_anew_if_it_can_be_made_anew() {
+fn panicking_closure_restarts_if_it_has_factory() {
     on_every_runtime(|system| async move {
         quiet_planned_panics();
         let make = || {

@@ -63,7 +63,7 @@ fn a_handlers_own_error_is_never_repeated_by_itself() {
 }
 
 #[test]
-fn the_waits_grow_and_the_first_success_is_the_result() {
+fn delays_grow_until_first_success() {
     in_virtual_time(|_| async move {
         let start = Instant::now();
         let mut times = Vec::new();
@@ -93,7 +93,7 @@ fn equal_seeds_wait_equally_long() {
 }
 
 #[test]
-fn the_time_is_over_in_the_middle_of_an_attempt() {
+fn timeout_interrupts_attempt() {
     in_virtual_time(|_| async move {
         let start = Instant::now();
         let policy = POLICY.within(2 * SECOND);
@@ -112,7 +112,7 @@ fn the_time_is_over_in_the_middle_of_an_attempt() {
 }
 
 #[test]
-fn a_wait_beyond_the_time_is_not_begun() {
+fn delay_beyond_timeout_is_skipped() {
     in_virtual_time(|_| async move {
         let start = Instant::now();
         let policy = POLICY.within(250 * MS);
@@ -125,7 +125,7 @@ fn a_wait_beyond_the_time_is_not_begun() {
 }
 
 #[test]
-fn the_longest_times_overflow_nothing() {
+fn maximum_durations_do_not_overflow() {
     in_virtual_time(|_| async move {
         let policy = RetryPolicy::new()
             .attempts(0)
@@ -159,7 +159,7 @@ fn tell_to_full_mailbox_is_retried() {
 }
 
 #[test]
-fn an_open_circuit_and_a_throttle_say_how_long_to_wait() {
+fn open_circuit_and_throttle_set_retry_delay() {
     in_virtual_time(|system| async move {
         let (actor, _) = moody(&system).await;
         let policy = POLICY.backoff(Backoff::none());

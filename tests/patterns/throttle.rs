@@ -23,7 +23,7 @@ fn callers_get_the_burst_at_once_and_then_the_rate() {
 }
 
 #[test]
-fn a_rate_above_the_steps_of_the_timer_is_kept() {
+fn rate_above_timer_resolution_is_kept() {
     in_virtual_time(|_| async move {
         let throttle = Throttle::new(5000, SECOND, 1).unwrap();
         let start = Instant::now();
@@ -83,7 +83,7 @@ fn canceled_waiter_takes_no_token_and_blocks_no_others() {
 }
 
 #[test]
-fn no_more_callers_wait_than_may() {
+fn waiters_are_bounded() {
     in_virtual_time(|_| async move {
         let throttle = Throttle::new(1, SECOND, 1).unwrap().max_waiting(2);
         throttle.acquire().await.unwrap();
@@ -126,7 +126,7 @@ fn a_stall_is_not_followed_by_a_burst() {
 }
 
 #[test]
-fn an_enforcing_throttle_gives_the_call_back() {
+fn enforcing_throttle_returns_call() {
     in_virtual_time(|system| async move {
         let (actor, log) = moody(&system).await;
         let shaping = Throttle::new(2, SECOND, 1).unwrap();
@@ -150,7 +150,7 @@ fn an_enforcing_throttle_gives_the_call_back() {
 }
 
 #[test]
-fn tells_and_asks_wait_for_their_token_and_keep_their_own_errors() {
+fn calls_wait_for_token_and_keep_their_errors() {
     in_virtual_time(|system| async move {
         let (actor, log) = moody(&system).await;
         let throttle = Throttle::new(1, SECOND, 1).unwrap();
@@ -181,7 +181,7 @@ fn an_idle_bucket_holds_no_more_than_its_burst() {
 }
 
 #[test]
-fn settings_without_sense_are_refused() {
+fn invalid_settings_are_rejected() {
     let error = |rate, per, burst| Throttle::new(rate, per, burst).unwrap_err();
     assert_eq!(error(0, SECOND, 1), ThrottleConfigError::Rate);
     assert_eq!(error(1, Duration::ZERO, 1), ThrottleConfigError::Period);

@@ -77,7 +77,7 @@ fn publish(topic: &Topic<Price>, numbers: impl IntoIterator<Item = u64>) {
 }
 
 #[test]
-fn a_topic_is_one_by_name_and_type() {
+fn topic_is_identified_by_name_and_type() {
     on_every_runtime(|system| async move {
         let prices = system.topic::<Price>("prices").unwrap();
         assert_eq!(prices, system.topic("prices").unwrap());
@@ -207,7 +207,7 @@ fn terminated_subscribers_and_empty_topics_are_removed() {
 }
 
 #[test]
-fn an_actor_that_has_ended_before_is_forgotten_as_well() {
+fn already_terminated_subscriber_is_removed() {
     on_every_runtime(|system| async move {
         let (board, _) = board(&system).await;
         board.kill();
@@ -219,7 +219,7 @@ fn an_actor_that_has_ended_before_is_forgotten_as_well() {
 }
 
 #[test]
-fn patterns_match_names_of_now_and_later() {
+fn patterns_match_existing_and_future_topics() {
     on_every_runtime(|system| async move {
         let (board, log) = board(&system).await;
         let eu = system.topic("orders.eu").unwrap();
@@ -285,7 +285,7 @@ fn one_of_a_group_gets_each_message() {
 }
 
 #[test]
-fn a_group_goes_round_members_that_are_full_or_gone() {
+fn group_skips_full_or_terminated_members() {
     on_every_runtime(|system| async move {
         let topic = system.topic("jobs").unwrap();
         let (full, _, latch) = slow(&system).await;
@@ -354,7 +354,7 @@ fn topics_and_patterns_are_bounded() {
 }
 
 #[test]
-fn how_many_topics_patterns_and_subscribers_there_may_be_can_be_set() {
+fn topic_pattern_and_subscriber_limits_are_configurable() {
     one_thread().block_on(async {
         let builder = ActorSystem::builder("test")
             .max_topics(2)
@@ -381,7 +381,7 @@ fn how_many_topics_patterns_and_subscribers_there_may_be_can_be_set() {
 }
 
 #[test]
-fn topics_go_with_their_system() {
+fn topics_are_dropped_with_system() {
     on_every_runtime(|_| async move {
         let mark = Arc::new(());
         let system = ActorSystem::builder("short")
@@ -403,7 +403,7 @@ fn topics_go_with_their_system() {
 }
 
 #[test]
-fn subscribers_come_and_go_while_others_publish() {
+fn subscription_changes_race_publishing() {
     on_every_runtime(|system| async move {
         const EACH: u64 = 500;
         let topic = system.topic::<Price>("prices.gold").unwrap();

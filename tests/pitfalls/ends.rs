@@ -400,7 +400,7 @@ impl Watcher {
 }
 
 #[test]
-fn a_failing_stop_hook_still_tells_watchers_and_frees_the_name() {
+fn failing_stop_hook_notifies_watchers_and_frees_name() {
     in_virtual_time(|system| async move {
         for goodbye in [
             Goodbye::Fails,
@@ -431,7 +431,7 @@ fn a_failing_stop_hook_still_tells_watchers_and_frees_the_name() {
 }
 
 #[test]
-fn watching_a_dead_actor_is_answered_at_once() {
+fn watching_terminated_actor_notifies_immediately() {
     on_every_runtime(|system| async move {
         let alive = Arc::<AtomicI64>::default();
         let watcher = system.spawn(Watcher::default()).await.unwrap();

@@ -301,7 +301,7 @@ impl Routee {
 }
 
 #[test]
-fn round_robin_is_round_robin() {
+fn round_robin_distributes_evenly() {
     on_every_runtime(|system| async move {
         let numbers = Arc::<AtomicU64>::default();
         let factory = move || Routee {
@@ -392,7 +392,7 @@ impl Feeder {
 }
 
 #[test]
-fn a_full_mailbox_or_an_ask_in_a_handler_blocks_no_worker() {
+fn full_mailbox_or_nested_ask_blocks_no_worker() {
     on_every_runtime(|system| async move {
         let latch = Latch::default();
         let taken = Arc::<AtomicU64>::default();

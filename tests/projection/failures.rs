@@ -33,7 +33,7 @@ async fn a_failing_event_is_retried_and_holds_up_only_its_slice() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn every_kind_of_failure_is_skipped_once_the_hook_has_accepted_it() {
+async fn any_failure_is_skipped_once_hook_accepts_it() {
     let store = MemoryStore::new();
     let calls = Log::default();
     let letters = Log::default();

@@ -61,7 +61,7 @@ async fn reads_that_hit_the_size_limit_lose_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn live_readers_survive_an_outage_and_a_writer_with_an_earlier_clock() {
+async fn live_readers_survive_outage_and_writer_clock_skew() {
     let seen = Seen::default();
     let store = MemoryStore::new();
     let (node, projection) = start(store.clone(), seen.projection()).await;

@@ -52,7 +52,7 @@ async fn two_addresses_of_a_node_share_one_connection() -> TestResult {
 }
 
 #[tokio::test]
-async fn node_is_redialed_through_the_forwarder_if_its_own_address_is_silent() -> TestResult {
+async fn unreachable_node_is_redialed_through_forwarder() -> TestResult {
     let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
     let listen = crate::nobody()?;
     let here = node().await?;

@@ -108,7 +108,7 @@ async fn lookup_errors_name_the_problem() -> TestResult {
 }
 
 #[tokio::test]
-async fn stopped_actors_say_so() -> TestResult {
+async fn stopped_actor_is_reported() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     let local = there.account().await?;
@@ -206,7 +206,7 @@ async fn a_megabyte_makes_the_round_trip() -> TestResult {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn nothing_is_left_of_a_connection_that_is_not_used() -> TestResult {
+async fn unused_connection_is_released() -> TestResult {
     for _ in 0..20 {
         let nodes = [node().await?, node().await?];
         let pings = [(0, 1), (1, 0)].map(|(from, to)| {
@@ -281,7 +281,7 @@ impl Slow {
 }
 
 #[tokio::test]
-async fn an_ask_whose_time_has_passed_is_not_handled() -> TestResult {
+async fn expired_ask_is_not_handled() -> TestResult {
     let hurried = builder("a phrase for tests")?.ask_timeout(Duration::from_millis(100));
     let here = start(hurried).await?;
     let there = node().await?;

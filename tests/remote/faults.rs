@@ -97,7 +97,7 @@ async fn a_taken_port_is_named() -> TestResult {
 }
 
 #[tokio::test]
-async fn wrong_configurations_say_what_to_do() -> TestResult {
+async fn invalid_configurations_suggest_a_fix() -> TestResult {
     let system = ActorSystem::new("node")?;
     let identity = Identity::development("phrase")?;
     let error = Remote::builder()
@@ -138,7 +138,7 @@ async fn wrong_configurations_say_what_to_do() -> TestResult {
 }
 
 #[tokio::test]
-async fn asks_fail_at_once_when_the_peer_goes() -> TestResult {
+async fn asks_fail_immediately_when_peer_stops() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     there.account().await?;
@@ -189,7 +189,7 @@ async fn canceled_ask_frees_its_pending_slot() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_longer_timeout_of_a_call_does_not_outlast_the_ask_timeout() -> TestResult {
+async fn call_timeout_is_capped_by_ask_timeout() -> TestResult {
     let here =
         start(builder("a phrase for tests")?.ask_timeout(Duration::from_millis(200))).await?;
     let there = node().await?;
@@ -201,7 +201,7 @@ async fn a_longer_timeout_of_a_call_does_not_outlast_the_ask_timeout() -> TestRe
 }
 
 #[tokio::test]
-async fn an_actor_of_an_earlier_run_is_gone() -> TestResult {
+async fn actor_of_earlier_incarnation_is_gone() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     there.account().await?;
@@ -340,7 +340,7 @@ async fn cable(to: SocketAddr) -> Result<Cable, std::io::Error> {
 }
 
 #[tokio::test]
-async fn a_cut_cable_is_noticed_and_a_mended_one_used_again() -> TestResult {
+async fn broken_link_is_detected_and_reused_after_recovery() -> TestResult {
     let quick = || {
         let builder = builder("a phrase for tests")?.dial_timeout(Duration::from_millis(200));
         Ok::<_, Box<dyn std::error::Error>>(

@@ -147,7 +147,7 @@ async fn builds_that_agree_on_nothing_find_no_reference() -> TestResult {
 }
 
 #[tokio::test]
-async fn a_build_that_knows_less_is_served() -> TestResult {
+async fn build_with_fewer_methods_is_served() -> TestResult {
     let here = node().await?;
     let there = node().await?;
     there.account().await?;

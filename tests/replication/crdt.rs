@@ -171,7 +171,7 @@ async fn failed_updates_change_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn deleted_keys_free_their_place() -> Result<(), CrdtError> {
+async fn deleted_keys_free_capacity() -> Result<(), CrdtError> {
     let builder = Replicator::builder(&single_node()).max_keys(200);
     let data = builder.start().await.unwrap();
     let key = |number: u32| Key::<GCounter>::new(number.to_string());

@@ -62,7 +62,7 @@ fn failure_is_reported_only_when_all_fail() {
 }
 
 #[test]
-fn without_an_answer_in_time_the_ask_times_out() {
+fn ask_times_out_without_reply() {
     in_virtual_time(|system| async move {
         let (answer, took) = scattered(&system, &[Fail(5), Never, Answers(300)]).await;
         assert_eq!(answer, Err(AskError::Timeout));
@@ -114,7 +114,7 @@ fn uncloneable_message_is_returned_for_any_routee_count() {
 }
 
 #[test]
-fn a_broadcast_reaches_each_and_is_answered_by_one() {
+fn broadcast_reaches_all_and_returns_one_reply() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 3).broadcast();
@@ -168,7 +168,7 @@ fn full_routee_misses_broadcast_and_is_reported() {
 }
 
 #[test]
-fn a_tail_is_chopped_by_asking_the_next_one_after_each_interval() {
+fn tail_chopping_asks_next_routee_after_each_interval() {
     in_virtual_time(|system| async move {
         let builder = pool(&system, 4).tail_chopping(MS * 10, MS * 100);
         let shop = shop(&[Never, Never, Answers(5), Answers(0)]);

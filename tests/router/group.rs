@@ -7,7 +7,7 @@ use akt_tests::support::{in_virtual_time, on_every_runtime, soon};
 use super::{Parcel, Shop, Worker, events, next};
 
 #[test]
-fn actors_come_and_go_and_the_dead_leave_by_themselves() {
+fn membership_changes_and_terminated_routees_are_removed() {
     on_every_runtime(|system| async move {
         let shop = Shop::default();
         let group = Router::<Worker, _>::group(&system).name("clerks").build();
@@ -50,7 +50,7 @@ fn actors_come_and_go_and_the_dead_leave_by_themselves() {
 }
 
 #[test]
-fn the_dead_are_passed_over_before_they_have_left() {
+fn terminated_routees_are_skipped_before_removal() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let group = Router::<Worker, _>::group(&system).build();
@@ -83,7 +83,7 @@ fn the_dead_are_passed_over_before_they_have_left() {
 }
 
 #[test]
-fn a_group_that_is_stopped_lets_its_actors_live() {
+fn stopping_group_does_not_stop_routees() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let group = Router::<Worker, _>::group(&system).build();
@@ -101,7 +101,7 @@ fn a_group_that_is_stopped_lets_its_actors_live() {
 }
 
 #[test]
-fn a_pool_may_be_one_of_a_group() {
+fn pool_can_be_group_member() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let workers = super::pool(&system, 2)

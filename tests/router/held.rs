@@ -50,7 +50,7 @@ fn completed_ask_holds_no_slot_or_copy() {
 }
 
 #[test]
-fn an_ask_that_was_given_up_gives_its_place_back() {
+fn abandoned_ask_frees_its_slot() {
     in_virtual_time(|system| async move {
         let shop = Shop {
             answers: vec![Never],
@@ -109,7 +109,7 @@ fn canceled_ask_frees_its_slot_immediately() {
 }
 
 #[test]
-fn asks_that_wait_for_a_place_get_it_one_after_the_other() {
+fn waiting_asks_get_slots_in_turn() {
     on_every_runtime(|system| async move {
         for builder in gathering(&system, 1, HOUR) {
             let shop = Shop {

@@ -20,7 +20,7 @@ async fn owners<K>(router: &Router<Worker, K>) -> BTreeMap<u64, usize> {
 }
 
 #[test]
-fn a_key_stays_and_few_move_when_the_pool_changes() {
+fn keys_are_sticky_and_few_move_on_resize() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 4).consistent_hash();
@@ -42,7 +42,7 @@ fn a_key_stays_and_few_move_when_the_pool_changes() {
 }
 
 #[test]
-fn a_replacement_has_the_keys_of_the_one_before() {
+fn replacement_inherits_keys() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 3).consistent_hash();
@@ -91,7 +91,7 @@ fn only_keys_of_a_stopped_routee_move() {
 }
 
 #[test]
-fn messages_of_one_key_keep_their_order_and_wait_for_their_routee() {
+fn same_key_keeps_order_and_waits_for_routee() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 3).consistent_hash();
@@ -118,7 +118,7 @@ fn messages_of_one_key_keep_their_order_and_wait_for_their_routee() {
 }
 
 #[test]
-fn without_a_key_messages_go_one_after_the_other() {
+fn messages_without_key_use_round_robin() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 3).consistent_hash();
@@ -163,7 +163,7 @@ fn bounded_loads_hold_for_hot_key() {
 }
 
 #[test]
-fn without_bounds_a_famous_key_has_one_routee() {
+fn unbounded_hot_key_uses_one_routee() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 4).consistent_hash();

@@ -11,7 +11,7 @@ use akt_tests::support::{in_virtual_time, on_every_runtime, soon, task, threads}
 use super::{Parcel, Shop, Worker, hold_all, pool, routed};
 
 #[test]
-fn round_robin_goes_one_after_the_other() {
+fn round_robin_cycles_through_routees() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let workers = pool(&system, 3).spawn_with(shop.factory()).await.unwrap();
@@ -217,7 +217,7 @@ fn full_routee_is_skipped_until_all_are_full() {
 }
 
 #[test]
-fn a_message_that_waits_at_a_routee_which_ends_goes_to_another() {
+fn message_waiting_at_terminated_routee_is_rerouted() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let group = Router::<Worker, _>::group(&system).build();

@@ -41,7 +41,7 @@ fn routees_share_a_supervisor_and_never_reuse_names() {
 }
 
 #[test]
-fn a_smaller_pool_drains_those_that_leave() {
+fn shrinking_pool_drains_removed_routees() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let workers = pool(&system, 4).spawn_with(shop.factory()).await.unwrap();
@@ -187,7 +187,7 @@ fn a_failure_that_is_escalated_stops_the_router() {
 }
 
 #[test]
-fn a_routee_that_was_to_end_is_replaced_without_counting() {
+fn passivated_routee_does_not_use_replacement_budget() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let builder = pool(&system, 1).replacements(1, Backoff::none());
@@ -259,7 +259,7 @@ fn capacity_waiter_is_rerouted_when_routee_leaves() {
 }
 
 #[test]
-fn a_drain_waits_for_those_that_left_before_it() {
+fn drain_waits_for_previously_removed_routees() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let workers = pool(&system, 4).spawn_with(shop.factory()).await.unwrap();
@@ -281,7 +281,7 @@ fn a_drain_waits_for_those_that_left_before_it() {
 }
 
 #[test]
-fn a_pool_that_is_stopped_or_whose_system_ends_takes_nothing_more() {
+fn pool_rejects_messages_after_stop_or_shutdown() {
     in_virtual_time(|system| async move {
         let shop = Shop::default();
         let stopped = pool(&system, 2).spawn_with(shop.factory()).await.unwrap();
@@ -315,7 +315,7 @@ impl Fussy {
 }
 
 #[test]
-fn a_pool_whose_routees_do_not_start_is_none() {
+fn pool_fails_to_start_if_routees_do() {
     in_virtual_time(|system| async move {
         let builder = Router::<Fussy>::pool(&system).name("fussy").size(2);
         let error = builder.spawn_with(|| Fussy).await.unwrap_err();

@@ -65,7 +65,7 @@ fn a_pool_that_grows_and_shrinks_under_load_loses_nothing() {
 }
 
 #[test]
-fn of_a_pool_whose_routees_are_killed_every_message_is_accounted_for() {
+fn killing_routees_accounts_for_every_message() {
     threads(3).block_on(async {
         let system = ActorSystem::new("test").unwrap();
         let mut random = Seeded::new();

@@ -205,7 +205,7 @@ async fn attempts_that_end_with_their_host_count() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn child_is_kept_for_its_parent_and_a_purged_one_is_asked_again() {
+async fn child_is_kept_for_parent_and_asked_again_if_purged() {
     let world = World::default();
     let code: Code = |ctx| {
         Box::pin(async move {

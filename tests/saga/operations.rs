@@ -133,7 +133,7 @@ impl NewerAccount {
 }
 
 #[tokio::test(start_paused = true)]
-async fn call_of_an_unknown_handler_fails_and_new_code_can_replace_it() {
+async fn call_to_unknown_handler_fails_and_can_be_replaced() {
     let code: Code =
         |ctx| Box::pin(async move { Ok(ctx.call(ctx.grain::<NewerAccount>(1).audit()).await) });
     let world = World::default();

@@ -66,7 +66,7 @@ async fn compensations_run_in_reverse_order() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn step_is_retried_with_one_key_after_an_error_and_a_timeout() {
+async fn step_keeps_its_key_across_error_and_timeout_retries() {
     let world = World::default();
     let (_node, saga) = world
         .run(|ctx| {

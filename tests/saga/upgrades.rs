@@ -184,7 +184,7 @@ async fn input_of_newer_code_waits_for_that_code() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn set_order_and_new_fields_are_no_difference_and_a_kind_can_opt_out() {
+async fn replay_ignores_set_order_and_new_fields_and_allows_opt_out() {
     for opts_out in [false, true] {
         let world = World::default();
         let node = v1::node(&world, 0).await;
@@ -430,7 +430,7 @@ async fn stable_key_of_a_compensation_does_not_depend_on_later_ones() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn patch_has_one_answer_in_a_saga() {
+async fn patch_result_is_stable_within_saga() {
     let old: Code = |ctx| Box::pin(async move { Ok(ctx.receive::<Approval>().await.0) });
     let world = World::default();
     let (node, saga) = world.run(old).await;

@@ -56,7 +56,7 @@ fn any_two_of_three_seeds_form_the_only_cluster() {
 }
 
 #[test]
-fn sole_seed_with_a_data_directory_does_not_found_a_second_cluster() {
+fn sole_seed_with_data_founds_no_second_cluster() {
     let mut sim = Simulation::new(seed(), 3, |_, node| {
         node.seeds(["10.0.0.1:7000"])
             .data_dir("data")

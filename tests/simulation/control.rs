@@ -128,7 +128,7 @@ fn minority_gets_no_quorum_and_the_majority_takes_over() {
 }
 
 #[test]
-fn late_load_by_a_previous_owner_neither_writes_nor_displaces_the_owner() {
+fn late_load_by_previous_owner_has_no_effect() {
     let store = MemoryStore::new();
     let shared = store.clone();
     let mut sim = Simulation::new(seed(), 3, move |_, node| {
@@ -200,7 +200,7 @@ fn unresponsive_voter_is_logged() {
 }
 
 #[test]
-fn rolling_restart_of_all_voters_fails_no_call_and_logs_no_warning() {
+fn rolling_voter_restart_causes_no_failures_or_warnings() {
     let warnings = akt_tests::support::Warnings::capture();
     for (nodes, has_disk) in [(2, false), (3, true), (5, false)] {
         let mut sim = cluster(nodes, has_disk);

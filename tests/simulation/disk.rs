@@ -163,7 +163,7 @@ fn log_is_founded_although_a_disk_is_full() {
 }
 
 #[test]
-fn node_does_not_start_on_a_full_disk_and_keeps_its_data() {
+fn full_disk_fails_start_and_keeps_data() {
     let mut sim = cluster(3);
     let nodes = voters(&mut sim, 0, 3);
     sim.set_disk_full(nodes[1], true);

@@ -261,7 +261,7 @@ const SEEDS: [u64; 7] = [5, 6, 8, 13, 19, 20, 9_458_046_733_278_473_144];
 /// Checks three of [`SEEDS`]. `AKT_RUNS=500` checks all of them and that many random ones, and
 /// `AKT_SEED` a given one.
 #[test]
-fn every_key_answers_after_a_random_fault() {
+fn every_key_replies_after_random_fault() {
     init_log();
     let seeds: Vec<u64> = match (std::env::var("AKT_SEED"), std::env::var("AKT_RUNS")) {
         (Ok(given), _) => vec![given.parse().unwrap()],

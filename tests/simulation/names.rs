@@ -92,7 +92,7 @@ fn describe(
 }
 
 #[test]
-fn concurrent_spawns_have_one_winner_whose_name_is_freed_by_a_stop() {
+fn concurrent_spawns_have_one_winner_until_it_stops() {
     let mut sim = Simulation::new(seed(), 3, workers(Log::default()));
     sim.start_all();
     let tasks = [0, 1, 2].map(|node| {
@@ -315,7 +315,7 @@ fn use_log(sim: &mut Simulation, node: usize, name: &'static str) -> u64 {
 }
 
 #[test]
-fn second_log_is_merged_whether_or_not_the_first_has_a_leader() {
+fn second_log_merges_with_or_without_first_leader() {
     for nodes in [3, 5] {
         let mut sim = Simulation::new(seed(), nodes, |node, builder| {
             workers(Log::default())(node, builder).grain::<crate::control::Counter>()

@@ -113,7 +113,7 @@ fn stop_ends_subscription() {
 }
 
 #[test]
-fn passivated_subscriber_gives_up_its_place_at_the_limit() {
+fn passivated_subscriber_frees_its_slot_at_limit() {
     let log = Log::default();
     let mut sim = listeners(&log);
     passivate(&mut sim);

@@ -337,7 +337,7 @@ fn nothing_is_lost_or_kept_on_several_threads() {
 }
 
 #[test]
-fn the_same_seed_does_the_same_again() {
+fn same_seed_gives_same_run() {
     let plan = |seed| Plan {
         seed,
         virtual_time: true,

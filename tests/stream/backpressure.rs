@@ -88,7 +88,7 @@ fn a_full_buffer_applies_its_strategy() {
 }
 
 #[test]
-fn a_buffer_does_not_overflow_while_its_consumer_waits_for_the_thread() {
+fn buffer_does_not_overflow_while_consumer_is_unscheduled() {
     check(async |kit| {
         let buffered = of(0..10_000).buffer(4, Overflow::Fail);
         assert_eq!(all(&kit, buffered).await.len(), 10_000);

@@ -159,7 +159,7 @@ fn group_by_drops_and_counts_the_elements_of_ended_substreams() {
 }
 
 #[test]
-fn ended_substreams_free_their_place() {
+fn ended_substreams_free_capacity() {
     check(async |kit| {
         for limit in [1, 16] {
             let slow = |_, session: Source<u64>| session.take(3).throttle(1, SECOND);

@@ -150,7 +150,7 @@ fn dead_letter_names_its_sender_or_scheduler() {
 }
 
 #[test]
-fn a_drained_actor_leaves_none() {
+fn drained_actor_leaves_no_dead_letters() {
     on_every_runtime(|system| async move {
         let letters = system.dead_letters(16);
         let (actor, _) = silent(&system).await;
@@ -229,7 +229,7 @@ thread_local! {
 
 /// An exiting thread drops its thread-locals one at a time, including akt's.
 #[test]
-fn a_thread_that_ends_may_tell_actors() {
+fn exiting_thread_can_tell_actors() {
     threads(2).block_on(async {
         let system = ActorSystem::new("ending").unwrap();
         let mut all = Vec::new();

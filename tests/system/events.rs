@@ -283,7 +283,7 @@ fn a_subscription_is_a_stream() {
 }
 
 #[test]
-fn an_actor_gets_events_until_it_has_ended() {
+fn actor_receives_events_until_termination() {
     on_every_runtime(|system| async move {
         let events = system.events();
         let (actor, log, _) = guard();
@@ -426,7 +426,7 @@ fn dead_letter_filter_is_not_called_recursively() {
 }
 
 #[test]
-fn a_cancelled_subscription_of_an_actor_leaves_no_task() {
+fn canceled_actor_subscription_leaks_no_task() {
     on_every_runtime(|system| async move {
         let sink = system.spawn(DeadLetterSink).await.unwrap();
         let tasks = || {

@@ -40,7 +40,7 @@ impl Clerk {
 }
 
 #[test]
-fn an_extension_of_the_builder_is_there_for_a_start_hook() {
+fn builder_extension_is_available_in_start_hook() {
     on_every_runtime(|without| async move {
         let refused = without.spawn(Clerk { found: None }).await;
         assert!(matches!(refused, Err(SpawnError::Start(_))), "{refused:?}");
@@ -61,7 +61,7 @@ fn an_extension_of_the_builder_is_there_for_a_start_hook() {
 }
 
 #[test]
-fn an_extension_may_be_made_from_the_system_and_from_earlier_ones() {
+fn extension_can_use_system_and_earlier_extensions() {
     on_every_runtime(|_| async move {
         let builder = ActorSystem::builder("bank")
             .extension(Currency("EUR"))
@@ -97,7 +97,7 @@ fn an_extension_may_be_made_from_the_system_and_from_earlier_ones() {
 }
 
 #[test]
-fn an_extension_goes_with_its_system() {
+fn extension_is_dropped_with_system() {
     one_thread().block_on(async {
         let system = ActorSystem::builder("bank")
             .extension(Currency("EUR"))

@@ -150,7 +150,7 @@ fn the_length_of_every_kind_of_mailbox_is_known() {
 }
 
 #[test]
-fn handling_times_are_measured_where_that_was_asked_for() {
+fn handling_times_are_measured_when_enabled() {
     in_virtual_time(|system| async move {
         let desk = system
             .spawn(Desk::default())
@@ -209,7 +209,7 @@ fn metrics_preserve_order_states_and_passivation() {
 }
 
 #[test]
-fn totals_add_up_over_actors_that_live_and_that_have_ended() {
+fn totals_include_live_and_terminated_actors() {
     on_every_runtime(|system| async move {
         quiet_planned_panics();
         let before = system.stats();
@@ -242,7 +242,7 @@ fn totals_add_up_over_actors_that_live_and_that_have_ended() {
 }
 
 #[test]
-fn a_snapshot_has_the_whole_tree_or_as_much_as_is_wanted() {
+fn snapshot_covers_whole_tree_or_requested_part() {
     on_every_runtime(|system| async move {
         let top = system.spawn(Desk::default()).name("top").await.unwrap();
         let child = top.spawn_child("child".into()).await.unwrap();
@@ -288,7 +288,7 @@ fn a_snapshot_has_the_whole_tree_or_as_much_as_is_wanted() {
 }
 
 #[test]
-fn a_snapshot_can_be_taken_while_actors_come_and_go() {
+fn snapshot_races_spawns_and_terminations() {
     on_every_runtime(|system| async move {
         let churn = {
             let system = system.clone();
@@ -366,7 +366,7 @@ impl Subscriber for Spans {
 }
 
 #[test]
-fn each_message_has_a_span_if_the_system_says_so() {
+fn messages_have_spans_when_enabled() {
     let spans = Spans::default();
     let _guard = tracing::subscriber::set_default(spans.clone());
     one_thread().block_on(async {

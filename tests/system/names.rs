@@ -167,7 +167,7 @@ fn stopped_actor_is_not_found_while_its_state_drops() {
 }
 
 #[test]
-fn a_name_can_be_taken_again_and_the_incarnation_tells_them_apart() {
+fn reused_name_gets_new_incarnation() {
     on_every_runtime(|system| async move {
         let rounds = if cfg!(akt_sanitize) { 20 } else { 200 };
         let mut last: Option<HookedRef> = None;
@@ -260,7 +260,7 @@ fn of_two_spawns_of_one_name_exactly_one_wins() {
 
 /// Concurrently looks up, spawns and stops one name. Every actor found must reply or have stopped.
 #[test]
-fn a_name_that_comes_and_goes_is_never_stuck() {
+fn repeatedly_reused_name_is_always_released() {
     on_every_runtime(|system| async move {
         let rounds = if cfg!(akt_sanitize) { 50 } else { 400 };
         let mut seeded = Seeded::new();
@@ -312,7 +312,7 @@ fn a_name_that_comes_and_goes_is_never_stuck() {
 }
 
 #[test]
-fn a_factory_that_panics_at_the_first_start_leaves_the_name_free() {
+fn factory_panic_at_first_start_frees_name() {
     on_every_runtime(|system| async move {
         let spawned = system
             .spawn_with(|| -> Plain { panic!("planned: factory") })

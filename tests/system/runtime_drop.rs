@@ -48,7 +48,7 @@ impl Lodger {
 }
 
 #[test]
-fn a_system_goes_with_its_runtime() {
+fn system_is_dropped_with_runtime() {
     for runtime in [one_thread(), threads(2)] {
         let kept = runtime.block_on(soon(async {
             let system = ActorSystem::new("short").unwrap();
@@ -64,7 +64,7 @@ fn a_system_goes_with_its_runtime() {
 }
 
 #[test]
-fn an_actor_that_would_come_back_does_not_keep_its_system() {
+fn reactivatable_actor_does_not_leak_system() {
     let runtime = one_thread();
     let kept = runtime.block_on(soon(async {
         let system = ActorSystem::new("short").unwrap();
@@ -80,7 +80,7 @@ fn an_actor_that_would_come_back_does_not_keep_its_system() {
 }
 
 #[test]
-fn a_shutdown_that_is_cut_off_keeps_nothing() {
+fn interrupted_shutdown_leaks_nothing() {
     let runtime = one_thread();
     let kept = runtime.block_on(soon(async {
         let system = ActorSystem::new("short").unwrap();

@@ -134,7 +134,7 @@ fn an_interval_keeps_its_rate_when_it_is_late() {
 }
 
 #[test]
-fn times_that_have_passed_are_skipped_or_made_up_for() {
+fn missed_ticks_are_skipped_or_caught_up() {
     testkit::run(async |kit| {
         let office = Office::open(kit.system().clone()).await;
         let skipping = office.every(secs(10), "skip");
@@ -403,7 +403,7 @@ fn nothing_is_sent_after_the_shutdown_and_nothing_starts() {
 }
 
 #[test]
-fn a_runtime_that_goes_takes_the_schedules_of_its_system_with_it() {
+fn runtime_shutdown_drops_schedules() {
     let (alive, weak) = {
         let alive = Arc::new(());
         let weak = Arc::downgrade(&alive);
@@ -427,7 +427,7 @@ fn a_runtime_that_goes_takes_the_schedules_of_its_system_with_it() {
 }
 
 #[test]
-fn in_real_time_a_schedule_comes_too() {
+fn schedule_fires_in_real_time() {
     one_thread().block_on(soon(async {
         let system = ActorSystem::new("test").unwrap();
         let office = Office::open(system.clone()).await;
@@ -482,7 +482,7 @@ fn three_nights(day: u64, expected: [(u64, u64, u64); 3]) {
 }
 
 #[test]
-fn a_nightly_report_comes_each_night_though_the_clocks_go_forward() {
+fn nightly_schedule_fires_when_dst_starts() {
     three_nights(
         SPRING,
         [(SPRING, 1, 30), (SPRING + 1, 1, 0), (SPRING + 2, 0, 30)],
@@ -490,7 +490,7 @@ fn a_nightly_report_comes_each_night_though_the_clocks_go_forward() {
 }
 
 #[test]
-fn a_nightly_report_comes_once_a_night_though_the_clocks_go_back() {
+fn nightly_schedule_fires_once_when_dst_ends() {
     three_nights(
         AUTUMN,
         [(AUTUMN, 0, 30), (AUTUMN + 1, 0, 30), (AUTUMN + 2, 1, 30)],
@@ -524,7 +524,7 @@ fn cron_schedule_supports_seconds_pause_and_catch_up() {
 }
 
 #[test]
-fn how_many_schedules_there_may_be_can_be_set() {
+fn schedule_limit_is_configurable() {
     virtual_time().block_on(async {
         let system = ActorSystem::builder("test").max_schedules(2);
         let office = Office::open(system.start().unwrap()).await;

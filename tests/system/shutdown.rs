@@ -60,7 +60,7 @@ fn guest() -> (Guest, Log, Latch) {
 }
 
 #[test]
-fn every_actor_stops_and_the_report_says_so() {
+fn report_shows_all_actors_stopped() {
     on_every_runtime(|system| async move {
         let log = Log::default();
         let mut guests = Vec::new();
@@ -84,7 +84,7 @@ fn every_actor_stops_and_the_report_says_so() {
 }
 
 #[test]
-fn a_second_shutdown_is_the_first() {
+fn shutdown_is_idempotent() {
     on_every_runtime(|system| async move {
         let (actor, log, _) = guest();
         system.spawn(actor).await.unwrap();
@@ -162,7 +162,7 @@ fn actor_exceeding_shutdown_timeout_is_killed() {
 }
 
 #[test]
-fn a_shutdown_without_limit_waits_for_hooks_and_actors() {
+fn shutdown_without_timeout_waits_for_hooks_and_actors() {
     virtual_time().block_on(async {
         let system = ActorSystem::builder("test")
             .shutdown_timeout(Duration::MAX)
@@ -288,7 +288,7 @@ fn hooks_run_in_their_phases_in_reverse_order() {
 }
 
 #[test]
-fn a_hook_that_panics_or_hangs_stops_nothing() {
+fn panicking_or_hanging_hook_does_not_block_shutdown() {
     akt_tests::support::quiet_planned_panics();
     virtual_time().block_on(async {
         let system = ActorSystem::builder("hooks")

@@ -157,7 +157,7 @@ impl Subscriber for Touchy {
 }
 
 #[test]
-fn a_phase_that_panics_is_the_only_one_that_is_cut_short() {
+fn panic_aborts_only_its_phase() {
     let _guard = tracing::subscriber::set_default(Touchy);
     in_virtual_time(|system| async move {
         let report = with_flaw(&system, |system| {
@@ -171,7 +171,7 @@ fn a_phase_that_panics_is_the_only_one_that_is_cut_short() {
 }
 
 #[test]
-fn deadlines_without_end_end_nothing() {
+fn maximum_deadlines_do_not_expire() {
     quiet_planned_panics();
     virtual_time().block_on(async {
         let endless = ActorSystem::builder("test").shutdown_timeout(Duration::MAX);
@@ -183,7 +183,7 @@ fn deadlines_without_end_end_nothing() {
 }
 
 #[test]
-fn a_shutdown_that_its_runtime_cuts_off_is_not_clean() {
+fn shutdown_interrupted_by_runtime_is_not_clean() {
     let runtime = virtual_time();
     let system = runtime.block_on(async {
         let system = ActorSystem::new("test").unwrap();

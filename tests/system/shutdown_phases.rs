@@ -201,7 +201,7 @@ fn hooks_before_the_actors_phase_spawn_and_message_actors() {
 }
 
 #[test]
-fn a_failure_that_is_skipped_stops_nothing() {
+fn skipped_failure_does_not_stop_later_hooks() {
     with(std::convert::identity, |system| async move {
         let log = Log::default();
         note(&system, Phase::DRAIN, "after", &log);
@@ -216,7 +216,7 @@ fn a_failure_that_is_skipped_stops_nothing() {
 }
 
 #[test]
-fn a_failure_that_counts_stops_the_programs_own_hooks_and_no_others() {
+fn fatal_failure_skips_only_user_hooks() {
     let phases = |builder: ActorSystemBuilder| {
         builder.shutdown_phase(PhaseSpec::new(CACHE).after(Phase::CLOSE))
     };
@@ -250,7 +250,7 @@ fn a_failure_that_counts_stops_the_programs_own_hooks_and_no_others() {
 }
 
 #[test]
-fn a_hook_is_tried_again_with_growing_pauses() {
+fn hook_is_retried_with_backoff() {
     with(std::convert::identity, |system| async move {
         let tries = Arc::new(AtomicU32::new(0));
         let counter = Arc::clone(&tries);
@@ -408,7 +408,7 @@ fn the_report_names_the_actors_that_did_not_stop_in_time() {
 }
 
 #[test]
-fn the_end_can_be_awaited_without_asking_for_it() {
+fn shutdown_can_be_awaited_without_starting_it() {
     with(std::convert::identity, |system| async move {
         let mut terminated = Box::pin(system.terminated());
         settle().await;

@@ -72,7 +72,7 @@ fn contended(seed: u64) -> Vec<String> {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_order_and_others_give_others() {
+fn seed_determines_order() {
     let mut orders = BTreeSet::new();
     for seed in 0..100 {
         let first = contended(seed);
@@ -266,7 +266,7 @@ fn manual_turn_handles_one_message_of_the_chosen_actor() {
 }
 
 #[test]
-fn by_hand_an_actor_leaves_after_so_many_messages() {
+fn manual_stepping_passivates_at_message_limit() {
     TestKit::builder().manual_stepping().run(async |kit| {
         let log = Log::default();
         let after = Passivation::Messages(2);

@@ -96,7 +96,7 @@ fn expectations_take_the_messages_that_come() {
 }
 
 #[test]
-fn expectations_wait_by_the_clock_of_the_test() {
+fn expectations_use_test_clock() {
     testkit::run(async |kit| {
         let probe = kit.probe::<u32>();
         let late = probe.recipient();
@@ -195,7 +195,7 @@ fn each_expectation_can_fail() {
 }
 
 #[test]
-fn the_end_of_a_watched_actor_comes_after_its_last_message() {
+fn termination_follows_last_message() {
     testkit::run(async |kit| {
         let probe = kit.probe();
         let (account, _mock) = kit.mock::<Account>();
@@ -339,7 +339,7 @@ fn mock_failure_names_the_received_message() {
 }
 
 #[test]
-fn replies_are_expected_within_the_patience() {
+fn replies_are_expected_within_timeout() {
     testkit::run(async |kit| {
         let (account, mock) = kit.mock::<Account>();
         mock.reply_with(|it| it.balance(), |_| Ok(1));

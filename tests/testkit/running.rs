@@ -199,7 +199,7 @@ fn livelocked_test_stops_at_its_limit() {
 }
 
 #[test]
-fn in_real_time_the_clock_is_the_machines() {
+fn real_time_uses_system_clock() {
     TestKit::builder().real_time().run(async |kit| {
         let (actor, log) = waiter();
         let actor = kit.spawn(actor).await.unwrap();

@@ -168,12 +168,12 @@ mod tests {
     }
 
     #[test]
-    fn every_link_leads_somewhere() {
+    fn every_link_resolves() {
         holds(links_lead_somewhere);
     }
 
     #[test]
-    fn a_missing_paper_is_found() {
+    fn missing_document_is_found() {
         let tree = planted([("README.md", "x\n"), ("CHANGELOG.md", " \n")]);
         let found = tree.found(papers_exist);
         assert_eq!(found.len(), super::PAPERS.len() - 1);

@@ -89,7 +89,7 @@ mod tests {
     use crate::workspace::holds;
 
     #[test]
-    fn no_machine_is_named() {
+    fn no_machine_specific_paths() {
         holds(no_text_names_a_machine);
     }
 
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_of_one_machine_is_found() {
+    fn machine_specific_path_is_found() {
         let [first, second] = [super::FOLDERS[0], super::FOLDERS[3]];
         let note = format!("see {first}notes, not src{first} or ../x{second}\n");
         let code = format!("//! X.\nconst P: &str = \"{second}me\";\n");
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_package_from_elsewhere_is_found() {
+    fn package_from_other_registry_is_found() {
         let setting = format!("[source.x]\n{} = \"y\"\n", super::SERVERS[1]);
         let lock = format!(
             "{}\nsource = \"git+https://example.org/x\"\n",

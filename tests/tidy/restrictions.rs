@@ -215,7 +215,7 @@ mod tests {
     use crate::workspace::holds;
 
     #[test]
-    fn unsafe_stands_in_listed_files() {
+    fn unsafe_is_only_in_listed_files() {
         holds(unsafe_is_fenced);
     }
 
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn unsafe_without_argument_is_found() {
+    fn unsafe_without_justification_is_found() {
         let tree = planted([
             (
                 "akt/src/queue/mpsc.rs",

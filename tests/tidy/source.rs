@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_literal_without_end_reaches_to_the_end() {
+    fn unterminated_literal_extends_to_end_of_input() {
         for text in ["\"abc", "r#\"abc", "/* abc", "'\\"] {
             assert_eq!(blank(text).trim(), "", "{text}");
         }

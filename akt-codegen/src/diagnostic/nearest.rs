@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn far_names_are_no_suggestion() {
+    fn distant_names_are_not_suggested() {
         assert_eq!(nearest("mailbx", &["name", "mailbox"]), Some("mailbox"));
         assert_eq!(nearest("colour", &["name", "mailbox"]), None);
         assert_eq!(nearest("on", &["on"]), None);

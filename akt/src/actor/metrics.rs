@@ -204,7 +204,7 @@ mod tests {
     const MICRO: Duration = Duration::from_micros(1);
 
     #[test]
-    fn each_duration_is_in_the_bucket_whose_limit_is_the_next_above() {
+    fn duration_is_counted_in_next_higher_bucket() {
         for (duration, limit_of_it) in [
             (Duration::ZERO, MICRO),
             (MICRO / 2, MICRO),
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_histogram_counts_and_tells_quantiles() {
+    fn histogram_reports_count_and_quantiles() {
         let clocked = Clocked::new();
         let start = time::now();
         for _ in 0..98 {
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_histogram_of_nothing_says_so() {
+    fn empty_histogram_is_reported_as_empty() {
         let timing = Clocked::new().read(time::now());
         assert_eq!((timing.count, timing.last_activity), (0, None));
         assert_eq!(timing.quantile(0.99), Duration::ZERO);

@@ -209,7 +209,7 @@ mod tests {
     const MS: Duration = Duration::from_millis(1);
 
     #[test]
-    fn doubles_from_the_first_to_the_longest_and_stays_there() {
+    fn delay_doubles_up_to_maximum() {
         let backoff = Backoff::exponential(MS, MS * 100);
         let waits: Vec<u128> = (0..9).map(|n| backoff.delay(n, 7).as_millis()).collect();
         assert_eq!(waits, [1, 2, 4, 8, 16, 32, 64, 100, 100]);
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fixed_one_stays_and_none_does_not_wait() {
+    fn fixed_delay_is_constant_and_none_is_zero() {
         for attempt in [0, 1, 1000, u32::MAX] {
             assert_eq!(Backoff::fixed(MS).delay(attempt, 3), MS);
             assert_eq!(Backoff::none().delay(attempt, 3), Duration::ZERO);
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn full_jitter_reaches_down_to_nothing_and_equal_jitter_to_half() {
+    fn full_and_equal_jitter_have_their_lower_bounds() {
         let full = Backoff::fixed(MS).jitter(1.0);
         let equal = Backoff::fixed(MS).jitter(0.5);
         assert_eq!((full.delay(0, 0), equal.delay(0, 0)), (MS, MS));
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn values_without_sense_are_brought_to_the_nearest_with_sense() {
+    fn invalid_values_are_clamped() {
         let plain = Backoff::exponential(MS, MS * 8);
         for flat in [f64::NAN, f64::NEG_INFINITY, -1.0, 0.0, 0.5] {
             assert_eq!(plain.factor(flat), plain.factor(1.0));

@@ -106,7 +106,7 @@ mod tests {
     use super::Numbered;
 
     #[test]
-    fn a_number_has_one_value() {
+    fn insert_replaces_and_remove_deletes() {
         let mut map = Numbered::default();
         (0..100).for_each(|number| map.insert(number, number));
         map.insert(7, 70);
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_given_back_after_a_flood() {
+    fn memory_is_released_after_a_burst() {
         let mut map = Numbered::default();
         (0..10_000).for_each(|number| map.insert(number, number));
         (0..10_000).for_each(|number| {

@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payload_that_panics_when_dropped_goes_no_further() {
+    fn panic_in_payload_drop_is_contained() {
         assert!(contain(|| ()));
         for depth in 0..4 {
             assert!(!contain(|| std::panic::panic_any(Chain(depth))));

@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn in_real_time_the_time_of_day_is_the_machines() {
+    async fn real_time_uses_system_wall_clock() {
         let clock = WallClock::of_machine();
         // As if the machine had been suspended since, or its clock corrected.
         clock.anchor.lock().0 = UNIX_EPOCH;

@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_wheel_gives_its_memory_back() {
+    fn empty_wheel_releases_memory() {
         let mut wheel = Wheel::new();
         let keys: Vec<_> = (0..10_000).map(|value| wheel.insert(9, value)).collect();
         assert!(wheel.bytes() >= 10_000);

@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restarted_node_draws_anew() {
+    fn restarted_node_gets_different_keys() {
         let restarted = NodeId {
             incarnation: node(1).incarnation + 1,
             ..node(1)

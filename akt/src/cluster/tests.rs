@@ -140,7 +140,7 @@ async fn every_node_names_the_same_owner() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_whose_seeds_are_silent_says_so() {
+async fn unresponsive_seeds_are_reported() {
     let net = Net::default();
     let error = net
         .join(node(1), &[node(8), node(1), node(9)])
@@ -250,7 +250,7 @@ async fn two_seconds_of_silence_remove_no_member() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_healed_partition_makes_one_cluster_again() {
+async fn cluster_merges_after_partition_heals() {
     let net = Net::default();
     let [first, second, third] = net.three().await;
     let link = net.plugs.lock().remove(&node(3).addr).unwrap();
@@ -268,7 +268,7 @@ async fn a_healed_partition_makes_one_cluster_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leaving_node_is_taken_out_at_once() {
+async fn leaving_node_is_removed_immediately() {
     let net = Net::default();
     let [first, second, third] = net.three().await;
     let mut events = third.membership.subscribe();
@@ -323,7 +323,7 @@ async fn slow_subscriber_is_notified_of_lost_events() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn junk_from_the_network_ends_nothing() {
+async fn malformed_packets_do_not_stop_gossip() {
     let net = Net::default();
     let [first, second, third] = net.three().await;
     let plug = net.plugs.lock().get(&node(1).addr).unwrap().clone();

@@ -35,7 +35,7 @@ const BERLIN: &str = "Europe/Berlin";
 const NEW_YORK: &str = "America/New_York";
 
 #[test]
-fn six_fields_have_seconds_and_five_begin_the_minute() {
+fn seconds_field_is_optional() {
     let start = "2026-01-01T00:00:00Z";
     check(
         "*/20 * * * * *",
@@ -57,7 +57,7 @@ fn six_fields_have_seconds_and_five_begin_the_minute() {
 }
 
 #[test]
-fn a_start_within_a_second_counts_as_before_the_next_one() {
+fn fractional_start_precedes_next_second() {
     check(
         "* * * * * *",
         "UTC",
@@ -77,7 +77,7 @@ fn the_29th_of_february_comes_in_leap_years() {
 }
 
 #[test]
-fn months_weekdays_and_their_ends_have_names() {
+fn months_and_weekdays_accept_names() {
     check(
         "0 0 9 L * *",
         "UTC",
@@ -99,7 +99,7 @@ fn months_weekdays_and_their_ends_have_names() {
 }
 
 #[test]
-fn one_time_in_the_gap_of_spring_comes_once_right_after_it() {
+fn time_in_dst_gap_fires_once_after_it() {
     // Berlin: from 02:00 to 03:00 on 2026-03-29, which is 01:00 UTC.
     check(
         "0 30 2 * * *",
@@ -125,7 +125,7 @@ fn one_time_in_the_gap_of_spring_comes_once_right_after_it() {
 }
 
 #[test]
-fn one_time_in_the_overlap_of_autumn_comes_once_the_first_time() {
+fn time_in_dst_overlap_fires_at_first_occurrence() {
     // Berlin: 02:30 occurs twice on 2026-10-25, at 00:30 and 01:30 UTC.
     check(
         "0 30 2 * * *",
@@ -151,7 +151,7 @@ fn one_time_in_the_overlap_of_autumn_comes_once_the_first_time() {
 }
 
 #[test]
-fn a_start_between_the_two_does_not_bring_the_second_one() {
+fn start_inside_dst_overlap_skips_second_occurrence() {
     check(
         "0 30 2 * * *",
         BERLIN,
@@ -161,7 +161,7 @@ fn a_start_between_the_two_does_not_bring_the_second_one() {
 }
 
 #[test]
-fn steps_stay_even_over_both_changes() {
+fn steps_stay_even_across_dst_changes() {
     check(
         "0 */30 * * * *",
         BERLIN,
@@ -187,7 +187,7 @@ fn steps_stay_even_over_both_changes() {
 }
 
 #[test]
-fn several_hours_go_by_the_clock_on_the_wall() {
+fn multiple_hours_follow_wall_clock() {
     check(
         "0 30 2,4 * * *",
         BERLIN,

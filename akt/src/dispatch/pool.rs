@@ -489,7 +489,7 @@ mod tests {
     use crate::dispatch::runnable::dummy::Witness;
 
     #[test]
-    fn a_refused_thread_ends_no_actor_of_the_system() {
+    fn thread_spawn_failure_terminates_no_actor() {
         let owner = Arc::new(Witness::default());
         for granted in 0..3 {
             let weak: Weak<dyn Owner> = Arc::<Witness>::downgrade(&owner);
@@ -512,7 +512,7 @@ mod tests {
     }
 
     #[test]
-    fn the_end_of_a_systems_own_workers_ends_its_actors() {
+    fn worker_shutdown_terminates_actors() {
         let owner = Arc::new(Witness::default());
         let weak: Weak<dyn Owner> = Arc::<Witness>::downgrade(&owner);
         let (_handle, workers) = Dispatcher::hire(2, Fairness::DEFAULT.slice, weak, true);

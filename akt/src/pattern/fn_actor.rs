@@ -182,7 +182,7 @@ mod tests {
 
     /// This test of `system` is defined here because it needs an actor.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn an_actor_that_becomes_visible_while_an_onlooker_comes_is_seen() {
+    async fn subscriber_racing_actor_publication_is_notified() {
         for _ in 0..500 {
             let system = ActorSystem::new("test").unwrap();
             let actor = system.spawn(actor_fn(|(): (), _| ())).name("it");

@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn the_most_urgent_comes_first_and_equals_keep_their_order() {
+    fn highest_priority_comes_first_and_ties_keep_order() {
         let mut queue = Priority::new(true);
         for (index, priority) in [0, 2, 1, 2, 0, 1].into_iter().enumerate() {
             queue.push(priority, index);
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn senders_have_their_turns_and_are_forgotten() {
+    fn senders_are_served_round_robin_and_then_removed() {
         let mut queue = Fair::new();
         for (sender, value) in [(1, 'a'), (1, 'b'), (1, 'c'), (2, 'x'), (3, 'y'), (2, 'z')] {
             queue.push(sender, value);
@@ -395,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_given_back_after_a_flood() {
+    fn memory_is_released_after_a_burst() {
         let mut fair = Fair::new();
         let mut sorted = Priority::new(true);
         for value in 0..10_000_u64 {

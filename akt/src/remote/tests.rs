@@ -195,7 +195,7 @@ async fn say(target: &ActorRef<Echo>, text: &str) -> Result<String, AskError> {
 }
 
 #[tokio::test]
-async fn calls_reach_grains_and_are_passed_on() {
+async fn calls_reach_grains_and_are_forwarded() {
     let a = node().await;
     let b = node().await;
     let c = node().await;
@@ -257,7 +257,7 @@ impl InboundGrain for Keeper {
 }
 
 #[tokio::test]
-async fn a_call_that_is_late_is_not_passed_on() {
+async fn expired_call_is_not_forwarded() {
     let hurried = Remote::builder().ask_timeout(Duration::from_millis(20));
     let a = start(hurried).await;
     let b = node().await;
@@ -307,7 +307,7 @@ async fn backlog_limit_applies_to_calls_on_the_control_lane() {
 }
 
 #[tokio::test]
-async fn a_call_that_cannot_be_passed_on_is_given_back() {
+async fn unforwardable_call_is_returned() {
     let a = node().await;
     let b = node().await;
     let _known = a.core.peer(b.local_addr());
@@ -391,7 +391,7 @@ impl PendingReply for Heard {
 }
 
 #[tokio::test]
-async fn an_ask_whose_answer_was_lost_is_sent_again() {
+async fn ask_with_lost_reply_is_resent() {
     let a = node().await;
     let b = node().await;
     b.set_grain_handler(Arc::new(Host));
@@ -463,7 +463,7 @@ async fn pass(steps: u32, step: Duration) {
 }
 
 #[tokio::test]
-async fn a_peer_that_is_gone_is_forgotten_unless_something_refers_to_it() {
+async fn departed_peer_is_removed_unless_referenced() {
     let a = node().await;
     let b = node().await;
     soon(b.ping(a.local_addr())).await.unwrap();

@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_payload_that_panics_when_dropped_goes_no_further() {
+    fn panic_in_payload_drop_is_contained() {
         struct Bomb;
         impl Drop for Bomb {
             fn drop(&mut self) {

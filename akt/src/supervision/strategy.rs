@@ -285,7 +285,7 @@ mod tests {
     const AT_ONCE: Verdict = Verdict::Restart(Duration::ZERO);
 
     #[test]
-    fn the_budget_is_spent_and_grows_back() {
+    fn restart_budget_is_spent_and_replenished() {
         let start = now();
         let mut budget = Budget::default();
         let restart = Restart::limit(2, Duration::from_secs(1)).backoff(Backoff::none());
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_grow_within_the_window_and_begin_anew_after_it() {
+    fn backoff_grows_within_window_and_resets_after_it() {
         let start = now();
         let mut budget = Budget::default();
         let millis = Duration::from_millis;
@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn other_directives_cost_nothing() {
+    fn other_directives_use_no_restart_budget() {
         let mut budget = Budget::default();
         let restart = Restart::limit(1, Duration::from_secs(1));
         for (directive, verdict) in [

@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_ends_it() {
+    fn failure_stops_repetition() {
         let mut patience = Duration::ZERO;
         let failed = calm(&mut patience, || Err::<((), f64), _>("why".to_owned()));
         assert_eq!(failed, Err("why".to_owned()));

@@ -36,7 +36,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_of_names_choose() {
+    fn substring_selects_workloads() {
         assert_eq!(chosen(&NAMES, &filters(&["ring"])), ["ring-1", "ring-100"]);
         assert_eq!(
             chosen(&NAMES, &filters(&["64", "00"])),
@@ -45,13 +45,13 @@ mod tests {
     }
 
     #[test]
-    fn a_full_name_means_itself() {
+    fn full_name_matches_exactly() {
         assert_eq!(chosen(&NAMES, &filters(&["ring-1"])), ["ring-1"]);
         assert_eq!(chosen(&NAMES, &filters(&["ask"])), ["ask"]);
     }
 
     #[test]
-    fn all_are_chosen_if_no_filter_is_about_them() {
+    fn unrelated_filters_select_everything() {
         assert_eq!(chosen(&NAMES, &filters(&["kameo"])), NAMES);
         assert_eq!(chosen(&NAMES, &[]), NAMES);
         assert_eq!(unknown(&NAMES, &filters(&["kameo", "ring"])), ["kameo"]);

@@ -53,7 +53,7 @@ mod tests {
     const TIME: Duration = Duration::from_millis(100);
 
     #[test]
-    fn the_run_that_counts_fills_the_time() {
+    fn measured_run_fills_target_time() {
         let mut runs = Vec::new();
         let rate = fill(TIME, 1, |operations| {
             runs.push(operations);
@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_run_that_was_held_up_does_not_count() {
+    fn delayed_short_run_is_ignored() {
         let mut number = 0;
         let rate = fill(TIME, 1, |operations| {
             number += 1;

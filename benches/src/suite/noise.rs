@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn children_are_found_behind_any_name() {
+    fn child_processes_are_found_with_any_name() {
         let stat = "42 (a ) b) S 1 2 3 4 5 6 7 8 9 10 11 12 130 140 20 0 1";
         assert_eq!(children_ticks(stat), Some(270));
         assert_eq!(own_ticks(stat), Some(11 + 12));
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn this_machine_tells_or_has_no_proc() {
+    fn load_is_reported_if_proc_exists() {
         assert_eq!(
             Busy::now().is_some(),
             std::path::Path::new("/proc/stat").exists()

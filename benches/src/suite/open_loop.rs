@@ -51,7 +51,7 @@ mod tests {
     use super::OpenLoop;
 
     #[test]
-    fn tasks_take_turns_at_equal_distances() {
+    fn tasks_are_evenly_staggered() {
         let schedule = OpenLoop::new(1000.0, 4);
         let mut due: Vec<_> = (0..3)
             .flat_map(|number| (0..4).map(move |task| schedule.due(task, number)))

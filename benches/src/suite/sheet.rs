@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn only_columns_with_figures_are_there() {
+    fn empty_columns_are_omitted() {
         let mut rows = [Row::new("tell", "akt").rate(&[2e6]), Row::new("x", "akt")];
         rows[1].disturbed = true;
         rows[1].bytes = Some(12.0);

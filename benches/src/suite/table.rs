@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn the_ratio_is_to_the_best_peer_and_to_no_floor() {
+    fn ratio_compares_with_best_peer_and_ignores_baselines() {
         assert_eq!(ratio(&rows(), "tell", "akt", &columns()), Some(2.5));
         assert_eq!(ratio(&rows(), "tell", "fast", &columns()), Some(0.4));
         assert_eq!(ratio(&rows(), "ask", "akt", &columns()), None);
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_tells_how_much_the_runs_vary() {
+    fn page_reports_run_variation() {
         let mut rows = rows();
         rows[0] = Row::new("tell", "akt").rate(&[20e6, 40e6, 30e6]);
         let page = page(&rows, &["tell"], "akt", &columns());
@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn details_are_only_there_where_something_was_measured() {
+    fn details_appear_only_for_measurements() {
         let mut rows = rows();
         rows[1].p99_ns = Some(1234.4);
         let table = details(&rows, &["tell"], &columns());

@@ -83,7 +83,7 @@ mod cli {
     }
 
     #[test]
-    fn a_rate_holds_the_replay_back() {
+    fn rate_limits_replay() {
         let path = scratch("slow.json");
         let json = path.to_str().unwrap();
         let nodes = ["--nodes", "1", "--verify"];
@@ -100,7 +100,7 @@ mod cli {
     }
 
     #[test]
-    fn missing_data_says_where_it_was_looked_for() {
+    fn missing_data_error_names_searched_paths() {
         let shown = failure(&["--nodes", "1", "--data", "no/such/file"]);
         assert!(
             shown.starts_with("flights: no flight data at no/such/file: "),
@@ -135,7 +135,7 @@ mod cli {
     }
 
     #[test]
-    fn a_result_that_cannot_be_written_is_refused_before_the_replay() {
+    fn unwritable_result_is_rejected_before_replay() {
         let path = scratch("no/such/folder/result.json");
         let shown = failure(&["--nodes", "1", "--json", path.to_str().unwrap()]);
         assert!(
@@ -145,7 +145,7 @@ mod cli {
     }
 
     #[test]
-    fn mistakes_in_the_options_say_what_to_do() {
+    fn invalid_options_suggest_a_fix() {
         assert!(failure(&["--nodes", "0"]).contains("use a number from 1 to 16"));
         assert!(failure(&["--rows", "0"]).contains("omit it to replay all"));
     }

@@ -99,7 +99,7 @@ mod cli {
     }
 
     #[test]
-    fn a_taken_port_is_named_with_what_to_do() {
+    fn port_in_use_error_suggests_a_fix() {
         let taken = UdpSocket::bind("127.0.0.1:0").unwrap();
         let port = taken.local_addr().unwrap().port().to_string();
         let output = flights(&["--nodes", "2", "--rows", "10", "--port", &port]);

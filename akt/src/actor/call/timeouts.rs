@@ -137,7 +137,7 @@ mod tests {
     use super::Told;
 
     #[test]
-    fn limits_come_back_with_the_rest_of_the_text() {
+    fn timeout_prefix_round_trips() {
         for told in [
             vec![],
             vec![(0x1f3a, 50)],

@@ -576,7 +576,7 @@ mod tests {
     }
 
     #[test]
-    fn a_context_that_was_exchanged_leads_to_no_cell() {
+    fn swapped_context_cannot_reach_a_cell() {
         let mut one = cell();
         let mut other = cell();
         let leads = |cell: &Cell| catch(|| cell.0.base_ptr().addr().get()).ok();

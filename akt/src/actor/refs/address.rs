@@ -110,7 +110,7 @@ mod tests {
     use super::{Address, NoAddress};
 
     #[test]
-    fn addresses_come_back() {
+    fn addresses_round_trip() {
         for address in [
             Address::Actor {
                 node: "[::1]:7000".parse().expect("an address"),
@@ -152,7 +152,7 @@ mod tests {
         #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn no_text_panics(kind in "(actor|grain|here) ", rest in ".*") {
+        fn parsing_never_panics(kind in "(actor|grain|here) ", rest in ".*") {
             let _ = format!("{kind}{rest}").parse::<Address>();
         }
     }

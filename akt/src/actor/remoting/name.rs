@@ -92,7 +92,7 @@ mod tests {
     use super::type_arguments;
 
     #[test]
-    fn arguments_have_no_modules() {
+    fn type_arguments_omit_module_paths() {
         for (ty, short) in [
             ("bank::Account", ""),
             ("bank::Shelf<u8>", "<u8>"),

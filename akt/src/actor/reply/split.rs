@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn an_onlooker_is_not_waited_for_and_may_end_the_whole() {
+    fn observer_is_not_awaited_but_can_complete_the_reply() {
         let (mut reply, mut receiver) = Reply::<u8, &str>::pair();
         let whole = look(&mut reply).expect("somebody asked");
         assert!(!whole.is_over());
@@ -474,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_is_answered_once_however_many_parts_there_are() {
+    fn split_port_gets_one_reply() {
         struct Port(Arc<AtomicUsize>);
         impl ReplyPort<usize, ()> for Port {
             fn complete(self: Box<Self>, outcome: Result<usize, AskError<()>>) {
@@ -540,7 +540,7 @@ mod tests {
     }
 
     #[test]
-    fn a_panic_of_one_is_no_panic_of_all() {
+    fn panic_in_one_part_does_not_fail_the_others() {
         let (reply, mut receiver) = Reply::<u8, ()>::pair();
         let mut parts = split(reply, 2).into_iter();
         let first = parts.next().unwrap();
@@ -556,7 +556,7 @@ mod tests {
     }
 
     #[test]
-    fn threads_that_race_answer_once() {
+    fn racing_threads_reply_once() {
         let rounds = if cfg!(akt_sanitize) { 200 } else { 2_000 };
         let threads = 4;
         let (outcomes, told) = flume::bounded(64);

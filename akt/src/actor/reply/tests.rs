@@ -83,7 +83,7 @@ mod modelled {
 
     /// Loom fails a model that leaves a [`Value`] behind.
     #[test]
-    fn loom_either_side_may_leave_first() {
+    fn loom_either_side_may_drop_first() {
         for is_polled in [false, true] {
             loom::model(move || {
                 let (reply, mut receiver) = Reply::<Value<u32>, ()>::pair();
@@ -219,7 +219,7 @@ mod real {
     }
 
     #[tokio::test]
-    async fn a_dropped_reply_says_why() {
+    async fn dropped_reply_reports_its_cause() {
         let (reply, receiver) = Reply::<u32>::pair();
         drop(reply);
         assert_eq!(receiver.await, Err(AskError::NoReply));
@@ -242,7 +242,7 @@ mod real {
     }
 
     #[tokio::test]
-    async fn a_reply_that_was_given_away_does_not_see_the_panic() {
+    async fn moved_reply_does_not_report_the_panic() {
         let (reply, receiver) = Reply::<u32>::pair();
         let mut kept = None;
         let caught = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {

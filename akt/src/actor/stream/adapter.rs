@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_whose_every_panic_panics_again_harms_no_reader() {
+    fn repeatedly_panicking_stream_does_not_affect_reader() {
         let mut stream = Streaming::from_stream(Bomb);
         let mut cx = Context::from_waker(Waker::noop());
         let mut next = || Pin::new(&mut stream).poll_next(&mut cx);

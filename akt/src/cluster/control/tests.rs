@@ -38,7 +38,7 @@ async fn storage_passes_the_openraft_suite() {
 }
 
 #[test]
-fn shard_moves_only_after_a_release_or_an_expiry_in_the_same_term() {
+fn shard_moves_only_after_release_or_expiry_in_same_term() {
     let mut state = State::default();
     let mut indexes = 0..;
     let mut apply = |command| state.apply(TermNumber(7), indexes.next().unwrap(), command);

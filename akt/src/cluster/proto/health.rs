@@ -407,7 +407,7 @@ mod tests {
     }
 
     #[test]
-    fn a_withdrawn_node_stays_the_choice() {
+    fn withdrawal_choice_is_stable() {
         assert_eq!(chosen(&[[1, 2]], &[1]), [1]);
         assert_eq!(chosen(&[[1, 2]], &[1, 2]), [2]);
     }

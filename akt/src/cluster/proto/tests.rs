@@ -137,7 +137,7 @@ fn a_node_counts_once_its_heartbeat_has_moved() {
 }
 
 #[test]
-fn the_state_of_a_long_dead_node_makes_no_member() {
+fn state_of_long_dead_node_adds_no_member() {
     let mut world = World::new().up().with(node(1, 1));
     world.set(node(1, 1), Phase::Up, false);
     world.run(Duration::from_secs(60));
@@ -172,7 +172,7 @@ fn self_reported_up_node_is_accepted_at_once() {
 }
 
 #[test]
-fn silence_is_suspected_then_taken_for_death() {
+fn silent_node_is_suspected_then_declared_down() {
     let mut world = World::new().up().with(node(1, 1)).settled();
     world.set(node(1, 1), Phase::Up, false);
     world.run(Duration::from_millis(2900));
@@ -191,7 +191,7 @@ fn silence_is_suspected_then_taken_for_death() {
 }
 
 #[test]
-fn two_seconds_without_a_heartbeat_are_forgiven() {
+fn two_second_heartbeat_gap_is_tolerated() {
     let mut world = World::new().up().with(node(1, 1)).settled();
     for _ in 0..10 {
         world.set(node(1, 1), Phase::Up, false);
@@ -218,7 +218,7 @@ fn death_is_noticed_in_ten_seconds_however_slow_the_node_was() {
 }
 
 #[test]
-fn a_suspected_node_that_beats_again_has_recovered() {
+fn suspected_node_recovers_on_heartbeat() {
     let mut world = World::new().up().with(node(1, 1)).settled();
     world.set(node(1, 1), Phase::Up, false);
     world.run(Duration::from_secs(4));
@@ -231,7 +231,7 @@ fn a_suspected_node_that_beats_again_has_recovered() {
 }
 
 #[test]
-fn a_dead_node_that_beats_again_is_up_again() {
+fn down_node_recovers_on_heartbeat() {
     let mut world = World::new().up().with(node(1, 1)).settled();
     world.set(node(1, 1), Phase::Up, false);
     world.run(Duration::from_secs(12));
@@ -244,7 +244,7 @@ fn a_dead_node_that_beats_again_is_up_again() {
 }
 
 #[test]
-fn our_own_sleep_is_not_held_against_the_others() {
+fn local_pause_does_not_mark_peers_down() {
     let mut world = World::new()
         .up()
         .with(node(1, 1))
@@ -267,7 +267,7 @@ fn our_own_sleep_is_not_held_against_the_others() {
 }
 
 #[test]
-fn a_goodbye_takes_the_node_out_at_once_and_for_good() {
+fn leave_message_removes_node_immediately_and_permanently() {
     let mut world = World::new().up().with(node(1, 1)).settled();
     world.view.handle_leaving(node(1, 1));
     assert_eq!(world.events(), [("left", node(1, 1))]);
@@ -281,7 +281,7 @@ fn a_goodbye_takes_the_node_out_at_once_and_for_good() {
 }
 
 #[test]
-fn a_goodbye_that_only_gossip_tells_works_too() {
+fn leave_is_learned_through_gossip() {
     let mut world = World::new().up().with(node(1, 1)).settled();
     world.set(node(1, 1), Phase::Leaving, true);
     world.run(TICK);
@@ -289,7 +289,7 @@ fn a_goodbye_that_only_gossip_tells_works_too() {
 }
 
 #[test]
-fn a_newer_incarnation_buries_the_older_one() {
+fn newer_incarnation_replaces_older_one() {
     let mut world = World::new().up().with(node(1, 1)).settled();
     world.peers.push((node(1, 2), Phase::Up, true));
     world.run(TICK * 2);
@@ -325,7 +325,7 @@ fn member_dropped_by_gossip_is_removed_unless_alive() {
 }
 
 #[test]
-fn this_node_comes_and_goes_as_it_says() {
+fn local_node_follows_its_own_status() {
     let mut world = World::new();
     assert_eq!(world.members(), []);
     world.view.announce_up();
@@ -366,7 +366,7 @@ fn a_founder_waits_a_little_for_others() {
 }
 
 #[test]
-fn a_joiner_waits_for_a_member_and_gives_up_at_the_deadline() {
+fn joiner_waits_for_a_member_until_deadline() {
     let mut world = World::new().with(node(1, 1));
     world.set(node(1, 1), Phase::Joining, true);
     world.run(Duration::from_secs(5));

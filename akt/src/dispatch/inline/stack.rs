@@ -92,7 +92,7 @@ mod tests {
     use crate::dispatch::task;
 
     #[test]
-    fn a_thread_knows_how_much_of_its_stack_is_left() {
+    fn remaining_stack_is_measured() {
         // Test threads have 2 MB stacks by default.
         let (above, below) = task::spawn_thread("stack", || {
             let above = left();

@@ -167,7 +167,7 @@ async fn closed_driver_drops_pending_and_new_timers() {
 }
 
 #[test]
-fn a_runtime_that_goes_takes_the_alarms_with_it() {
+fn runtime_shutdown_drops_timers() {
     let held = Arc::new(());
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -190,7 +190,7 @@ fn a_runtime_that_goes_takes_the_alarms_with_it() {
 /// Measures the memory overhead per timer and the time to set, cancel and fire one. The times
 /// depend on the machine, so they are only printed.
 #[tokio::test(start_paused = true)]
-async fn a_million_alarms_cost_little() {
+async fn million_timers_are_cheap() {
     // Sanitizers slow it down most, and learn nothing from more.
     const MANY: u32 = if cfg!(akt_sanitize) {
         125_000
@@ -244,7 +244,7 @@ async fn a_million_alarms_cost_little() {
 }
 
 #[tokio::test]
-async fn a_driver_without_alarms_does_not_wake_up() {
+async fn driver_without_timers_does_not_wake() {
     let timers = timers();
     let fired = Rung::new();
     timers.set(now(), fired.job(1));

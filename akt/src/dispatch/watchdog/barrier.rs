@@ -74,7 +74,7 @@ mod linux {
         use super::{BOTH_PAY, IS_THERE, Ordering, heavy, prepare};
 
         #[test]
-        fn there_is_a_barrier_whether_or_not_the_kernel_has_one() {
+        fn barrier_works_with_or_without_kernel_support() {
             prepare();
             assert!(heavy());
             assert_ne!(*IS_THERE, BOTH_PAY.load(Ordering::Relaxed));

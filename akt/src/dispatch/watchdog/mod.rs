@@ -408,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_turn_is_long_when_it_is_seen_again_after_the_pause() {
+    fn turn_seen_in_consecutive_checks_is_long() {
         let start = cpu_now();
         let worker_slots = [WorkerSlot::default()];
         let mut watch = Watch::new(SECOND, true);

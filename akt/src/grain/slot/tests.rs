@@ -109,7 +109,7 @@ fn a_failed_activation_removes_the_slot() {
 }
 
 #[test]
-fn a_fault_is_no_end() {
+fn refused_message_keeps_activation() {
     let slot = Slot::new();
     delivered(&slot, 1);
     assert!(matches!(send(&slot, 666), Taken::Refused("full", 666)));
@@ -208,7 +208,7 @@ fn full_activation_takes_previously_accepted_messages() {
 }
 
 #[test]
-fn nothing_may_go_around_a_slot_where_messages_wait() {
+fn waiting_messages_cannot_be_bypassed() {
     let slot = Slot::new();
     let old = delivered(&slot, 1);
     assert!(!slot.is_holding());
@@ -279,7 +279,7 @@ fn activation_stopping_mid_batch_keeps_backlog_order() {
 }
 
 #[test]
-fn an_activation_that_has_ended_before_it_gets_its_portion_loses_nothing() {
+fn activation_stopping_before_refill_loses_no_messages() {
     let slot = Slot::new();
     delivered(&slot, 1000);
     assert!(slot.close().is_some());
@@ -351,7 +351,7 @@ fn immediate_termination_frees_no_capacity() {
 }
 
 #[test]
-fn an_activation_that_ends_can_still_be_ended_in_a_harder_way() {
+fn closing_activation_stays_reachable_until_terminated() {
     let slot = Slot::new();
     let recorder = delivered(&slot, 1);
     assert!(slot.close().is_some());
@@ -363,7 +363,7 @@ fn an_activation_that_ends_can_still_be_ended_in_a_harder_way() {
 }
 
 #[test]
-fn a_slot_for_which_nothing_waits_is_removed() {
+fn slot_without_waiting_messages_is_removed() {
     let slot = Slot::new();
     delivered(&slot, 1);
     assert!(slot.close().is_some());
@@ -392,7 +392,7 @@ fn waiting_messages_are_returned_if_activation_is_impossible() {
 }
 
 #[test]
-fn only_so_many_messages_wait() {
+fn waiting_messages_are_bounded() {
     let slot = Slot::new();
     delivered(&slot, 0);
     assert!(slot.close().is_some());
@@ -401,7 +401,7 @@ fn only_so_many_messages_wait() {
 }
 
 #[test]
-fn sweeps_count_how_long_a_grain_is_left_alone() {
+fn sweeps_measure_idle_time() {
     let slot = Slot::<Recorder, u32>::new();
     assert_eq!([slot.sweep(), slot.sweep(), slot.sweep()], [0, 1, 2]);
     slot.touch();

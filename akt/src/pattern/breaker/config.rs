@@ -223,7 +223,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn settings_without_sense_are_refused() {
+    fn invalid_settings_are_rejected() {
         let refused = |set: fn(BreakerBuilder) -> BreakerBuilder| {
             set(BreakerBuilder::new("x")).build().unwrap_err()
         };

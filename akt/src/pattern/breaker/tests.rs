@@ -70,7 +70,7 @@ fn failures_that_left_the_window_do_not_count() {
 }
 
 #[test]
-fn opens_after_failures_in_a_row_and_a_success_breaks_the_row() {
+fn consecutive_failures_open_and_success_resets_count() {
     let mut circuit = machine(|config| config.consecutive = Some(3));
     for outcome in [Outcome::Failure, Outcome::Failure, Outcome::Success] {
         assert_eq!(run(&mut circuit, SECOND, outcome), None);
@@ -83,7 +83,7 @@ fn opens_after_failures_in_a_row_and_a_success_breaks_the_row() {
 }
 
 #[test]
-fn refuses_while_open_and_says_for_how_long() {
+fn open_breaker_reports_remaining_time() {
     let mut circuit = opened(SECOND, |_| ());
     assert_eq!(circuit.admit(SECOND * 11), (Err(SECOND * 20), None));
     let snapshot = circuit.snapshot(SECOND * 11);
@@ -95,7 +95,7 @@ fn refuses_while_open_and_says_for_how_long() {
 }
 
 #[test]
-fn one_successful_probe_closes_however_many_calls_the_window_wants() {
+fn one_successful_probe_closes_despite_minimum_calls() {
     let mut circuit = opened(SECOND, |config| config.min_calls = 10);
     let probe = circuit.admit(SECOND * 31).0.expect("a probe");
     let closed = circuit.finish(SECOND * 32, probe, Outcome::Success);
@@ -108,7 +108,7 @@ fn one_successful_probe_closes_however_many_calls_the_window_wants() {
 }
 
 #[test]
-fn as_many_probes_as_set_must_succeed_and_one_failure_opens_again() {
+fn all_probes_must_succeed_and_one_failure_reopens() {
     let mut circuit = opened(Duration::ZERO, |config| config.half_open_successes = 2);
     assert_eq!(run(&mut circuit, SECOND * 30, Outcome::Success), None);
     assert_eq!(circuit.state(), BreakerState::HalfOpen);
@@ -123,7 +123,7 @@ fn as_many_probes_as_set_must_succeed_and_one_failure_opens_again() {
 }
 
 #[test]
-fn a_neutral_probe_frees_its_place() {
+fn neutral_probe_frees_its_slot() {
     let mut circuit = opened(Duration::ZERO, |config| config.half_open_calls = 2);
     let first = circuit.admit(SECOND * 30).0.expect("a probe");
     let second = circuit.admit(SECOND * 30).0.expect("a probe");
@@ -141,7 +141,7 @@ fn a_neutral_probe_frees_its_place() {
 }
 
 #[test]
-fn probes_that_never_end_do_not_keep_others_out_for_ever() {
+fn stuck_probes_do_not_block_others_forever() {
     let mut circuit = opened(Duration::ZERO, |_| ());
     let lost = circuit.admit(SECOND * 30).0.expect("a probe");
     assert_eq!(circuit.admit(SECOND * 59), (Err(SECOND), None));
@@ -173,7 +173,7 @@ fn calls_started_before_a_state_change_are_not_counted() {
 }
 
 #[test]
-fn held_open_stays_until_it_is_reset() {
+fn forced_open_lasts_until_reset() {
     let mut circuit = machine(|_| ());
     assert_eq!(states(circuit.hold()), OPENED);
     assert_eq!(circuit.admit(Duration::MAX), (Err(Duration::MAX), None));
@@ -184,7 +184,7 @@ fn held_open_stays_until_it_is_reset() {
 }
 
 #[test]
-fn the_end_of_time_overflows_nothing() {
+fn maximum_instant_does_not_overflow() {
     let mut circuit = opened(Duration::MAX, |config| config.open_for = Duration::MAX);
     assert!(circuit.admit(Duration::MAX).0.is_ok(), "its time is over");
     let mut long = opened(SECOND, |config| config.open_for = Duration::MAX);

@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_pause_and_the_end_of_time_forget_everything() {
+    fn long_pause_clears_window() {
         let mut window = Window::new(SECOND, 3);
         window.count(Duration::ZERO, true);
         assert_eq!(window.total(SECOND * 3600), Counts::default());
@@ -147,7 +147,7 @@ mod tests {
 
         /// Compares the window with a model that stores every outcome.
         #[test]
-        fn the_sum_is_that_of_the_buckets_that_are_not_past(
+        fn sum_covers_unexpired_buckets(
             count in 1_u32..6, events in prop::collection::vec((0_u64..40, any::<bool>()), 0..60),
         ) {
             let mut window = Window::new(Duration::from_nanos(u64::from(count) * 10), count);

@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_keys_have_equal_hashes_and_others_others() {
+    fn hashes_match_only_for_equal_keys() {
         assert_eq!(hash_of("customer-7"), hash_of(&"customer-7".to_owned()));
         assert_ne!(hash_of("customer-7"), hash_of("customer-8"));
         assert_ne!(hash_of(&7_u64), hash_of(&8_u64));
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bound_is_a_multiple_of_the_mean_and_has_a_floor() {
+    fn load_bound_is_multiple_of_mean_with_minimum() {
         assert_eq!(capacity(0, 4, 1.25), ROUTER_LOAD_FLOOR);
         assert_eq!(capacity(399, 4, 1.25), 125);
         assert_eq!(capacity(400, 4, 1.25), 126);
@@ -169,7 +169,7 @@ mod tests {
         }
 
         #[test]
-        fn only_keys_of_the_one_that_comes_or_goes_move(
+        fn only_keys_of_added_or_removed_routee_move(
             seeds in prop::collection::btree_set(any::<u64>(), 2..20), which in any::<prop::sample::Index>(),
             hashes in prop::collection::vec(any::<u64>(), 200),
         ) {

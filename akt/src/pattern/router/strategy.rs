@@ -191,7 +191,7 @@ mod tests {
     use super::{Load, Turns, least, sound_factor, total};
 
     #[test]
-    fn turns_are_exact_and_lots_are_even() {
+    fn round_robin_is_exact_and_random_is_uniform() {
         let turns = Turns::new(7);
         let mut counts = [0; 4];
         for _ in 0..400 {
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_load_wins_and_equals_take_turns() {
+    fn least_load_wins_and_ties_use_round_robin() {
         let known = [Some(3), Some(1), Some(2), Some(1)];
         assert_eq!(
             (0..5).map(|start| least(&known, start)).collect::<Vec<_>>(),
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_factor_without_sense_is_the_default() {
+    fn invalid_factor_uses_default() {
         for wrong in [0.5, -1.0, f64::NAN, f64::INFINITY] {
             assert!((sound_factor(wrong) - 1.25).abs() < f64::EPSILON);
         }

@@ -139,7 +139,7 @@ mod tests {
 
         /// No interval of length `t` yields more than `burst + rate * t` tokens.
         #[test]
-        fn no_stretch_of_time_gives_too_much(
+        fn rate_is_never_exceeded_in_any_interval(
             rate in 1_u32..50, per in 1_u64..1000, burst in 1_u32..8,
             pauses in prop::collection::vec(0_u64..200, 1..80),
         ) {

@@ -66,7 +66,7 @@ mod tests {
     use super::{Pattern, TOPIC_NAME_BYTES_MAX, is_name};
 
     #[test]
-    fn names_are_words_with_dots_between() {
+    fn names_are_dot_separated_words() {
         for name in ["prices", "orders.eu", "ä.b-c_d.1"] {
             assert!(is_name(name), "{name}");
         }

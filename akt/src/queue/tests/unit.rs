@@ -78,7 +78,7 @@ fn the_first_push_schedules_and_later_ones_do_not() {
 
 /// The state word counts blocks modulo 2^16.
 #[test]
-fn the_length_of_a_lane_is_exact_however_long_it_is() {
+fn mailbox_queue_length_is_exact_at_any_size() {
     // A block holds 31 of these messages.
     const MANY: usize = 31 * 150_000;
     let queue = Queue::new();
@@ -216,7 +216,7 @@ fn close_returns_remaining_values_and_rejects_new_ones() {
 }
 
 #[test]
-fn dropping_a_lane_drops_its_messages() {
+fn dropping_mailbox_queue_drops_its_messages() {
     let counted = Arc::new(());
     let queue = Queue::new();
     for _ in 0..100 {

@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_come_back_and_change_sides() {
+    fn faults_round_trip_and_swap_sides() {
         let incompatible = |ours, theirs| AskFault::Incompatible {
             method: "deposit".into(),
             ours,

@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn only_unfinished_handshakes_make_it_short() {
+    async fn only_unfinished_handshakes_shorten_close_timeout() {
         let handshakes = Unfinished::default();
         assert_eq!(handshakes.patience(), limits::REMOTE_FLUSH_TIMEOUT);
         let handshake = handshakes.begin();

@@ -177,7 +177,7 @@ fn answered<T: Schema + fmt::Debug>(
 }
 
 #[test]
-fn values_and_ends_come_back() {
+fn values_and_end_markers_round_trip() {
     let ends = [
         Ok(()),
         Err(StreamError::Unfinished),

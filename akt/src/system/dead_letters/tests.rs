@@ -84,7 +84,7 @@ fn flood(dead_letter_sink: &DeadLetterSink, count: usize) {
 }
 
 #[test]
-fn a_flood_is_logged_in_part_and_the_rest_is_counted() {
+fn burst_is_partly_logged_and_fully_counted() {
     let log = DeadLetterLog::at(Level::INFO).per_second(2);
     let lines = logged(log, async |dead_letter_sink| {
         flood(dead_letter_sink, 7);

@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lagging_one_keeps_the_newest_and_counts_the_others() {
+    fn lagging_buffer_keeps_newest_and_counts_dropped() {
         let mut kept = filled(Overflow::DropOldest);
         assert_eq!(kept.push(Arc::new(4)), Some(Arc::new(2)), "displaced");
         kept.lose();

@@ -154,7 +154,7 @@ mod tests {
     use crate::system::shutdown::phase::Phase;
 
     #[test]
-    fn the_table_is_for_people() {
+    fn report_displays_as_table() {
         let hook = |name: &str, outcome, attempts| HookReport {
             name: name.to_owned(),
             outcome,

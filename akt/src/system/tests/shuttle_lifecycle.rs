@@ -73,7 +73,7 @@ fn shuttle_panicking_actor_restarts_and_continues() {
 }
 
 #[test]
-fn shuttle_messages_wait_while_a_restart_pauses_and_limits_end_asks() {
+fn shuttle_restart_backoff_holds_messages_and_asks_time_out() {
     check(|system| async move {
         let clerk = system.spawn_with(|| Clerk::new(&Log::default()));
         let clerk = clerk.await.unwrap();
@@ -92,7 +92,7 @@ fn shuttle_messages_wait_while_a_restart_pauses_and_limits_end_asks() {
 }
 
 #[test]
-fn shuttle_children_end_before_their_parent_whenever_they_come() {
+fn shuttle_children_terminate_before_parent() {
     check(|system| async move {
         let log = Log::default();
         let parent = system.spawn(Clerk::new(&log)).await.unwrap();
@@ -183,7 +183,7 @@ fn shuttle_shutdown_releases_all_waiters() {
 }
 
 #[test]
-fn shuttle_a_name_has_one_owner_and_is_free_after_its_end() {
+fn shuttle_name_is_exclusive_until_termination() {
     check(|system| async move {
         let rivals = [0, 1].map(|_| {
             let system = system.clone();

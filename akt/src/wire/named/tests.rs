@@ -40,7 +40,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn values_come_back(order in orders()) {
+    fn values_round_trip(order in orders()) {
         prop_assert_eq!(read::<Order>(&named(&order)).expect("it can be read"), order);
     }
 
@@ -65,7 +65,7 @@ proptest! {
     }
 
     #[test]
-    fn numbers_fit_or_are_refused(number in any::<i128>(), small in any::<i16>()) {
+    fn out_of_range_numbers_are_rejected(number in any::<i128>(), small in any::<i16>()) {
         prop_assert_eq!(read::<i128>(&named(&number)), Ok(number));
         prop_assert_eq!(read::<u64>(&named(&number)).ok(), u64::try_from(number).ok());
         prop_assert_eq!(read::<i64>(&named(&small)), Ok(i64::from(small)));

@@ -35,7 +35,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn broken_loans_are_refused_or_whole(
+    fn corrupt_borrowed_arguments_do_not_panic(
         order in orders(),
         flips in prop::collection::vec((any::<usize>(), any::<u8>()), 1..4),
         cut in any::<usize>(),
@@ -72,7 +72,7 @@ fn borrowed_arguments_point_into_their_frame() {
 }
 
 #[test]
-fn a_view_is_sent_on_as_it_is() {
+fn view_is_forwarded_unchanged() {
     let view = View::new(&tree(20)).expect("it can be written");
     let sent = (1_u8, view.clone(), 2_u8);
     let there = <(u8, View<Tree>, u8)>::decode(encoded(&sent).as_slice()).expect("it is whole");

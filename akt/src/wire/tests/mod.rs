@@ -204,7 +204,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn values_come_back_from_any_offset(order in orders(), shift in 0_usize..17, before in 0_usize..40) {
+    fn values_round_trip_at_any_offset(order in orders(), shift in 0_usize..17, before in 0_usize..40) {
         let mut out = AlignedBuffer::new();
         out.extend_zeroed(before);
         order.encode(&mut out).expect("encodes");
@@ -240,7 +240,7 @@ proptest! {
     }
 
     #[test]
-    fn keys_come_back(a in any::<u128>(), b in any::<i64>(), c in any::<String>(), d in any::<char>(), e in any::<bool>()) {
+    fn keys_round_trip(a in any::<u128>(), b in any::<i64>(), c in any::<String>(), d in any::<char>(), e in any::<bool>()) {
         key_round_trip(a)?;
         key_round_trip(b)?;
         key_round_trip(c.clone())?;
@@ -252,7 +252,7 @@ proptest! {
     }
 
     #[test]
-    fn order_of_numbers_is_order_of_bytes(a in any::<i32>(), b in any::<i32>()) {
+    fn key_bytes_preserve_numeric_order(a in any::<i32>(), b in any::<i32>()) {
         let x = KeyBytes::of(&a).expect("short");
         let y = KeyBytes::of(&b).expect("short");
         prop_assert_eq!(a.cmp(&b), x.cmp(&y));
@@ -260,7 +260,7 @@ proptest! {
 }
 
 #[test]
-fn empty_and_infallible_values_come_back() {
+fn empty_and_infallible_values_round_trip() {
     assert_eq!(<()>::decode(&encoded(&())), Ok(()));
     assert_eq!(<(u64,)>::decode(&encoded(&(7_u64,))), Ok((7,)));
     let answer: Result<u32, Infallible> = Ok(9);
@@ -310,7 +310,7 @@ fn encoder_enforces_receivers_depth_limit() {
 }
 
 #[test]
-fn only_types_that_hold_themselves_can_be_too_deep() {
+fn only_recursive_types_can_exceed_depth_limit() {
     use super::fingerprint::is_deep;
     assert!(is_deep::<Tree>() && is_deep::<Vec<Tree>>() && is_deep::<Result<Tree, Infallible>>());
     assert!(!is_deep::<Order>() && !is_deep::<(Kind, Vec<Kind>)>());
@@ -336,7 +336,7 @@ fn an_oversized_message_is_counted_and_not_stored() {
 }
 
 #[test]
-fn lying_lengths_cost_nothing() {
+fn false_lengths_allocate_nothing() {
     let mut bytes = encoded(&vec![1_u64, 2, 3]);
     let len = bytes.len();
     bytes[len - 4..].copy_from_slice(&u32::MAX.to_le_bytes());

@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn only_actors_that_may_leave_are_looked_at() {
+    fn only_passivatable_actors_are_checked() {
         assert!(Idle::new(Passivation::Never, false).is_none());
         assert!(Idle::new(Passivation::Never, true).is_some());
         let mut stays = Idle::new(Passivation::Never, true).unwrap();
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn so_many_messages_are_enough_and_none_is_one() {
+    fn message_limit_passivates_and_zero_counts_as_one() {
         let mut after = idle(Passivation::Messages(3));
         assert_eq!(after.look(2, now()), Verdict::Stay);
         assert_eq!(after.look(3, now()), Verdict::Leave);

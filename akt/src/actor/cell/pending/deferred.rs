@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_order_they_come_back_in_they_leave_by_their_places() {
+    fn requeued_messages_keep_their_original_order() {
         let mut one = row(&[5, 1, 4]);
         one.merge(row(&[3, 2]));
         one.merge(row(&[]));

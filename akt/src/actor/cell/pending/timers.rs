@@ -265,7 +265,7 @@ mod tests {
     use crate::base::time::now;
 
     #[test]
-    fn an_interval_keeps_its_rhythm_whatever_was_missed() {
+    fn interval_keeps_rate_after_missed_ticks() {
         let start = now();
         let second = Duration::from_secs(1);
         let at = |millis: u64| start + Duration::from_millis(millis);
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_beyond_every_clock_is_as_good_as_never() {
+    fn overflowing_interval_never_fires() {
         let start = now();
         let (due, times) = next(start, Duration::MAX, start, MissedTickPolicy::Skip);
         assert!(due > start + Duration::from_secs(1_000_000));
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn an_interval_of_nothing_does_not_divide_by_it() {
+    fn zero_interval_does_not_divide_by_zero() {
         let start = now();
         let (due, times) = next(start, Duration::ZERO, start, MissedTickPolicy::Skip);
         assert_eq!((due, times), (start, 1));

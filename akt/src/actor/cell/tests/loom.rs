@@ -352,7 +352,7 @@ fn loom_cell_drain_handles_messages_behind_partial_send() {
 }
 
 #[test]
-fn loom_cell_an_ask_races_the_kill_and_is_always_answered() {
+fn loom_cell_ask_racing_kill_always_completes() {
     check(|| {
         let model = Model::new();
         let (reply, mut receiver) = Reply::pair();
@@ -388,7 +388,7 @@ fn loom_cell_a_wake_up_races_the_suspension() {
 }
 
 #[test]
-fn loom_cell_a_kill_races_the_wake_up_of_a_pending_future() {
+fn loom_cell_kill_races_pending_future_wakeup() {
     check(|| {
         let model = Model::new();
         let (reply, receiver) = Reply::pair();
@@ -428,7 +428,7 @@ fn loom_cell_a_kill_races_the_suspension() {
 }
 
 #[test]
-fn loom_cell_the_last_reference_races_the_end() {
+fn loom_cell_last_reference_drop_races_termination() {
     check(|| {
         let model = Model::new();
         let world = std::sync::Arc::clone(&model.world);
@@ -470,7 +470,7 @@ fn loom_cell_references_dropped_on_two_threads_free_once() {
 }
 
 #[test]
-fn loom_cell_a_weak_reference_races_the_last_other_one() {
+fn loom_cell_weak_upgrade_races_last_reference_drop() {
     check(|| {
         let model = Model::new();
         let world = std::sync::Arc::clone(&model.world);
@@ -516,7 +516,7 @@ fn loom_cell_watch_racing_termination_is_notified_once() {
 }
 
 #[test]
-fn loom_cell_stop_and_kill_race_and_the_actor_ends_once() {
+fn loom_cell_racing_stop_and_kill_terminate_once() {
     check(|| {
         let model = Model::new();
         model.tell(Message::Note(1));

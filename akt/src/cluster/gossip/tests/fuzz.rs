@@ -90,7 +90,7 @@ fn hostile(rng: &mut Rng, known: &[ChitchatId], truth: &[Bytes]) -> Vec<u8> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_message_of_a_peer_ends_gossip() {
+async fn peer_message_cannot_stop_gossip() {
     let (net, mut agents) = talk().await;
     let truth = net.carried.lock().clone();
     let mut known = vec![id("stranger", 50)];

@@ -249,7 +249,7 @@ fn a_large_true_delta_passes() {
 }
 
 #[test]
-fn a_bomb_is_refused_by_its_headers() {
+fn decompression_bomb_is_rejected_by_its_headers() {
     // Behind its header each block is broken: unpacking the first one would end in `Malformed`.
     let mut broken = zstd::bulk::compress(&vec![0; 65_535], 0).unwrap();
     let last = broken.len() - 1;
@@ -308,7 +308,7 @@ fn gossip_impersonating_this_node_is_rejected() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn versions_that_run_backwards_end_nothing() {
+async fn decreasing_versions_do_not_stop_gossip() {
     let (net, mut agents) = talk().await;
     let mut known = Vec::new();
     for bytes in net.carried(SYN) {
@@ -341,7 +341,7 @@ async fn versions_that_run_backwards_end_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn made_up_nodes_do_not_crowd_gossip_out() {
+async fn fabricated_nodes_do_not_displace_real_ones() {
     let (net, mut agents) = talk().await;
     for round in 0..40_u16 {
         let nodes: Vec<_> = (0..1_000)
@@ -377,7 +377,7 @@ async fn made_up_nodes_do_not_crowd_gossip_out() {
 }
 
 #[test]
-fn a_digest_that_is_full_keeps_those_it_knows() {
+fn full_digest_keeps_known_nodes() {
     let guard = Guard::default();
     let nodes: Vec<_> = (0..1_200).map(|number| id("n", number)).collect();
     let full = message(SYN, &[&digest(&nodes), &[3, 0], b"one"]);
@@ -395,7 +395,7 @@ fn a_digest_that_is_full_keeps_those_it_knows() {
 }
 
 #[test]
-fn values_without_end_are_not_taken_in() {
+fn gossip_state_size_is_bounded() {
     let guard = Guard::default();
     let value = "v".repeat(60_000);
     let delta = |number: u64| {

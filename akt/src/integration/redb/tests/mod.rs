@@ -82,7 +82,7 @@ fn odd() -> Vec<(u64, Arc<String>)> {
 }
 
 #[test]
-fn a_file_keeps_the_rules_of_durable_queues() {
+fn file_passes_queue_conformance_suite() {
     let folder = Folder::new();
     run(async {
         let store = DeliveryStore::open(folder.file("a")).await.unwrap();
@@ -92,7 +92,7 @@ fn a_file_keeps_the_rules_of_durable_queues() {
 }
 
 #[test]
-fn queues_of_one_file_do_not_see_each_other() {
+fn queues_in_one_file_are_isolated() {
     let folder = Folder::new();
     run(async {
         let store = filled(&folder.file("a")).await;
@@ -162,7 +162,7 @@ fn another_type_is_refused_as_long_as_messages_are_left() {
 
 /// The checksum is valid but decoding fails, as for a message from an older, less strict program.
 #[test]
-fn a_message_that_cannot_be_read_is_left_out_and_stays() {
+fn unreadable_message_is_skipped_and_kept() {
     let folder = Folder::new();
     run(async {
         drop(filled(&folder.file("a")).await);
@@ -213,7 +213,7 @@ fn a_message_that_was_changed_is_found_by_its_own_checksum() {
 /// After truncation or bit flips, loading returns the right messages or reports corruption. It
 /// never panics.
 #[test]
-fn a_damaged_file_is_an_error_and_never_another_message() {
+fn damaged_file_never_yields_a_wrong_message() {
     let folder = Folder::new();
     run(async {
         drop(filled(&folder.file("a")).await);

@@ -56,7 +56,7 @@ fn read_all(rng: &mut Rng, bytes: &[u8], limit: usize) -> (Vec<Parts>, usize, Op
 }
 
 #[test]
-fn headers_have_their_golden_place() {
+fn header_layout_is_stable() {
     let header = Header {
         hops: 2,
         key_len: 0x0102,
@@ -96,7 +96,7 @@ fn headers_have_their_golden_place() {
 }
 
 #[test]
-fn frames_come_out_as_they_went_in_whatever_the_pieces() {
+fn frames_round_trip_with_any_fragmentation() {
     let mut rng = Rng::seeded(SEED);
     for _ in 0..200 {
         let mut stream = Vec::new();
@@ -128,7 +128,7 @@ fn frames_come_out_as_they_went_in_whatever_the_pieces() {
 }
 
 #[test]
-fn oversized_frames_are_skipped_and_their_neighbours_arrive() {
+fn oversized_frames_are_skipped_and_their_neighbors_arrive() {
     let mut rng = Rng::seeded(SEED);
     let mut stream = call(1, &[1; 100]);
     stream.extend_from_slice(&call(2, &[2; 500_000]));
@@ -230,7 +230,7 @@ fn hello(port: u16) -> Hello {
 }
 
 #[test]
-fn hellos_come_back_and_are_judged() {
+fn handshakes_round_trip_and_are_validated() {
     let ours = hello(1);
     let mut v6 = hello(2);
     v6.node.addr = "[::1]:9000".parse().unwrap();

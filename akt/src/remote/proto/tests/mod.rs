@@ -48,7 +48,7 @@ pub(super) fn call(target: u64, body: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn names_of_asks_are_never_used_twice() {
+fn ask_ids_are_never_reused() {
     let now = origin();
     let ask = |reply| Ask {
         reply,
@@ -127,7 +127,7 @@ fn of_two_simultaneous_dials_the_smaller_node_wins() {
 }
 
 #[test]
-fn old_runs_are_refused_and_new_runs_take_their_place() {
+fn new_incarnation_replaces_old_and_old_is_refused() {
     let now = origin();
     let mut link = Link::new(node(9, 1));
     let first = link.hello(now, node(1, 10)).unwrap().ticket;
@@ -275,7 +275,7 @@ fn queues_are_bounded_with_extra_capacity_for_replies() {
 }
 
 #[test]
-fn asks_end_at_their_deadline() {
+fn asks_time_out_at_their_deadline() {
     let now = origin();
     let mut association = Association::<u32>::new(node(1, 1), bounds());
     let early = association.ask(now, 1, 1, now + Duration::from_secs(1));

@@ -202,7 +202,7 @@ impl World {
 }
 
 #[test]
-fn both_nodes_end_up_on_one_connection_and_nothing_queued_is_lost() {
+fn nodes_converge_on_one_connection_without_loss() {
     for seed in 0..3_000 {
         let mut world = World::new(seed);
         for round in 0..60 {

@@ -143,7 +143,7 @@ fn an_interval_of_centuries_overflows_nothing() {
 }
 
 #[test]
-fn jitter_moves_each_time_and_not_the_times_after_it() {
+fn jitter_does_not_accumulate() {
     let clocks = Clocks::new();
     let jitter = secs(4);
     let seed = 3;
@@ -243,7 +243,7 @@ fn clock_jump_skips_or_catches_up_missed_ticks() {
 }
 
 #[test]
-fn a_clock_that_is_put_back_does_nothing_twice_or_begins_anew() {
+fn backward_clock_jump_repeats_no_tick_or_reschedules() {
     let clocks = Clocks::new();
     let mut course = begin(
         calendar(1000, u64::MAX),

@@ -142,7 +142,7 @@ pub(super) fn three_sent(now: Instant) -> Producer<&'static str> {
 }
 
 #[test]
-fn credit_lets_many_messages_go_without_a_round_trip_each() {
+fn credit_allows_pipelining() {
     let now = time::now();
     let mut producer = producer(1);
     for text in ["a", "b", "c", "d"] {
@@ -191,7 +191,7 @@ fn unacknowledged_message_is_retransmitted_with_backoff() {
 }
 
 #[test]
-fn when_all_is_there_the_timer_only_asks() {
+fn timer_only_probes_when_consumer_holds_all_messages() {
     let now = time::now();
     let mut producer = three_sent(now);
     let held = Ranges::ascending(1..=3);
@@ -220,7 +220,7 @@ fn nothing_unconfirmed_means_no_timer() {
 }
 
 #[test]
-fn a_consumer_that_lost_its_memory_gets_everything_again() {
+fn consumer_that_lost_state_gets_everything_again() {
     let now = time::now();
     let mut producer = three_sent(now);
     let done = Ranges::ascending([2]);
@@ -267,7 +267,7 @@ fn a_consumer_that_knows_more_than_the_queue_ends_the_session() {
 }
 
 #[test]
-fn a_fenced_producer_falls_silent() {
+fn fenced_producer_stops_sending() {
     let now = time::now();
     let mut producer = three_sent(now);
     let what = Answer::Fenced { by: 6 };
@@ -374,7 +374,7 @@ fn invalid_sequence_numbers_are_ignored() {
 }
 
 #[test]
-fn bytes_are_cut_without_a_rest_or_with_one() {
+fn bytes_are_chunked_with_or_without_remainder() {
     let bytes = Bytes::from_static(b"abcdef");
     assert_eq!(cut(&bytes, 3), ["abc", "def"]);
     assert_eq!(cut(&bytes, 4), ["abcd", "ef"]);

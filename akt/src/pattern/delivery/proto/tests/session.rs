@@ -53,7 +53,7 @@ fn equal_session_of_another_log_is_rejected() {
 }
 
 #[test]
-fn another_log_begins_anew() {
+fn different_log_resets_consumer() {
     let now = time::now();
     let mut consumer = consumer();
     hear(&mut consumer, message(1, "a"));
@@ -126,7 +126,7 @@ fn chunks_reassemble_in_any_order_and_only_gaps_are_resent() {
 }
 
 #[test]
-fn parts_that_are_too_many_too_large_or_broken_are_given_up() {
+fn excess_oversized_or_malformed_chunks_are_rejected() {
     let mut consumer = consumer();
     hear(
         &mut consumer,
@@ -149,7 +149,7 @@ fn parts_that_are_too_many_too_large_or_broken_are_given_up() {
 }
 
 #[test]
-fn bytes_of_beginnings_are_bounded_and_the_next_message_still_gets_through() {
+fn partial_messages_are_bounded_without_blocking_the_next() {
     let now = time::now();
     let mut consumer = consumer();
     hear(&mut consumer, part(2, 0, 2, b"12345678901234567890"));
@@ -176,7 +176,7 @@ fn empty_chunks_use_capacity() {
 }
 
 #[test]
-fn a_session_is_taken_as_it_wants_from_its_first_frame_on() {
+fn session_settings_apply_from_its_first_frame() {
     let mut consumer = consumer();
     hear(&mut consumer, part(1, 0, 2, b"a"));
     let whole = Intake {
@@ -211,7 +211,7 @@ fn unknown_session_is_ignored() {
 }
 
 #[test]
-fn parts_of_two_runs_never_make_one_message() {
+fn chunks_of_different_incarnations_are_not_combined() {
     let now = time::now();
     let mut consumer = consumer();
     hear(&mut consumer, part(1, 0, 2, b"bro"));
@@ -274,7 +274,7 @@ fn last_partial() -> Option<crate::pattern::delivery::proto::frame::Partial> {
 }
 
 #[test]
-fn waits_without_end_are_no_panic() {
+fn unbounded_delays_do_not_panic() {
     let now = time::now();
     let never = Backoff::fixed(Duration::MAX);
     let session = Session {

@@ -453,7 +453,7 @@ fn without_crashes_every_message_is_handled_exactly_once_and_in_order() {
 }
 
 #[test]
-fn a_message_whose_handler_fails_is_handled_once_or_given_up_once() {
+fn failing_message_is_handled_or_abandoned_once() {
     let failing = 40;
     seeds(100, Weather { failing, ..STORM }, |world| {
         for seq in 1..=MESSAGES {
@@ -465,7 +465,7 @@ fn a_message_whose_handler_fails_is_handled_once_or_given_up_once() {
 }
 
 #[test]
-fn with_crashes_every_message_is_handled_at_least_once_and_in_order() {
+fn crashes_keep_ordered_at_least_once_delivery() {
     let crashes = 10;
     let fenced = std::cell::Cell::new(0);
     let runs = seeds(100, Weather { crashes, ..STORM }, |world| {

@@ -63,7 +63,7 @@ fn a_job_that_failed_waits_and_goes_to_another_worker() {
 }
 
 #[test]
-fn a_job_that_always_fails_is_given_up_after_its_attempts() {
+fn failing_job_is_abandoned_after_its_attempts() {
     let mut now = time::now();
     let mut queue = queue(1);
     queue.add_worker(A, 1);
@@ -116,7 +116,7 @@ fn a_late_confirmation_of_a_lost_worker_counts_once() {
 }
 
 #[test]
-fn a_worker_that_cannot_be_reached_is_not_asked_without_end() {
+fn retries_to_unreachable_worker_are_bounded() {
     let now = time::now();
     let mut queue = queue(1);
     queue.add_worker(A, 1);
@@ -127,7 +127,7 @@ fn a_worker_that_cannot_be_reached_is_not_asked_without_end() {
 }
 
 #[test]
-fn a_worker_that_is_added_again_gets_no_more_than_it_demands() {
+fn readded_worker_gets_only_its_demand() {
     let now = time::now();
     let mut queue = queue(10);
     queue.add_worker(A, 2);
@@ -150,7 +150,7 @@ fn a_worker_that_is_added_again_gets_no_more_than_it_demands() {
 }
 
 #[test]
-fn a_wait_without_end_is_no_panic() {
+fn unbounded_delay_does_not_panic() {
     let now = time::now();
     let mut queue = WorkQueue::new(1, 3, Backoff::fixed(Duration::MAX));
     queue.add_worker(A, 2);
