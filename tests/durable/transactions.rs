@@ -268,6 +268,34 @@ async fn outputs_wait_for_the_commit_and_vanish_with_an_abort() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn tells_survive_a_lost_acknowledgment() {
+    // Each of the two wallets coordinates in one of the orders.
+    for (payer, notifier) in [(0, 1), (1, 0)] {
+        let (store, node, wallets) = bank().await;
+        wallets[1].add(10).await.unwrap();
+        let list = list(&node, "a");
+        list.push(0).await.unwrap();
+        let calls = (
+            wallets[payer].take(1),
+            wallets[notifier].notify(list.clone()),
+        );
+        // The list must not write while acknowledgments are lost.
+        run(&list, |_, ctx| ctx.become_(ListState::Closed)).await.unwrap();
+        store.inject(Fault::LostAck);
+        let outcome = node.transaction(calls).await;
+        assert!(outcome.as_ref().err().is_none_or(|error| error.may_have_committed()));
+        pass(1).await;
+        store.heal();
+        run(&list, |_, ctx| ctx.become_(ListState::Open)).await.unwrap();
+        let mut items = filled(&list, 3).await;
+        items.sort_unstable();
+        assert_eq!(items, [0, 1, 2]);
+        assert_eq!(wallets[payer].get().await, Ok(9));
+        assert_eq!(wallets[notifier].add(1).await, Ok(11));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn earlier_calls_survive_an_abort() {
     let (store, node, [a, b]) = bank().await;
     store.inject(Fault::Slow(secs(1) / 10));

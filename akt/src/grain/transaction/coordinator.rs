@@ -292,8 +292,10 @@ impl Transactions {
             )),
             Some(Ok(Decision::Unknown) | Err(_)) | None => {
                 let detail = "the coordinator of a transaction reported no outcome";
-                tracing::warn!(%coordinator, "{detail}; reloading the grain");
-                Err(StoreError::new(StoreErrorKind::OutcomeUnknown, detail))
+                tracing::warn!(%coordinator, "{detail}; checking the store");
+                let unknown = StoreError::new(StoreErrorKind::OutcomeUnknown, detail);
+                part.find_outcome(unknown).await?;
+                Ok(Resolution::Committed)
             }
         }
     }
@@ -322,7 +324,10 @@ async fn commit(part: &mut Part, voters: &mut Voters, response: &Bytes) -> Resul
         writes.push(part.prepare(Some(response)).await?);
         part.commit(writes).await
     };
-    let result = committed.await;
+    let result = match committed.await {
+        Ok(()) => Ok(()),
+        Err(error) => part.find_outcome(error).await,
+    };
     voters.decide(match result.as_ref().map_err(StoreError::kind) {
         Ok(()) => Decision::Committed,
         Err(StoreErrorKind::OutcomeUnknown) => Decision::Unknown,

@@ -273,7 +273,7 @@ impl Entity {
         Ok(())
     }
 
-    async fn raise_epoch(&self) -> Result<Activation, StoreError> {
+    pub(super) async fn raise_epoch(&self) -> Result<Activation, StoreError> {
         let activations = &self.journal.connect().await?.activations;
         let raised = activations.submit(self.id.clone(), self.id.clone(), 0);
         raised.await
@@ -383,6 +383,9 @@ impl Entity {
             } else {
                 self.system.count(Measure::STORE_ERROR, "write", 1);
             }
+            if error.kind() == StoreErrorKind::OutcomeUnknown {
+                self.warn_of_dropped_tells(last_step);
+            }
             self.state.lock().failure = Some((error, last_step));
             return self.actor.wake();
         }
@@ -402,6 +405,23 @@ impl Entity {
         drop(guard);
         if let Some(grains) = self.journal.grains.get().filter(|_| wakes_successor) {
             Arc::clone(grains).wake_successor(&self.id);
+        }
+    }
+
+    fn warn_of_dropped_tells(&self, last_step: u64) {
+        let state = self.state.lock();
+        let outputs = state.outputs.iter();
+        let tells = outputs
+            .filter(|(step, output)| *step <= last_step && matches!(output, Output::Send(_)))
+            .count();
+        drop(state);
+        if tells > 0 {
+            tracing::warn!(
+                entity = %self.path(),
+                tells,
+                "dropping the tells of a write that may have been committed; use `send_durable` \
+                 for messages that must arrive"
+            );
         }
     }
 

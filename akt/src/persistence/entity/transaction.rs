@@ -7,7 +7,8 @@
 //!
 //! No part is logged before the commit. An entity that does not learn the outcome gives up its
 //! activation, and the next one raises the epoch before it reads. So it either sees the commit, or
-//! has made it impossible for every participant.
+//! has made it impossible for every participant. That would drop the step's held messages, so an
+//! entity that has any first tries to [find out](Part::find_outcome) in the same way.
 
 use std::sync::{Arc, OnceLock};
 
@@ -173,6 +174,37 @@ impl Part {
             )),
             WriteOutcome::NoKey => Err(super::driver::no_key()),
         }
+    }
+
+    /// Returns `Ok` if the prepared write was committed although `error` leaves that open.
+    pub(crate) async fn find_outcome(&self, error: StoreError) -> Result<(), StoreError> {
+        let entity = &self.entity;
+        let is_owner = entity.is_exclusive() != Some(false) && !entity.actor.is_stopped();
+        let step = entity.step();
+        // One output is the response to the call that began the part.
+        let has_messages = {
+            let state = entity.state.lock();
+            let outputs = state.outputs.iter();
+            outputs.filter(|(of, _)| *of == step).count() > 1
+        };
+        let is_unknown = error.kind() == StoreErrorKind::OutcomeUnknown;
+        if !(is_unknown && is_owner && has_messages && self.prepared.is_some()) {
+            return Err(error);
+        }
+        // After this, the write can no longer be applied.
+        let Ok(stored) = entity.raise_epoch().await else {
+            return Err(error);
+        };
+        let mut state = entity.state.lock();
+        if stored.sequence == state.sequence {
+            return Err(error.unwritten());
+        }
+        // Any other writer would have raised the epoch too.
+        if stored.epoch != state.write_epoch + 1 || stored.sequence != state.sequence + 1 {
+            return Err(error);
+        }
+        state.write_epoch = stored.epoch;
+        Ok(())
     }
 
     /// Discards the handler's changes, and writes only the idempotency key, if there is one.
