@@ -32,6 +32,7 @@ mod retries;
 mod schema_lock;
 mod snapshots;
 mod sqlite_urls;
+mod stash;
 mod state;
 mod stores;
 mod transactions;

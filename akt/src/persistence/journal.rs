@@ -1,6 +1,6 @@
 //! A system's connection to its store, shared by all of its durable actors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Once, OnceLock};
@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::Batcher;
@@ -47,6 +47,8 @@ pub(crate) struct Journal {
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
     /// The name of each kind, and the initial state of its first entity. Entities share both.
     kinds: RwLock<BTreeMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
+    /// The handlers that left a stored call's work in memory, by kind and method ID.
+    pub(super) unstored_work: Mutex<BTreeSet<(Arc<str>, u32)>>,
 }
 
 pub(crate) struct Connection {
@@ -172,6 +174,7 @@ impl Journal {
                 restore_detector: RestoreDetector::default(),
                 write_watchers: RwLock::default(),
                 kinds: RwLock::default(),
+                unstored_work: Mutex::default(),
             })
         })
     }

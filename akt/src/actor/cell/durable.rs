@@ -58,6 +58,25 @@ impl<A> Ctx<A> {
     pub(crate) fn gate(&mut self) -> Option<Arc<dyn Gate>> {
         Some(Arc::clone(&self.extras_of_cell().1.session.as_ref()?.gate))
     }
+
+    /// Returns what to stash for `message`. A reminder or durable send is deleted when its step
+    /// ends, so a message that continues it must be stored too.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn store_stashed<P: crate::actor::WireProtocol + Send>(&mut self, message: P) -> P {
+        use crate::actor::remoting::loopback::Way;
+
+        let Some(gate) = self.gate().filter(|gate| gate.handles_stored_call()) else {
+            return message;
+        };
+        let mut way = Way::named(crate::wire::Purpose::Storage);
+        if let Err(unsent) = message.encode(&mut way) {
+            gate.note_unstored_stash();
+            return unsent.message;
+        }
+        let mut slot = None::<P>;
+        slot.set_inbound(Box::new(gate.stash(way.into_call())));
+        super::message::take(&mut slot)
+    }
 }
 
 /// Starts loading the state, as a hook that precedes the start hook.

@@ -62,7 +62,8 @@ impl<A: Actor> Ctx<A> {
     /// the current message.
     ///
     /// A restart returns stashed messages to the mailbox. On termination they become dead letters,
-    /// and asks fail with `Stopped`.
+    /// and asks fail with `Stopped`. But a call that the handler of a reminder or durable send stashes
+    /// is stored, and is delivered to the next activation.
     ///
     /// # Errors
     /// Returns the message if the stash is full. The default capacity is
@@ -75,17 +76,21 @@ impl<A: Actor> Ctx<A> {
         let message = call.into_message();
         let place = self.next_id();
         let caller = self.caller();
-        let work = self.work();
-        if work.stashed() >= limit {
+        if self.stashed() >= limit {
             return Err(StashFull(Box::new(message)));
         }
+        #[cfg(feature = "persistence")]
+        let message = match A::DURABILITY {
+            Some(_) => self.store_stashed(message),
+            None => message,
+        };
         // Otherwise, an external caller's call would return from the stash as the actor's own.
         let message = if caller.is_internal() {
             message
         } else {
             message.carry(Box::new(MessageContext::of_caller(caller)))
         };
-        work.stash_message(Box::new(Some(message)), place);
+        self.work().stash_message(Box::new(Some(message)), place);
         self.publish_stash();
         Ok(())
     }

@@ -204,6 +204,16 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// the handler will run.
     fn admit(self: Arc<Self>, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool);
 
+    /// Returns `true` if the running step handles a reminder or a durable send.
+    fn handles_stored_call(&self) -> bool;
+
+    /// Stores a call that such a step stashes, and returns the envelope to stash instead. Returns
+    /// `call` itself if it cannot be stored.
+    fn stash(self: Arc<Self>, call: InboundCall) -> InboundCall;
+
+    /// Reports that such a step stashes a message that cannot be serialized.
+    fn note_unstored_stash(&self);
+
     /// Ends the step and queues its changes. After an error, the step must be rolled back.
     fn commit(
         self: Arc<Self>,

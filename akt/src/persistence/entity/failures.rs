@@ -10,10 +10,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use super::stash::ReplyTracker;
 use super::{Entity, State};
 use crate::actor::durable::Gate;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
+use crate::actor::reply::Handover;
 use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
@@ -35,7 +37,7 @@ fn reminder_name(record: &Record) -> Option<String> {
 }
 
 impl Entity {
-    fn method_name(&self, method: MethodId) -> String {
+    pub(super) fn method_name(&self, method: MethodId) -> String {
         let handler = self.methods.find(method);
         handler.map_or_else(|| format!("{method:?}"), |handler| handler.name.to_owned())
     }
@@ -93,9 +95,7 @@ impl Entity {
         callback: Option<Callback>,
     ) -> Box<dyn ReplySink> {
         Box::new(ErrorSink {
-            entity: Arc::clone(self),
-            step: self.step(),
-            method: call.method,
+            tracker: ReplyTracker::new(self, call.method),
             body: call.body.clone(),
             reminder: reminder_name(record),
             callback,
@@ -134,9 +134,7 @@ impl Entity {
 
 /// Receives the error of a reminder or durable send.
 struct ErrorSink {
-    entity: Arc<Entity>,
-    step: u64,
-    method: MethodId,
+    tracker: ReplyTracker,
     body: Bytes,
     reminder: Option<String>,
     callback: Option<Callback>,
@@ -152,13 +150,14 @@ impl ReplySink for ErrorSink {
         encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
     ) {
         let Self {
-            entity,
-            step,
-            method,
+            tracker,
             body,
             reminder,
             callback,
         } = *self;
+        let entity = Arc::clone(&tracker.entity);
+        let step = tracker.step;
+        let method = tracker.method;
         let mut buffer = AlignedBuffer::new();
         let encoded = entity.system.enter(|| encode(&mut buffer));
         let result = Composite::parse(buffer.as_slice());
@@ -204,10 +203,14 @@ impl ReplySink for ErrorSink {
         entity.hold(step, Output::Run(Box::new(report)));
     }
 
+    fn passes(&self, handover: Handover) {
+        self.tracker.passes(handover);
+    }
+
     fn fault(self: Box<Self>, fault: AskFault) {
-        let mut state = self.entity.state.lock();
+        let mut state = self.tracker.entity.state.lock();
         // Any other fault belongs to a handler that ran, and its step decides about the call.
-        if state.ended < self.step && !matches!(fault, AskFault::NoReply | AskFault::Panicked) {
+        if state.ended < self.tracker.step && !matches!(fault, AskFault::NoReply | AskFault::Panicked) {
             state.open.refusal = Some(fault.to_string());
         }
     }

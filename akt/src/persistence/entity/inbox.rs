@@ -36,8 +36,17 @@ pub(super) struct Inbox {
 
 struct Queued {
     record: Record,
-    /// The envelope was dequeued, but its handler cannot run in the actor's current state.
-    is_deferred: bool,
+    kept: Kept,
+}
+
+/// Where the envelope of a record is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kept {
+    InMailbox,
+    /// It was dequeued, but its handler cannot run in the actor's current state.
+    Deferred,
+    /// A handler has stashed it.
+    Stashed,
 }
 
 /// What remains of an inbox that has no records and no wakeup.
@@ -92,8 +101,21 @@ impl Inbox {
     fn page_size(&self) -> usize {
         match self.full_page {
             Some(last) if self.queued.is_empty() => (2 * last).min(STORE_BACKLOG_PAGE),
-            _ => STORE_PAGE,
+            // Stashed records are read again, and must not hide the call that unstashes them.
+            _ => STORE_PAGE + self.count(Kept::Stashed),
         }
+    }
+
+    pub(super) fn count(&self, kept: Kept) -> usize {
+        let queued = self.queued.values();
+        queued.filter(|queued| queued.kept == kept).count()
+    }
+
+    /// Adds a record that gets an envelope, and returns the envelope's token.
+    pub(super) fn queue(&mut self, record: Record, kept: Kept) -> u64 {
+        let token = self.next();
+        self.queued.insert(token, Queued { record, kept });
+        token
     }
 
     pub(super) fn written(&mut self) {
@@ -180,7 +202,7 @@ impl State {
         self.inbox.has_more = page.has_more;
         let queued = self.inbox.queued.values();
         // A full page of deferred calls may be waiting for one that is not in order yet.
-        let is_stalled = queued.clone().filter(|queued| queued.is_deferred).count() >= STORE_PAGE;
+        let is_stalled = self.inbox.count(Kept::Deferred) >= STORE_PAGE;
         let names: BTreeSet<_> = queued.map(|queued| queued.record.name.clone()).collect();
         if !is_stalled {
             page.records.truncate(page.in_order);
@@ -190,16 +212,7 @@ impl State {
             if !names.contains(&record.name)
                 && let Some(record) = self.still_due(record)
             {
-                let token = self.inbox.next();
-                let is_deferred = false;
-                self.inbox.queued.insert(
-                    token,
-                    Queued {
-                        record,
-                        is_deferred,
-                    },
-                );
-                tokens.push(token);
+                tokens.push(self.inbox.queue(record, Kept::InMailbox));
             }
         }
         tokens
@@ -256,14 +269,7 @@ impl Entity {
         drop(state);
         let mut is_full = false;
         for token in tokens {
-            let entity = Arc::downgrade(self);
-            let forget = OnDone(move || {
-                if let Some(entity) = entity.upgrade() {
-                    let inbox = &mut entity.state.lock().inbox;
-                    inbox.has_more |= inbox.queued.remove(&token).is_some();
-                }
-            });
-            let envelope = Envelope::Due { activation, token }.into_call(Some(Box::new(forget)));
+            let envelope = self.due_envelope(activation, token);
             // Once one envelope does not fit, the later ones must not overtake it.
             is_full = is_full || self.actor.deliver_inbound(envelope).is_err();
         }
@@ -272,12 +278,24 @@ impl Entity {
         }
     }
 
+    /// Returns the envelope of a queued record. If it is dropped unopened, the record is read again.
+    pub(super) fn due_envelope(self: &Arc<Self>, activation: u64, token: u64) -> InboundCall {
+        let entity = Arc::downgrade(self);
+        let forget = OnDone(move || {
+            if let Some(entity) = entity.upgrade() {
+                let inbox = &mut entity.state.lock().inbox;
+                inbox.has_more |= inbox.queued.remove(&token).is_some();
+            }
+        });
+        Envelope::Due { activation, token }.into_call(Some(Box::new(forget)))
+    }
+
     pub(super) fn peek_due(&self, activation: u64, token: u64) -> Option<InboundCall> {
         let inbox = &mut self.state.lock().inbox;
         let is_own = inbox.activation == activation;
         let queued = inbox.queued.get_mut(&token).filter(|_| is_own)?;
         // Unless the call is deferred, it is admitted next.
-        queued.is_deferred = true;
+        queued.kept = Kept::Deferred;
         let call = StoredCall::decode(&queued.record.data).ok()?;
         Some(named_call(call.method, call.body, None))
     }
@@ -321,7 +339,7 @@ impl Entity {
         let mut call = StoredCall::decode(&record.data)?;
         let due = next_due(&call.repeat, record.due.unwrap_or_default(), self.now())?;
         let sink = match call.reply_to.clone() {
-            ReplyTo::Requester(to) => self.responder(to),
+            ReplyTo::Requester(to) => self.responder(to, call.method),
             ReplyTo::Callback(callback) => self.error_sink(record, &call, Some(callback)),
             ReplyTo::Nobody => self.error_sink(record, &call, None),
         };
@@ -364,14 +382,7 @@ mod tests {
             data: Bytes::new(),
             due: Some(0),
         };
-        let is_deferred = false;
-        inbox.queued.insert(
-            1,
-            Queued {
-                record,
-                is_deferred,
-            },
-        );
+        inbox.queue(record, Kept::InMailbox);
         assert_eq!(inbox.page_size(), STORE_PAGE);
     }
 }

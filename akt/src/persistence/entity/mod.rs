@@ -38,6 +38,7 @@ mod recovery;
 mod reminders;
 mod respond;
 mod snapshot;
+mod stash;
 pub(crate) mod transaction;
 
 use std::any::Any;
@@ -61,11 +62,13 @@ pub(super) use self::snapshot::Carried;
 pub(super) use self::snapshot::Snapshots;
 #[cfg(all(feature = "cluster", feature = "json"))]
 pub(super) use self::snapshot::first_replayable_event;
+use self::stash::ReplyUse;
 use self::transaction::{Joined, Phase};
 use super::format::{self, Envelope, MALFORMED_ENVELOPE, named_call, rejected};
 use super::journal::{Journal, unix_millis};
 use super::restore::Confirmed;
 use super::store::{EntityId, Record, Snapshot};
+use super::stored_call::StoredCall;
 use super::{DurableOptions, StoreError, StoreErrorKind};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::methods::MethodTable;
@@ -157,6 +160,7 @@ struct Open {
     record: Option<Box<Record>>,
     /// Why no handler took that record.
     refusal: Option<String>,
+    reply: ReplyUse,
     /// The entity's counter, if the step adds an idempotency key.
     counter: Option<Counter>,
     transaction: Option<Box<Joined>>,
@@ -174,6 +178,7 @@ impl Open {
                 before: None,
                 record: None,
                 refusal: None,
+                reply: ReplyUse::Held,
                 counter: None,
                 transaction: None,
             } if changes.is_empty()
@@ -645,6 +650,21 @@ impl Gate for Entity {
         }
         if let Some(sink) = envelope.sink.take() {
             sink.reply(&mut |_| Ok(()));
+        }
+    }
+
+    fn handles_stored_call(&self) -> bool {
+        self.state.lock().open.record.is_some()
+    }
+
+    fn stash(self: Arc<Self>, call: InboundCall) -> InboundCall {
+        self.stash_stored(call)
+    }
+
+    fn note_unstored_stash(&self) {
+        let record = self.state.lock().open.record.clone();
+        if let Some(Ok(call)) = record.map(|record| StoredCall::decode(&record.data)) {
+            self.warn_of_unstored_work(call.method);
         }
     }
 

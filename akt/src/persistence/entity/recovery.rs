@@ -1,6 +1,7 @@
 //! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
 
 use super::Entity;
+use super::inbox::Kept;
 use super::keys::Keys;
 use crate::actor::admission::Operation;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
@@ -51,6 +52,10 @@ impl Entity {
         if let Some(previous) = previous {
             previous.flushed().await;
             self.reset(fields)?;
+            // The stash returns to the mailbox, but its envelopes were for the previous activation.
+            if previous.state.lock().inbox.count(Kept::Stashed) > 0 {
+                self.state.lock().inbox.wake(0);
+            }
         }
         if self.initial.get().is_none() {
             let initial = format::encode_state(fields)?;

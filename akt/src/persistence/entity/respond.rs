@@ -5,20 +5,21 @@
 
 use std::sync::Arc;
 
+use super::stash::ReplyTracker;
 use super::{Entity, State};
 use crate::actor::durable::Gate;
+use crate::actor::reply::Handover;
 use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::persistence::format;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::{CallFailure, Requester, Response, StoredCall};
-use crate::wire::{AlignedBuffer, EncodeError};
+use crate::wire::{AlignedBuffer, EncodeError, MethodId};
 
 impl Entity {
     /// Returns the destination of the reply to the call that the running step handles.
-    pub(super) fn responder(self: &Arc<Self>, to: Requester) -> Box<dyn ReplySink> {
+    pub(super) fn responder(self: &Arc<Self>, to: Requester, method: MethodId) -> Box<dyn ReplySink> {
         Box::new(Responder {
-            entity: Arc::clone(self),
-            step: self.step(),
+            tracker: ReplyTracker::new(self, method),
             to,
         })
     }
@@ -45,15 +46,15 @@ impl Entity {
 }
 
 struct Responder {
-    entity: Arc<Entity>,
-    step: u64,
+    tracker: ReplyTracker,
     to: Requester,
 }
 
 impl Responder {
     fn send(self, response: Response) {
-        let Self { entity, step, to } = self;
-        entity.write_with_reply(step, |state| {
+        let Self { tracker, to } = self;
+        let entity = &tracker.entity;
+        entity.write_with_reply(tracker.step, |state| {
             vec![entity.response_record(state, to, response)]
         });
     }
@@ -64,14 +65,23 @@ impl ReplySink for Responder {
         self: Box<Self>,
         encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
     ) {
-        let reply = self.entity.system.enter(|| format::encode_with(encode));
+        let system = &self.tracker.entity.system;
+        let reply = system.enter(|| format::encode_with(encode));
         self.send(reply.map_err(|error| CallFailure::ReplyLost(error.to_string())));
     }
 
+    fn passes(&self, handover: Handover) {
+        self.tracker.passes(handover);
+    }
+
     fn fault(self: Box<Self>, fault: AskFault) {
+        // The step that handles the stashed call responds.
+        if self.tracker.is_stashed() {
+            return;
+        }
         let is_refusal =
             fault.not_delivered() || matches!(fault, AskFault::Decode(_) | AskFault::Refused(_));
-        let is_handled = !is_refusal || self.entity.step() > self.step;
+        let is_handled = !is_refusal || self.tracker.entity.step() > self.tracker.step;
         self.send(Err(CallFailure::new(is_handled, fault.to_string())));
     }
 }

@@ -1,0 +1,132 @@
+//! Reminders and durable sends whose handler returns before the work is done.
+//!
+//! A call that the handler stashes stays in the store, and the stash holds only its envelope. So it
+//! is handled exactly once, like a call that waits for a behavior state. Work that is left to a
+//! deferred reply cannot be stored, so it is reported.
+
+use std::sync::Arc;
+
+use super::inbox::Kept;
+use super::{Entity, State};
+use crate::actor::durable::Gate;
+use crate::actor::reply::Handover;
+use crate::actor::{AskFault, InboundCall};
+use crate::persistence::format::SEND_PREFIX;
+use crate::persistence::store::Record;
+use crate::persistence::stored_call::{ReplyTo, StoredCall};
+use crate::wire::MethodId;
+
+/// What the running step has done with the reply to its stored call.
+#[derive(Default, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReplyUse {
+    #[default]
+    Held,
+    /// It is attached to another call.
+    Attached,
+    /// That call is stashed, and its record now names the reply's destination.
+    Stashed,
+}
+
+/// Follows the reply to a stored call until it is sent or dropped.
+pub(super) struct ReplyTracker {
+    pub(super) entity: Arc<Entity>,
+    pub(super) step: u64,
+    pub(super) method: MethodId,
+}
+
+impl ReplyTracker {
+    pub(super) fn new(entity: &Arc<Entity>, method: MethodId) -> Self {
+        Self {
+            entity: Arc::clone(entity),
+            step: entity.step(),
+            method,
+        }
+    }
+
+    pub(super) fn passes(&self, handover: Handover) {
+        if matches!(handover, Handover::Back(_) | Handover::Forwarded) {
+            let mut state = self.entity.state.lock();
+            if state.ended < self.step {
+                state.open.reply = ReplyUse::Attached;
+            }
+        }
+    }
+
+    pub(super) fn is_stashed(&self) -> bool {
+        let state = self.entity.state.lock();
+        state.ended < self.step && state.open.reply == ReplyUse::Stashed
+    }
+}
+
+impl Drop for ReplyTracker {
+    fn drop(&mut self) {
+        if self.entity.step() > self.step {
+            self.entity.warn_of_unstored_work(self.method);
+        }
+    }
+}
+
+impl Entity {
+    /// Implements [`Gate::stash`].
+    pub(super) fn stash_stored(self: &Arc<Self>, call: InboundCall) -> InboundCall {
+        let has_reply = call.sink.is_some();
+        let mut state = self.state.lock();
+        let Some(record) = self.stashed_record(&mut state, &call) else {
+            drop(state);
+            self.warn_of_unstored_work(call.method);
+            return call;
+        };
+        if has_reply {
+            state.open.reply = ReplyUse::Stashed;
+        }
+        let token = state.inbox.queue(record, Kept::Stashed);
+        let activation = state.inbox.activation;
+        drop(state);
+        // This runs user destructors and the sink, so the state must be unlocked.
+        call.refuse(AskFault::NoReply);
+        self.due_envelope(activation, token)
+    }
+
+    /// Makes the running step leave a record of `call` in the store, and returns it.
+    fn stashed_record(&self, state: &mut State, call: &InboundCall) -> Option<Record> {
+        let has_reply = call.sink.is_some();
+        // Any other reply belongs to a caller that only this process can reach.
+        if has_reply && state.open.reply != ReplyUse::Attached {
+            return None;
+        }
+        let handled = state.open.record.as_deref()?;
+        let original = StoredCall::decode(&handled.data).ok()?;
+        let mut stashed = StoredCall::new(call.method, call.body.clone());
+
+        // A store orders sends by insertion, so only an untouched record keeps its place.
+        let is_send = handled.name.starts_with(&[SEND_PREFIX]);
+        let is_deleted = state.open.changes.records.get(&handled.name) == Some(&None);
+        let has_same_reply = has_reply || matches!(original.reply_to, ReplyTo::Nobody);
+        if is_send && is_deleted && has_same_reply && original.is_same_call(&stashed) {
+            state.open.changes.records.remove(&handled.name);
+            return Some(handled.clone());
+        }
+
+        stashed.cause = original.cause;
+        if has_reply {
+            stashed.reply_to = original.reply_to;
+        }
+        let record = self.send_record(state, self.id.clone(), stashed);
+        let record = state.open.accept(record)?;
+        state.open.changes.put(record.clone());
+        Some(record)
+    }
+
+    /// Warns once for each handler.
+    pub(super) fn warn_of_unstored_work(&self, method: MethodId) {
+        let handler = (Arc::clone(&self.id.kind), method.0);
+        if self.journal.unstored_work.lock().insert(handler) {
+            tracing::warn!(
+                entity = %self.path(),
+                method = self.method_name(method),
+                "a reminder or durable send counts as handled, but its work continues in memory, \
+                 where a crash would lose it; keep the work in a stored field"
+            );
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! Reminders and durable sends whose handler stashes them or defers its reply.
+
+use akt_tests::support::Warnings;
+
+use crate::fixtures::*;
+
+#[grain(key = String, name = "Shop", durable)]
+#[derive(Default)]
+struct Shop {
+    is_open: bool,
+    sold: Vec<u64>,
+    refused: Vec<u64>,
+    #[transient]
+    waiting: Vec<Reply<()>>,
+}
+
+#[handlers]
+impl Shop {
+    /// Refuses item 0.
+    #[handler]
+    pub fn order(&mut self, item: u64, reply: Reply<(), String>, ctx: &mut Ctx<Self>) {
+        if !self.is_open {
+            let this = ctx.this();
+            ctx.stash(this.order(item).reply_to(reply)).unwrap();
+        } else if item == 0 {
+            reply.err("sold out".to_owned());
+        } else {
+            self.sold.push(item);
+            reply.ok(());
+        }
+    }
+
+    /// Has an effect of its own, which must not be repeated, and stashes another call.
+    #[handler]
+    pub fn order_next_too(&mut self, item: u64, ctx: &mut Ctx<Self>) {
+        self.sold.push(item);
+        let this = ctx.this();
+        ctx.stash(this.order(item + 1)).unwrap();
+    }
+
+    #[handler]
+    pub fn wait(&mut self, reply: Reply<()>) {
+        self.waiting.push(reply);
+    }
+
+    #[handler]
+    pub fn open(&mut self, ctx: &mut Ctx<Self>) {
+        self.is_open = true;
+        self.waiting.drain(..).for_each(|reply| reply.ok(()));
+        ctx.unstash_all();
+    }
+
+    #[handler]
+    pub fn buy(&mut self, from: ShopRef, item: u64, ctx: &mut Ctx<Self>) {
+        ctx.send_durable_or(from.order(item), |me| me.note_refusal(item));
+    }
+
+    #[handler]
+    pub fn note_refusal(&mut self, item: u64) {
+        self.refused.push(item);
+    }
+
+    #[handler]
+    pub fn crash(&mut self) {
+        panic!("planned");
+    }
+
+    #[handler]
+    pub fn read(&self) -> (Vec<u64>, Vec<u64>) {
+        (self.sold.clone(), self.refused.clone())
+    }
+}
+
+async fn start_shop(store: &MemoryStore) -> (Node, ShopRef) {
+    let builder = builder(store.clone()).grain::<Shop>().grain::<List>();
+    let node = builder.start().await.unwrap();
+    let shop = node.grain::<Shop>("shop".into());
+    (node, shop)
+}
+
+/// Runs `send` in a handler of another grain, and waits for the delivery.
+async fn send(
+    node: &Node,
+    shop: &ShopRef,
+    send: impl FnOnce(&ShopRef, &mut Ctx<List>) + Send + 'static,
+) {
+    let shop = shop.clone();
+    let sender = list(node, "sender");
+    run(&sender, move |_, ctx| send(&shop, ctx)).await.unwrap();
+    pass(1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn stashed_sends_survive_their_activation() {
+    let store = MemoryStore::new();
+    let (node, shop) = start_shop(&store).await;
+    send(&node, &shop, |shop, ctx| {
+        ctx.send_durable(shop.order(1));
+        ctx.send_durable(shop.order(2));
+        ctx.send_durable(shop.order_next_too(3));
+    })
+    .await;
+    node.shutdown().await;
+
+    let (_node, shop) = start_shop(&store).await;
+    pass(30).await;
+    shop.open().await.unwrap();
+    pass(30).await;
+    assert_eq!(shop.read().await.unwrap().0, [3, 1, 2, 4]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stashed_sends_do_not_hide_later_ones() {
+    let logs = Warnings::capture();
+    let (node, shop) = start_shop(&MemoryStore::new()).await;
+    send(&node, &shop, |shop, ctx| {
+        (1..600).for_each(|item| ctx.send_durable(shop.order(item)));
+        ctx.send_durable(shop.open());
+    })
+    .await;
+    assert_eq!(shop.read().await.unwrap().0, Vec::from_iter(1..600));
+    pass(30).await;
+    assert_eq!(shop.read().await.unwrap().0.len(), 599);
+    let logs = logs.take();
+    assert!(!logs.contains("continues in memory"), "{logs}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn stashed_sends_return_after_a_rollback() {
+    let (node, shop) = start_shop(&MemoryStore::new()).await;
+    send(&node, &shop, |shop, ctx| ctx.send_durable(shop.order(1))).await;
+    shop.crash().await.unwrap_err();
+    shop.open().await.unwrap();
+    pass(1).await;
+    assert_eq!(shop.read().await.unwrap().0, [1]);
+    pass(30).await;
+    assert_eq!(shop.read().await.unwrap().0, [1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn error_of_a_stashed_send_reaches_its_sender_once() {
+    let store = MemoryStore::new();
+    let (node, shop) = start_shop(&store).await;
+    let buyer = node.grain::<Shop>("buyer".into());
+    buyer.buy(shop, 0).await.unwrap();
+    pass(1).await;
+    node.shutdown().await;
+
+    let (node, shop) = start_shop(&store).await;
+    pass(30).await;
+    shop.open().await.unwrap();
+    pass(30).await;
+    let buyer = node.grain::<Shop>("buyer".into());
+    assert_eq!(buyer.read().await.unwrap().1, [0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn deferred_reply_to_a_send_warns_once() {
+    let logs = Warnings::capture();
+    let (node, shop) = start_shop(&MemoryStore::new()).await;
+    send(&node, &shop, |shop, ctx| {
+        ctx.send_durable(shop.wait());
+        ctx.send_durable(shop.wait());
+    })
+    .await;
+    shop.open().await.unwrap();
+    let logs = logs.take();
+    assert_eq!(logs.matches("continues in memory").count(), 1, "{logs}");
+}
