@@ -42,6 +42,8 @@ mod report;
 pub(crate) mod spawn;
 pub(crate) mod stream;
 mod traits;
+#[cfg(any(feature = "crdt", feature = "persistence", feature = "pubsub"))]
+mod type_name;
 
 pub use call::ask::{Ask, Call};
 pub use call::ask::{TimedAsk, TimedCall};
@@ -102,6 +104,8 @@ pub use spawn::{SpawnOf, Spawned};
 pub(crate) use stream::Values;
 pub use stream::{StreamClosed, StreamError, StreamSender, Streaming, TrySendError};
 pub use traits::{Actor, ActorSpec, Handles, HookError, HookEvent, HookResult, Protocol, TypedRef};
+#[cfg(any(feature = "crdt", feature = "persistence", feature = "pubsub"))]
+pub(crate) use type_name::full_wire_name;
 
 // The name in 0.1.0 and 0.1.1. With a renamed re-export, rustc would show it in errors.
 #[doc(hidden)]

@@ -5,8 +5,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use crate::actor::full_wire_name;
 use crate::cluster::Cluster;
-use crate::cluster::service::{Host, full_wire_name};
+use crate::cluster::service::Host;
 use crate::pattern::topic::relay::Namespace;
 use crate::pattern::topic::{TopicError, TopicPattern};
 use crate::pubsub::builder::PubSubBuilder;

@@ -6,7 +6,6 @@
 pub(crate) mod bridge;
 pub(crate) mod framing;
 mod link;
-mod type_name;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +20,6 @@ use crate::remote::NodeId;
 use crate::system::Phase;
 
 pub(crate) use link::{Link, LinkError};
-pub(crate) use type_name::full_wire_name;
 
 pub(crate) trait Service: Send + Sync + 'static {
     /// Returns `true` for members that use the service without holding its data. A member is

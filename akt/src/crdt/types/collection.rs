@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
 
+use crate::actor::full_wire_name;
 use crate::cluster::service::framing::{Reader, put_bytes};
-use crate::cluster::service::full_wire_name;
 use crate::crdt::proto::state::{Entry, Payload};
 use crate::crdt::types::{Crdt, Entries, Flag, Replicated};
 use crate::wire::{AlignedBuffer, DecodeError, Wire};

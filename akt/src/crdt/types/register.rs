@@ -2,7 +2,7 @@
 
 use std::marker::PhantomData;
 
-use crate::cluster::service::full_wire_name;
+use crate::actor::full_wire_name;
 use crate::crdt::proto::state::Entry;
 use crate::crdt::types::{Crdt, Entries, Replicated};
 use crate::wire::{DecodeError, Wire};

@@ -1,4 +1,4 @@
-//! The names by which nodes and snapshots identify the types of topics and replicated values.
+//! The names by which nodes and files identify the types of topics, replicated values and queues.
 
 use std::collections::BTreeSet;
 
