@@ -16,6 +16,9 @@ pub use akt_tests::support::{Log, settle, soon};
 pub use futures_util::FutureExt;
 pub use futures_util::future::join_all;
 
+/// An alias that the macro cannot recognize as a `Result`.
+pub type Aliased<T> = Result<T, String>;
+
 pub type Script = Box<dyn FnOnce(&mut List, &mut Ctx<List>) + Send>;
 
 #[grain(key = String, name = "List", durable(idempotency_window = 3), states(Open, Closed), reentrancy = all)]
@@ -42,6 +45,11 @@ impl List {
     #[handler]
     pub fn items(&self) -> Vec<u64> {
         self.items.clone()
+    }
+
+    #[handler]
+    pub fn take_last(&mut self) -> Aliased<u64> {
+        self.items.pop().ok_or_else(|| "empty".to_owned())
     }
 
     #[handler]

@@ -15,6 +15,20 @@ async fn retry_after_an_unknown_outcome_takes_effect_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn aliased_result_is_stored_and_repeated() {
+    let (store, _node, a) = start().await;
+    let failed = Ok(Err("empty".to_owned()));
+    assert_eq!(a.take_last().idempotency_key("early").await, failed);
+    a.push(7).await.unwrap();
+    assert_eq!(a.take_last().idempotency_key("late").await, Ok(Ok(7)));
+
+    let a = list(&node_at(store, 0).await, "a");
+    a.push(8).await.unwrap();
+    assert_eq!(a.take_last().idempotency_key("early").await, failed);
+    assert_eq!(a.take_last().idempotency_key("late").await, Ok(Ok(7)));
+}
+
+#[tokio::test(start_paused = true)]
 async fn duplicate_waits_for_the_commit_of_the_original() {
     let (store, _node, a) = start().await;
     store.inject(Fault::Stalled);

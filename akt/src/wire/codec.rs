@@ -254,7 +254,8 @@ impl<T: Schema> Wire for Result<T, Infallible> {
         }
     }
 
-    /// Also accepts `Ok` from a fallible version of the handler. An `Err` fails to decode.
+    /// Also accepts `Ok` from a fallible version of the handler. An `Err` fails to decode, unless
+    /// `T` is itself a `Result`, as when a handler returns an alias of one.
     fn decode_named(
         bytes: &[u8],
         arguments: Option<&'static Arguments>,
@@ -262,13 +263,20 @@ impl<T: Schema> Wire for Result<T, Infallible> {
         let read = || {
             let room = room(bytes);
             let mut reader = NamedReader::new(bytes, arguments, &room);
-            match reader.peek_result() {
-                Some("Ok") => reader
-                    .variant(RESULT, &RESULTS)?
-                    .1
-                    .part("0", None, part_of()),
-                Some("Err") => Err(NamedError::new("expected an infallible reply, found `Err`")),
-                _ => NamedReader::read(bytes, arguments),
+            let variant = reader.peek_result();
+            let whole = || NamedReader::read::<T>(bytes, arguments);
+            let mut inside_ok = || -> Result<T, NamedError> {
+                let (_, mut parts) = reader.variant(RESULT, &RESULTS)?;
+                parts.part("0", None, part_of())
+            };
+            match variant {
+                // The whole value comes first, or `Ok(Err(_))` would be taken for `Err(_)`.
+                Some("Ok") if T::IS_RESULT => whole().or_else(|_| inside_ok()),
+                Some("Ok") => inside_ok(),
+                Some("Err") if !T::IS_RESULT => {
+                    Err(NamedError::new("expected an infallible reply, found `Err`"))
+                }
+                _ => whole(),
             }
         };
         check_size(bytes)?;

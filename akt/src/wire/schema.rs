@@ -40,6 +40,10 @@ pub trait Schema:
     #[doc(hidden)]
     const LENDS: bool = false;
 
+    /// Whether the named encoding of a value is that of a `Result`.
+    #[doc(hidden)]
+    const IS_RESULT: bool = false;
+
     /// The declared version of the type.
     #[doc(hidden)]
     const VERSION: u32 = 1;

@@ -160,6 +160,8 @@ impl<T: Send + Sync + 'static + ?Sized> Schema for PhantomData<T> {
 }
 
 impl<T: Schema> Schema for Box<T> {
+    const IS_RESULT: bool = T::IS_RESULT;
+
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("box");
         schema.visit::<T>();
@@ -210,6 +212,8 @@ const ARGUMENTS: u32 = 1;
 
 /// A bare value is read as `Ok`, so an infallible handler can become fallible in a later version.
 impl<T: Schema, E: Schema> Schema for Result<T, E> {
+    const IS_RESULT: bool = true;
+
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("result");
         schema.visit::<T>();

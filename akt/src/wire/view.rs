@@ -257,6 +257,8 @@ impl<T: Schema, D: Fallible<Error: Source> + ?Sized> Deserialize<View<T>, D> for
 }
 
 impl<T: Schema> Schema for View<T> {
+    const IS_RESULT: bool = T::IS_RESULT;
+
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("view");
         schema.visit::<T>();

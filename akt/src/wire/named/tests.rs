@@ -90,6 +90,20 @@ fn unambiguous_type_changes_are_decoded() {
 }
 
 #[test]
+fn infallible_reply_can_be_a_result() {
+    type Aliased<T> = Result<Result<T, String>, Infallible>;
+    for value in [Ok(3), Err("no".to_owned())] {
+        let reply: Aliased<u8> = Ok(value.clone());
+        assert_eq!(read::<Aliased<u8>>(&named(&reply)), Ok(reply));
+        let nested: Aliased<Result<u8, String>> = Ok(Ok(value.clone()));
+        assert_eq!(read(&named(&nested)), Ok(nested));
+        // A later version of the handler has gained an error type.
+        let fallible = Ok::<_, u8>(value.clone());
+        assert_eq!(read::<Aliased<u8>>(&named(&fallible)), Ok(Ok(value)));
+    }
+}
+
+#[test]
 fn decode_error_names_the_found_type() {
     assert_eq!(refused::<u16, u8>(&256), "256 does not fit `u8`");
     assert_eq!(refused::<i16, u8>(&-1), "-1 does not fit `u8`");
