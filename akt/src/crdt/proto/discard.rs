@@ -9,6 +9,10 @@
 //! created keys, plus at most one per key that is still stored. The set is exact and only grows, so
 //! it needs no agreement, and holds however long a replica is absent.
 //!
+//! The name of a discarded key can be used again. A replica that still has the old tombstone or an
+//! old copy must not add the new key's origin to the set, so it drops only its own state and then
+//! pulls the new key.
+//!
 //! Version 0.1.1 stores and passes on the origins of live keys, and the discarded set. It assigns
 //! none and drops those of a tombstone, which is then kept for good.
 
@@ -62,17 +66,19 @@ impl Replica {
                 .filter(|(_, state)| self.store.is_discarded(&state.origins))
                 .map(|(name, _)| name.to_owned())
                 .collect();
-            let mut dropped = Vec::new();
+            let mut tombstones = Vec::new();
             for name in names {
                 let state = self.store.remove(&name);
-                if !state.is_deleted {
+                if state.is_deleted {
+                    tombstones.push(state);
+                } else {
                     self.events.push(Event::Changed(name));
                 }
-                dropped.push(state);
             }
             // A key that several nodes created concurrently may have more origins here than on the
-            // replica that discarded it. The deletion covers those too.
-            if !self.store.merge(DISCARDED, &origins_of(&dropped)) {
+            // replica that discarded it. The deletion covers those too. The other origins of a
+            // live copy are spared, because it may have been merged with a new key of its name.
+            if !self.store.merge(DISCARDED, &origins_of(&tombstones)) {
                 return;
             }
         }
@@ -85,7 +91,7 @@ impl Replica {
         is_outdated.then(|| Message::Delta {
             name,
             purpose: Purpose::Replicate,
-            delta: Cow::Owned(State::tombstone_of(&delta.origins)),
+            delta: Cow::Owned(self.store.discarded_tombstone(&delta.origins)),
         })
     }
 }

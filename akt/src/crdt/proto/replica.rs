@@ -593,7 +593,7 @@ pub(super) fn difference<'a>(
 ) -> Message<'a> {
     let state = store.get(name);
     let delta = Cow::Owned(if store.is_discarded(origins) {
-        State::tombstone_of(origins)
+        store.discarded_tombstone(origins)
     } else if state.digest() == digest {
         State::default()
     } else {

@@ -124,7 +124,8 @@ pub(crate) fn sum(entries: &[&Entry]) -> i128 {
 pub(crate) struct State {
     /// A deleted state has no types, context or entries, and wins every merge.
     pub(crate) is_deleted: bool,
-    /// In milliseconds since the Unix epoch, or 0. It only orders tombstones for discarding.
+    /// In milliseconds since the Unix epoch, which orders tombstones for discarding. It is 0 in a
+    /// reply that stands for a discarded tombstone.
     pub(crate) deleted_at: u64,
     /// Sorted. There are several if nodes created the key concurrently, and none if they all ran
     /// version 0.1.1.
@@ -180,15 +181,26 @@ impl State {
         }
     }
 
-    /// Returns the join of two states of which at least one is deleted.
+    /// Returns the join of this state and a received one, of which at least one is deleted.
+    ///
+    /// Only the origins depend on the order of the two, and the digest of a tombstone omits them.
     fn join_deleted(&self, other: &Self) -> Self {
         // Only a tombstone can override a copy that has no origin, so that one must stay.
         let lacks_origin = |state: &Self| state.origins.is_empty() && *state != EMPTY;
         if lacks_origin(self) || lacks_origin(other) {
             return Self::tombstone();
         }
-        let mut tombstone = Self::tombstone_of(&self.origins);
-        tombstone.add_origins(&other.origins);
+        let mut tombstone = Self::tombstone();
+        // A deletion also covers the creations that its node had not seen yet. A tombstone without
+        // a time only reports origins as discarded, and says nothing about the others.
+        if self.is_deleted || other.deleted_at > 0 {
+            tombstone.add_origins(&self.origins);
+        }
+        // A live state that follows the tombstone may be a new key, created where the tombstone
+        // has been discarded. With its origin, this replica would later discard that key too.
+        if other.is_deleted {
+            tombstone.add_origins(&other.origins);
+        }
         tombstone.deleted_at = self.deleted_at.max(other.deleted_at);
         tombstone
     }

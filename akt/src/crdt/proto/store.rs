@@ -147,6 +147,14 @@ impl Store {
         origins.iter().any(|origin| discarded.contains(origin.0))
     }
 
+    /// Returns a tombstone for those of `origins` that are discarded. Any other may belong to a new
+    /// key of the same name.
+    pub(crate) fn discarded_tombstone(&self, origins: &[Origin]) -> State {
+        let mut discarded = origins.to_vec();
+        discarded.retain(|origin| self.is_discarded(&[*origin]));
+        State::tombstone_of(&discarded)
+    }
+
     pub(crate) fn all(&self) -> impl Iterator<Item = (&str, &State)> {
         let keys = self.leaves.values().flatten();
         keys.map(|(name, state)| (&**name, state))

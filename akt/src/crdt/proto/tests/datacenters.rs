@@ -57,6 +57,22 @@ fn absent_datacenter_discards_a_deleted_key() {
     }
 }
 
+#[test]
+fn foreign_tombstone_cannot_delete_a_new_key_of_the_same_name() {
+    let mut sims = datacenters(4);
+    let key = Key::<GCounter>::new("global.reused");
+    sims[1].update(0, &key, |count| count.increment(1)).unwrap();
+    sims[1].delete(0, key.name());
+    repair(&mut sims);
+    assert!(sims[0].replicas[0].store.get(key.name()).is_deleted);
+    sims[1].churn(0, 10);
+    sims[1].update(0, &key, |count| count.increment(5)).unwrap();
+    (0..4).for_each(|_| repair(&mut sims));
+    for sim in &sims {
+        assert_eq!(sim.value(0, &key), 5);
+    }
+}
+
 /// A counter under the key 0, and an entry for each write.
 fn visits() -> Key<ORMap<u64, GCounter>> {
     Key::new("global.visits")

@@ -75,6 +75,44 @@ fn absent_node_cannot_revive_a_discarded_key() {
 }
 
 #[test]
+fn old_snapshot_cannot_delete_a_new_key_of_the_same_name() {
+    for has_tombstone in [true, false] {
+        for rng in seeds(10) {
+            let mut sim = limited(rng);
+            add(&mut sim, 0, "reused").unwrap();
+            sim.converge();
+            sim.delete(0, "reused");
+            if has_tombstone {
+                sim.run();
+            }
+            let snapshot = sim.replicas[2].store.clone();
+            assert_eq!(snapshot.get("reused").is_deleted, has_tombstone);
+            sim.churn(0, 20);
+            add(&mut sim, 0, "reused").unwrap();
+            sim.converge();
+
+            // The update reaches the restored replica before the discarded set does.
+            sim.restart(2, snapshot);
+            add(&mut sim, 0, "reused").unwrap();
+            sim.run();
+            sim.converge();
+            assert_eq!(sim.value(2, &Key::<GCounter>::new("reused")), 2);
+        }
+    }
+}
+
+#[test]
+fn deletion_covers_a_creation_that_its_node_has_not_seen() {
+    let mut sim = limited(Rng::seeded(0));
+    add(&mut sim, 0, "gone").unwrap();
+    let origins = sim.replicas[0].store.get("gone").origins.clone();
+    sim.delete(1, "gone");
+    sim.churn(1, 20);
+    sim.converge();
+    assert!(sim.replicas[1].store.is_discarded(&origins));
+}
+
+#[test]
 fn majority_read_of_a_discarded_key_finds_the_deletion() {
     let mut sim = limited(Rng::seeded(0));
     add(&mut sim, 0, "gone").unwrap();
