@@ -1,14 +1,17 @@
-//! Reads a redb delivery store written by commit 515f845 (`.ci/compat 515f845 samples`).
+//! Reads redb delivery stores: one written by commit 515f845 (`.ci/compat 515f845 samples`), and one
+//! that records the message types of its queues.
 
 use std::fmt::Debug;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
-use std::{fs, process};
+use std::{env, fs, process};
 
 use akt::integration::redb::DeliveryStore;
-use akt::pattern::delivery::{Delivery, DurableQueue};
+use akt::pattern::delivery::{Batch, Delivery, DurableQueue};
 use akt::prelude::*;
 use akt::wire::Wire;
+use akt_tests::support::Warnings;
 use tokio::time::timeout;
 
 use crate::queue_contents::{Order, blob, cbor_note, is_order_confirmed, json_note, order, text};
@@ -17,12 +20,19 @@ use crate::queue_contents::{Order, blob, cbor_note, is_order_confirmed, json_not
 struct StoreFile(PathBuf);
 
 impl StoreFile {
-    fn unpack(test: &str) -> Self {
+    fn new(test: &str) -> Self {
         let name = format!("compat-{test}-{}.redb", process::id());
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        let compressed = include_bytes!("delivery-515f845.redb.zst");
-        fs::write(&path, zstd::decode_all(compressed.as_slice()).unwrap()).unwrap();
-        Self(path)
+        Self(Path::new(env!("CARGO_TARGET_TMPDIR")).join(name))
+    }
+
+    fn unpack(test: &str) -> Self {
+        Self::decompress(test, include_bytes!("delivery-515f845.redb.zst"))
+    }
+
+    fn decompress(test: &str, compressed: &[u8]) -> Self {
+        let file = Self::new(test);
+        fs::write(&file.0, zstd::decode_all(compressed).unwrap()).unwrap();
+        file
     }
 }
 
@@ -65,6 +75,7 @@ fn unconfirmed_orders() -> impl Iterator<Item = u64> {
 
 #[tokio::test]
 async fn every_queue_loads() {
+    let warnings = Warnings::capture();
     let file = StoreFile::unpack("load");
     let store = DeliveryStore::open(&file.0).await.unwrap();
     assert_queue(&store, "orders", order, unconfirmed_orders(), 301).await;
@@ -74,6 +85,7 @@ async fn every_queue_loads() {
     assert_queue(&store, "confirmed", text, [], 11).await;
     assert_queue(&store, "empty", text, [], 1).await;
     assert_queue(&store, "chunked", blob, [2, 3], 4).await;
+    assert_eq!(warnings.take(), "");
 }
 
 #[actor]
@@ -114,4 +126,73 @@ async fn producer_redelivers_unconfirmed_messages_before_new_ones() {
         .collect();
     assert_eq!(consumer.received().await.unwrap(), expected);
     system.shutdown().await;
+}
+
+/// Stored in `delivery-types-1.redb.zst`. Do not change it.
+#[message(name = "compat.Charge")]
+struct Charge {
+    cents: u64,
+}
+
+#[message(name = "compat.Refund")]
+struct Refund {
+    cents: u64,
+}
+
+/// A later version of [`Charge`].
+#[message(name = "compat.Charge")]
+struct NotedCharge {
+    cents: u64,
+    note: Option<String>,
+}
+
+/// Returns a compressed store with one charge in the queue `full`, and none in `empty`.
+async fn store_of_charges(test: &str) -> Vec<u8> {
+    let file = StoreFile::new(test);
+    let store = DeliveryStore::open(&file.0).await.unwrap();
+    store.queue::<Charge>("empty").load(0).await.unwrap();
+    let mut queue = store.queue::<Charge>("full");
+    let epoch = queue.load(0).await.unwrap().epoch;
+    let batch = Batch::new(vec![(1, Arc::new(Charge { cents: 5 }))], Vec::new());
+    queue.write(epoch, &batch).await.unwrap();
+    drop(queue);
+    drop(store);
+    zstd::encode_all(fs::read(&file.0).unwrap().as_slice(), 19).unwrap()
+}
+
+async fn assert_warns_of_another_type(file: StoreFile) {
+    let warnings = Warnings::capture();
+    let store = DeliveryStore::open(&file.0).await.unwrap();
+    store.queue::<Refund>("empty").load(0).await.unwrap();
+    assert_eq!(warnings.take(), "");
+
+    let loaded = store.queue::<Refund>("full").load(0).await.unwrap();
+    assert_eq!(loaded.unconfirmed[0].1.cents, 5);
+    let logged = warnings.take();
+    assert!(logged.contains(r#"written_as="compat.Charge""#), "{logged}");
+    assert!(logged.contains(r#"read_as="compat.Refund""#), "{logged}");
+    store.queue::<Refund>("full").load(0).await.unwrap();
+    assert_eq!(warnings.take(), "");
+}
+
+#[tokio::test]
+async fn only_another_wire_name_causes_a_warning() {
+    let file = StoreFile::decompress("new-types", &store_of_charges("new").await);
+    let warnings = Warnings::capture();
+    let store = DeliveryStore::open(&file.0).await.unwrap();
+    store.queue::<NotedCharge>("full").load(0).await.unwrap();
+    assert_eq!(warnings.take(), "");
+    drop(store);
+    assert_warns_of_another_type(file).await;
+}
+
+/// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
+#[tokio::test]
+async fn types_golden_file_loads() {
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("compat/delivery-types-1.redb.zst");
+    if env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") && !golden.exists() {
+        fs::write(&golden, store_of_charges("golden").await).unwrap();
+    }
+    let file = StoreFile::decompress("golden-types", &fs::read(golden).unwrap());
+    assert_warns_of_another_type(file).await;
 }

@@ -1,4 +1,5 @@
-//! A queue stored in two redb tables: heads and messages. Each load or write is one transaction.
+//! A queue stored in three redb tables: heads, messages and types. Each load or write is one
+//! transaction.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -6,6 +7,7 @@ use std::sync::Arc;
 
 use ::redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
 
+use crate::actor::full_wire_name;
 use crate::base::rng::Rng;
 use crate::integration::redb::record::{FORMAT_2, Record};
 use crate::integration::redb::store::{SharedDatabase, blocking, failed};
@@ -21,6 +23,10 @@ pub(super) const HEADS: TableDefinition<'_, &str, (u64, u64, u64, u64)> =
 /// Maps a queue name and sequence number to a [`Record`].
 pub(super) const MESSAGES: TableDefinition<'_, (&str, u64), &[u8]> =
     TableDefinition::new("akt.delivery.1.messages");
+
+/// Maps a queue name to the wire name of the message type that it was last loaded with. Versions up
+/// to 0.1.1 neither read nor update it.
+const TYPES: TableDefinition<'_, &str, &str> = TableDefinition::new("akt.delivery.1.types");
 
 /// A file-backed durable queue. Created by [`DeliveryStore::queue`](super::DeliveryStore::queue).
 pub struct FileQueue<M> {
@@ -41,7 +47,24 @@ impl<M: Wire + Sync> DurableQueue<M> for FileQueue<M> {
     async fn load(&mut self, at_least: u64) -> Result<Loaded<M>, QueueError> {
         let database = Arc::clone(&self.database);
         let name = Arc::clone(&self.name);
-        blocking(move || database.transact(|tx| load(tx, &name, at_least))).await
+        let load_and_record = move |transaction: &WriteTransaction| {
+            let loaded = load::<M>(transaction, &name, at_least)?;
+            let replaced = record_type(transaction, &name, &full_wire_name::<M>())?;
+            Ok::<_, QueueError>((loaded, replaced))
+        };
+        let (loaded, replaced) = blocking(move || database.transact(load_and_record)).await?;
+        // The type may only have been renamed, so this is not an error.
+        if let Some(written_as) = replaced.filter(|_| !loaded.unconfirmed.is_empty()) {
+            tracing::warn!(
+                queue = &*self.name,
+                written_as,
+                read_as = full_wire_name::<M>(),
+                messages = loaded.unconfirmed.len(),
+                "durable queue holds messages of another type; unless the type was renamed, \
+                 give each type its own queue name"
+            );
+        }
+        Ok(loaded)
     }
 
     /// Serializes the message an extra time, so that an unreadable message is rejected before it
@@ -77,6 +100,18 @@ fn load<M: Wire + Sync>(
     let mut loaded = Loaded::new(log, epoch, next, unconfirmed);
     loaded.unreadable = unreadable;
     Ok(loaded)
+}
+
+/// Records the message type of a queue, and returns the previous one if it was different.
+fn record_type(
+    transaction: &WriteTransaction,
+    name: &str,
+    message_type: &str,
+) -> Result<Option<String>, QueueError> {
+    let mut types = transaction.open_table(TYPES).map_err(failed)?;
+    let previous = types.insert(name, message_type).map_err(failed)?;
+    let previous = previous.map(|previous| previous.value().to_owned());
+    Ok(previous.filter(|previous| previous != message_type))
 }
 
 fn head(heads: &Heads<'_>, name: &str) -> Result<Option<(u64, u64, u64, u64)>, QueueError> {
