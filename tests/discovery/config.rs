@@ -1,13 +1,16 @@
-//! Invalid settings, which are rejected before any request is sent.
+//! Invalid and conflicting settings, which are reported before any request is sent.
 
 use std::time::Duration;
 
+use akt::cluster::Cluster;
+use akt::cluster::discovery::Static;
 use akt::integration::consul::Consul;
 use akt::integration::dns::Dns;
 use akt::integration::etcd::{Etcd, EtcdConfig};
 use akt::integration::kubernetes::Kubernetes;
 use akt::integration::nats::{Nats, NatsConfig};
 use akt::integration::{Secret, Tls};
+use akt_tests::support::Warnings;
 
 use crate::fake_http::serve;
 use crate::watch::assert_fails;
@@ -85,4 +88,17 @@ async fn invalid_credential_files() {
 fn debug_output_omits_secrets() {
     let text = format!("{:?}", EtcdConfig::new([""; 0]).user("shop", "hidden"));
     assert!(text.contains("shop") && !text.contains("hidden"), "{text}");
+}
+
+#[test]
+fn seeds_beside_a_provider_cause_a_warning() {
+    let warnings = Warnings::capture();
+    let seeds = ["127.0.0.1:7000"];
+    let with_provider = Cluster::builder().discovery(Static::new(seeds));
+    let with_seeds = Cluster::builder().seed_hosts(seeds).seed_hosts(seeds);
+    assert_eq!(warnings.take(), "");
+    drop(with_provider.seed_hosts(seeds));
+    assert!(warnings.take().contains("discovery provider is ignored"));
+    drop(with_seeds.discovery(Static::new(seeds)));
+    assert!(warnings.take().contains("`seed_hosts` is ignored"));
 }

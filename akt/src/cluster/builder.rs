@@ -66,6 +66,9 @@ impl ClusterBuilder {
         if let Some(host) = hosts.iter().find(|host| !dns::is_host_port(host)) {
             self.invalid = Some(format!("seed {host:?}: expected host:port"));
         }
+        if self.settings.discovery.is_some() && self.settings.seed_hosts == 0 {
+            tracing::warn!("the discovery provider is ignored because seeds are set; remove one");
+        }
         self.settings.seed_hosts = hosts.len();
         self.settings.discovery =
             (!hosts.is_empty()).then(|| Provider(Arc::new(Static::new(hosts))));
@@ -74,6 +77,11 @@ impl ClusterBuilder {
 
     /// Finds other nodes through `provider`. Requires [`expected_size`](Self::expected_size).
     pub fn discovery(mut self, provider: impl Discovery) -> Self {
+        if self.settings.seed_hosts > 0 {
+            tracing::warn!(
+                "`seed_hosts` is ignored because a discovery provider is set; remove one"
+            );
+        }
         self.settings.discovery = Some(Provider(Arc::new(provider)));
         self.settings.seed_hosts = 0;
         self

@@ -2,7 +2,7 @@
 
 use crate::admin::{Admin, AdminBuilder, AdminError};
 use crate::node::error::{NodeError, invalid};
-use crate::node::settings::var;
+use crate::node::settings::{ADMIN_VARIABLES, var, warn_ignored};
 use crate::node::{Node, NodeBuilder};
 use crate::system::ActorSystem;
 
@@ -36,7 +36,15 @@ pub(super) async fn start(
     let var = |name| if reads_env { var(name) } else { Ok(None) };
     let listen = var(LISTEN)?;
     let mut builder = match (builder, listen.as_deref()) {
-        (None, None) => return Ok(None),
+        (None, None) => {
+            if reads_env {
+                warn_ignored(
+                    ADMIN_VARIABLES,
+                    "set AKT_ADMIN_LISTEN to start the admin server",
+                );
+            }
+            return Ok(None);
+        }
         (Some(builder), None) => builder,
         (builder, Some("none")) => builder.unwrap_or_default().without_listener(),
         (builder, Some(address)) => builder.unwrap_or_default().listen(address),

@@ -11,7 +11,7 @@ use crate::dispatch::task;
 use crate::grain::{Grain, GrainKind, GrainSpec, Grains, GrainsBuilder};
 use crate::node::Node;
 use crate::node::error::{NodeError, invalid};
-use crate::node::settings::{Address, Settings};
+use crate::node::settings::{ADMIN_VARIABLES, Address, Settings, warn_ignored};
 use crate::remote::{
     ActorKind, Identity, Remote, RemoteBuilder, RemoteError, Spawnable, Transport,
 };
@@ -271,6 +271,9 @@ impl NodeBuilder {
         Box::pin(async move {
             if self.reads_env {
                 self.settings = self.settings.with_env()?;
+                if cfg!(not(feature = "admin")) {
+                    warn_ignored(ADMIN_VARIABLES, "build with akt's feature `admin`");
+                }
                 #[cfg(feature = "persistence")]
                 if let Some(url) = super::settings::var("AKT_STORE")? {
                     self = self.store(url);

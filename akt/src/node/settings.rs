@@ -117,6 +117,26 @@ impl Settings {
     }
 }
 
+/// The variables that only the admin server reads.
+pub(super) const ADMIN_VARIABLES: &[&str] = &[
+    "AKT_ADMIN_LISTEN",
+    "AKT_ADMIN_TOKEN",
+    "AKT_ADMIN_TOKEN_FILE",
+    "AKT_DATA_READ_TOKEN",
+    "AKT_DATA_READ_TOKEN_FILE",
+    "AKT_DATA_WRITE_TOKEN",
+    "AKT_DATA_WRITE_TOKEN_FILE",
+];
+
+/// Logs the names of those variables that are set. Their values may be secret.
+pub(super) fn warn_ignored(variables: &[&'static str], fix: &str) {
+    for name in variables {
+        if !matches!(var(name), Ok(None)) {
+            tracing::warn!("{name} is ignored; {fix}");
+        }
+    }
+}
+
 /// An empty variable counts as unset.
 pub(super) fn var(name: &'static str) -> Result<Option<String>, NodeError> {
     match env::var(name) {
