@@ -4,7 +4,7 @@ use akt::node::NodeError;
 
 use crate::fixtures::*;
 
-fn identity() -> Identity {
+pub fn identity() -> Identity {
     Identity::development("durable tests").unwrap()
 }
 

@@ -27,6 +27,7 @@ mod postgres_urls;
 #[cfg(unix)]
 mod processes;
 mod records;
+mod renamed;
 mod restore;
 mod retries;
 mod schema_lock;

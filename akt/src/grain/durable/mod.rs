@@ -8,6 +8,7 @@ pub(super) mod encoded;
 mod erase;
 mod failed;
 mod health;
+mod renamed;
 mod scanner;
 mod stored;
 
@@ -96,6 +97,8 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
             }
         }));
     }
+    let renames = renamed::check(Arc::clone(service), durable.kinds.clone());
+    tasks.push(task::spawn_on(system.runtime(), renames));
     system.insert_extension(Arc::clone(&durable));
     Journal::of(system).start_expiry(system);
     tasks.extend([

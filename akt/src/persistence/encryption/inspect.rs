@@ -37,6 +37,10 @@ impl InspectableStore for Encrypted {
         Box::pin(async move { inspectable(&*self.inner)?.usage().await })
     }
 
+    fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
+        Box::pin(async move { inspectable(&*self.inner)?.kinds().await })
+    }
+
     fn list<'a>(
         &'a self,
         kind: &'a str,

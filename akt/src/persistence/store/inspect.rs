@@ -15,6 +15,14 @@ pub trait InspectableStore: Send + Sync {
     /// [`STORE_USAGE_TIMEOUT`](crate::base::limits::STORE_USAGE_TIMEOUT).
     fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>>;
 
+    /// Returns the kinds that have an entity that was ever activated, in the order of their names.
+    ///
+    /// Each node calls this when it starts, to detect a renamed kind, so it must not read the whole
+    /// store. The default returns no kinds, which turns that check off.
+    fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// Returns the first `limit` entities of `kind` that were ever activated and whose keys are at
     /// least `from`, in the order of their keys.
     fn list<'a>(
@@ -86,6 +94,15 @@ pub(super) const SELECT_USAGE: &str = "
         UNION ALL SELECT kind, 0, count(*), 0, sum(length(data)) FROM akt_events GROUP BY kind
         UNION ALL SELECT kind, 0, 0, count(*), sum(length(data)) FROM akt_records GROUP BY kind
     ) totals GROUP BY kind ORDER BY kind";
+
+/// Selects the distinct kinds with one index lookup each. `DISTINCT` would visit every entity.
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(super) const SELECT_KINDS: &str = "
+    WITH RECURSIVE kinds (previous) AS (
+        SELECT min(kind) FROM akt_entities
+        UNION ALL SELECT (SELECT min(kind) FROM akt_entities WHERE kind > previous)
+        FROM kinds WHERE previous IS NOT NULL
+    ) SELECT previous FROM kinds WHERE previous IS NOT NULL ORDER BY previous";
 
 /// Selects the fields of [`ListedEntity`]. The parameters are [`FIRST_NAME`], the kind, the first key
 /// and the limit.

@@ -41,6 +41,11 @@ pub(super) async fn check(store: &dyn Store, other: &dyn InspectableStore) -> Ch
     assert_eq!(after_reminder, [send]);
     assert_eq!(other.scheduled(&start, 1).await?, [reminder]);
 
+    let names = other.kinds().await?;
+    assert!(names.is_sorted_by(|a, b| a < b));
+    let is_listed = names.iter().any(|name| name == KIND);
+    assert!(is_listed || names.is_empty(), "all kinds or none");
+
     let kinds = other.usage().await?;
     assert!(kinds.is_sorted_by_key(|usage| &usage.kind));
     let usage = kinds.into_iter().find(|usage| usage.kind == KIND);

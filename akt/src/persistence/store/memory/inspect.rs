@@ -55,6 +55,18 @@ impl InspectableStore for MemoryStore {
         })
     }
 
+    fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
+        self.run(|data| {
+            let first_from = |kind: String| {
+                let mut entities = data.entities.range(EntityId::new(kind, Bytes::new())..);
+                let (id, _) = entities.find(|(_, stored)| stored.row.epoch > 0)?;
+                Some(id.kind.to_string())
+            };
+            let next = |kind: &String| first_from(format!("{kind}\0"));
+            std::iter::successors(first_from(String::new()), next).collect()
+        })
+    }
+
     fn list<'a>(
         &'a self,
         kind: &'a str,

@@ -5,7 +5,7 @@ use tokio_postgres::Row;
 use super::error::classify;
 use super::{PostgresStore, activation, bytes, number, record};
 use crate::base::limits::STORE_USAGE_TIMEOUT;
-use crate::persistence::store::inspect::{SELECT_LISTED, SELECT_USAGE};
+use crate::persistence::store::inspect::{SELECT_KINDS, SELECT_LISTED, SELECT_USAGE};
 use crate::persistence::store::{
     Activation, EntityId, FIRST_NAME, InspectableStore, KindUsage, ListedEntity, Record, RecordId,
     StoreFuture, int,
@@ -50,6 +50,13 @@ impl InspectableStore for PostgresStore {
             let kinds = read.await.map_err(classify)?;
             connection.release();
             Ok(kinds)
+        })
+    }
+
+    fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
+        Box::pin(async move {
+            let rows = self.readers.query(SELECT_KINDS, &[]).await?;
+            Ok(rows.iter().map(|row| row.get::<_, String>(0)).collect())
         })
     }
 

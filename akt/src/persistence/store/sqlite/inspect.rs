@@ -6,7 +6,7 @@ use rusqlite::{Connection, OptionalExtension, Result, Row};
 
 use super::queries::{activation, bytes, number, record};
 use super::{SqliteStore, blocking, failed};
-use crate::persistence::store::inspect::{SELECT_LISTED, SELECT_USAGE};
+use crate::persistence::store::inspect::{SELECT_KINDS, SELECT_LISTED, SELECT_USAGE};
 use crate::persistence::store::{
     Activation, EntityId, FIRST_NAME, InspectableStore, KindUsage, ListedEntity, Record, RecordId,
     StoreFuture, int,
@@ -41,6 +41,13 @@ impl InspectableStore for SqliteStore {
     fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>> {
         // A full scan must not delay recovery.
         blocking(&self.tables, |db| usage(db).map_err(failed))
+    }
+
+    fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
+        Self::read(self, |db| {
+            let mut select = db.prepare(SELECT_KINDS)?;
+            select.query_map([], |row| row.get(0))?.collect()
+        })
     }
 
     fn list<'a>(
