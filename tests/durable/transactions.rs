@@ -12,6 +12,8 @@ use crate::fixtures::*;
 #[derive(Default)]
 struct Wallet(u64);
 
+type Taken = Result<u64, u64>;
+
 #[handlers]
 impl Wallet {
     #[handler]
@@ -24,6 +26,11 @@ impl Wallet {
     pub fn take(&mut self, amount: u64) -> Result<u64, u64> {
         self.0 = self.0.checked_sub(amount).ok_or(self.0)?;
         Ok(self.0)
+    }
+
+    #[handler]
+    pub fn take_aliased(&mut self, amount: u64) -> Taken {
+        self.take(amount)
     }
 
     #[handler]
@@ -293,6 +300,16 @@ async fn tells_survive_a_lost_acknowledgment() {
         assert_eq!(wallets[payer].get().await, Ok(9));
         assert_eq!(wallets[notifier].add(1).await, Ok(11));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn aliased_error_is_reported_as_an_abort() {
+    let (_, node, [a, b]) = bank().await;
+    unsupported(node.transaction(a.take_aliased(11)).await, "alias");
+    let calls = (a.take_aliased(11), b.add(11));
+    unsupported(node.transaction(calls).await, "alias");
+    assert_eq!(node.transaction(a.take_aliased(1)).await, Ok(Ok(9)));
+    assert_eq!(balances(&node).await, (9, 0));
 }
 
 #[tokio::test(start_paused = true)]

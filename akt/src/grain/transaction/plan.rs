@@ -278,7 +278,7 @@ impl<T, E> EncodedTransaction<T, E> {
 
     /// Returns the result of a transaction without calls.
     pub(crate) fn read_empty(self) -> Result<T, TransactionError<E>> {
-        self.read_replies(&[], 0)
+        self.read_replies(&[], None)
     }
 
     /// Decodes the coordinator's response. `check` is `false` if other arguments are no error.
@@ -287,6 +287,7 @@ impl<T, E> EncodedTransaction<T, E> {
         if check && identity.differs(self.identity) {
             return Err(TransactionError::KeyReused);
         }
+        let is_aborted = matches!(outcome, Outcome::HandlerError { .. });
         let (first, received) = match outcome {
             Outcome::Committed { replies } => (0, replies),
             Outcome::HandlerError { position, reply } => (position, vec![reply]),
@@ -302,16 +303,25 @@ impl<T, E> EncodedTransaction<T, E> {
             }
         }
         let index = self.index_of(first).unwrap_or_default();
-        self.read_replies(&replies, index)
+        self.read_replies(&replies, is_aborted.then_some(index))
     }
 
-    /// `index` is that of the call which failed, if one did.
+    /// `failed` is the index of the call that aborted the transaction, if one did.
     fn read_replies(
         self,
         replies: &[Option<Bytes>],
-        index: usize,
+        failed: Option<usize>,
     ) -> Result<T, TransactionError<E>> {
+        let index = failed.unwrap_or_default();
         match self.system.enter(|| self.reader.read(replies)) {
+            // The grain sees `Err` in the encoded reply, but the caller's type has no error.
+            Ok(_) if failed.is_some() => {
+                let reason = format!(
+                    "call {index} aborted the transaction with an `Err` that the caller cannot \
+                     receive; write its handler's return type as `Result<T, E>`, without an alias"
+                );
+                Err(TransactionError::Unsupported(reason.into()))
+            }
             Ok(Some(output)) => Ok(output),
             Ok(None) => Err(unreadable("a reply is missing")),
             Err(ReadError::Handler(error)) => Err(TransactionError::Handler { index, error }),
