@@ -100,7 +100,7 @@ impl Counted {
             return Ok(());
         }
         bound.take().await?;
-        if bound.is_in_vain(message) {
+        if bound.rejects_while_draining(message) {
             return Err(SendFault::Stopped);
         }
         message.inherit_context();

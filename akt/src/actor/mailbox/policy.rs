@@ -121,14 +121,14 @@ impl MailboxPolicy {
 
     /// Returns `true` if the message for an [acquired](Self::take) permit would not be handled. The
     /// permit then passes to the next waiter, which makes the same check.
-    pub(crate) fn is_in_vain(&self, message: &dyn AnyMessage) -> bool {
-        let in_vain = self.drains.load(Ordering::Acquire)
+    pub(crate) fn rejects_while_draining(&self, message: &dyn AnyMessage) -> bool {
+        let is_rejected = self.drains.load(Ordering::Acquire)
             // The drain may be waiting for a reply that depends on this message.
             && !message.options().reentrant;
-        if in_vain {
+        if is_rejected {
             self.capacity.add_permits(1);
         }
-        in_vain
+        is_rejected
     }
 
     pub(crate) fn batch(&self) -> u8 {

@@ -17,7 +17,7 @@ use crate::pattern::router::handle::{Group, Pool, Router};
 use crate::pattern::router::pool::{Configure, Plan, PoolTask};
 use crate::pattern::router::slots::{Replacements, RouteeStopPolicy};
 use crate::pattern::router::strategy::{Routing, sound_factor};
-use crate::pattern::router::supervisor::Nursery;
+use crate::pattern::router::supervisor::PoolSupervisor;
 use crate::pattern::router::target::Core;
 use crate::system::ActorSystem;
 
@@ -201,7 +201,7 @@ impl<A: Actor> PoolBuilder<A> {
     where
         F: Fn() -> A + Send + Sync + 'static,
     {
-        let mut supervisor = self.system.spawn(Nursery);
+        let mut supervisor = self.system.spawn(PoolSupervisor);
         if let Some(name) = &self.name {
             supervisor = supervisor.name(name.clone());
         }

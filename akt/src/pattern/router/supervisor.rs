@@ -14,7 +14,7 @@ use crate::actor::{
 
 /// The supervisor actor.
 #[derive(Debug)]
-pub(super) struct Nursery;
+pub(super) struct PoolSupervisor;
 
 /// A closure to run in the supervisor's context.
 pub(super) type Job = Box<dyn FnOnce(&mut Ctx) + Send>;
@@ -83,9 +83,9 @@ impl WireProtocol for Work {
 
 /// The supervisor's typed reference.
 #[derive(Clone, Debug)]
-pub(super) struct NurseryRef(ActorRef<Work>);
+pub(super) struct PoolSupervisorRef(ActorRef<Work>);
 
-impl TypedRef for NurseryRef {
+impl TypedRef for PoolSupervisorRef {
     type Protocol = Work;
 
     fn from_actor_ref(actor_ref: ActorRef<Work>) -> Self {
@@ -97,7 +97,7 @@ impl TypedRef for NurseryRef {
     }
 }
 
-impl ActorSpec for Nursery {
+impl ActorSpec for PoolSupervisor {
     type Remoting = RemoteNo;
     type Fault = Infallible;
     type State = NoStates;
@@ -105,9 +105,9 @@ impl ActorSpec for Nursery {
     const MAILBOX: MailboxKind = MailboxKind::Unbounded;
 }
 
-impl Actor for Nursery {
+impl Actor for PoolSupervisor {
     type Protocol = Work;
-    type Ref = NurseryRef;
+    type Ref = PoolSupervisorRef;
 
     fn dispatch<'a>(
         &'a mut self,

@@ -35,7 +35,7 @@ pub(super) struct Reader<T> {
     read: usize,
     /// Whether nothing has been consumed since the last batch. The sender may then have no credit,
     /// so a pull would stall and block the next one, which returns credit.
-    in_vain: bool,
+    awaits_consumption: bool,
 }
 
 impl<T> Reader<T> {
@@ -62,7 +62,7 @@ impl<T: Schema> Reader<T> {
             unread: 0,
             most_unread: 0,
             read: 0,
-            in_vain: false,
+            awaits_consumption: false,
         };
         reader.pull();
         reader
@@ -93,7 +93,7 @@ impl<T: Schema> Reader<T> {
     }
 
     fn arrived(&mut self, batch: Batch<T>) {
-        self.in_vain |= !batch.values.is_empty();
+        self.awaits_consumption |= !batch.values.is_empty();
         self.unread += batch.values.len();
         self.most_unread = self.unread;
         self.came.extend(batch.values);
@@ -111,7 +111,7 @@ impl<T: Schema> Values<T> for Reader<T> {
                 return Poll::Ready(end.clone().err().map(Err));
             }
             let Some(answer) = &mut self.answer else {
-                if self.in_vain {
+                if self.awaits_consumption {
                     return Poll::Pending;
                 }
                 self.pull();
@@ -129,7 +129,7 @@ impl<T: Schema> Values<T> for Reader<T> {
     fn give_back(&mut self, count: usize) {
         self.unread = self.unread.saturating_sub(count);
         self.read += count;
-        self.in_vain &= count == 0;
+        self.awaits_consumption &= count == 0;
         // Prefetch once half of the values have been consumed.
         if self.answer.is_none() && self.end.is_none() && self.unread * 2 <= self.most_unread {
             self.pull();
