@@ -202,7 +202,8 @@ impl Leader {
     async fn run_query(&self, control: &Control, from: NodeId, query: Query) -> Option<Answer> {
         let Replica { raft, machine, .. } = &*self.replica;
         let confirm = || async { raft.ensure_linearizable(ReadPolicy::ReadIndex).await.ok() };
-        // A retry may already be in the log, so only the log knows its outcome.
+        // This state may be stale, which is safe because it is used only to reject. Every grant goes
+        // through the log. A retry may already be there, so only the log knows its outcome.
         if let Query::Write {
             command: Command::Batch { session, ops, .. },
             is_retry: false,
@@ -277,6 +278,7 @@ impl Leader {
             .ensure_linearizable(next_heartbeat)
             .await
             .ok()?;
+        // Read after the confirmation, so that it includes a close that an earlier leader committed.
         let state = &self.replica.machine.applied.borrow().state;
         Some(if is_live && state.is_renewable(session) {
             Answer::Done

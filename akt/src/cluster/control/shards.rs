@@ -27,6 +27,9 @@ use crate::base::{limits, time};
 const ACQUIRE_BACKOFF: Backoff = Backoff::exponential(Duration::from_micros(3125), RETRY);
 
 /// A lock on a shard or on one of its grains, which is released when dropped.
+///
+/// A strict grain's entry shares the lock until the entry is removed. So the release is submitted
+/// only after the last activation that relies on the lock has ended.
 pub(crate) struct ShardLock {
     pub(crate) grant: Arc<Grant>,
     shard: Shard,

@@ -328,6 +328,7 @@ impl Coordinator {
     pub(super) fn agree(&self, epoch: ViewEpoch, round: u64, is_settled: bool) {
         let mut state = self.state.lock();
         let mut view = self.snapshot();
+        // The round says nothing about a newer view, and clearing its history would hide an owner.
         if view.epoch != epoch {
             return;
         }

@@ -14,8 +14,9 @@
 //!
 //! # Why a grain is not active twice
 //!
-//! Every activation passes [`Coordinator::admit`]. It requires that this node owns the grain in its
-//! current view, and one of the following:
+//! On one node, the grain's [slot](super::slot) starts an activation only after the previous one has
+//! ended. Between nodes, every activation passes [`Coordinator::admit`]. It requires that this node
+//! owns the grain in its current view, and one of the following:
 //!
 //! - **Every other participant has granted a claim in this view.** A node grants one only while it
 //!   has the same layout, in which it is not the owner, and only after its own activation has ended
@@ -25,6 +26,9 @@
 //! - **This node has owned the grain in every layout since the last settled one.** When that layout
 //!   settled, no other node had an activation. To start one since, another node would have needed a
 //!   claim from this one, in a layout in which this one is not the owner.
+//!
+//! Two nodes cannot grant each other's claims on one grain in the same layout, because a layout
+//! names one owner and only the owner claims. Stateless workers are exempt: each host runs its own.
 //!
 //! # Limits
 //!

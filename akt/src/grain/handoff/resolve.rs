@@ -184,6 +184,7 @@ async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<dyn A
             return true;
         }
     }
+    // A peer's grant holds only while this node stays in `view`, so `admit` compares the epoch.
     claim(coordinator, view, &**entry).await && activate(Some(view.epoch))
 }
 

@@ -86,6 +86,8 @@ async fn run_epoch(service: &Service, view: &View) {
         let round = coordinator.rounds.fetch_add(1, Ordering::AcqRel) + 1;
         let outcome = probe_all(coordinator, view).await;
         if outcome >= Outcome::Agrees {
+            // The outcome is the worst of all probes, so one node that is still handing off keeps
+            // the view unsettled.
             coordinator.agree(view.epoch, round, outcome == Outcome::Clean);
             // The calls that other nodes routed by older views have arrived, so a drain handles them.
             outgoing.begin(service, view).await;

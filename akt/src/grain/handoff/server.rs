@@ -122,6 +122,8 @@ async fn claim(service: &Service, from: NodeId, digest: u64, kind: u64, key: &[u
         if coordinator.progress.borrow().agreed_epoch != view.epoch {
             coordinator.barrier().await;
         }
+        // An entry is removed only after its activation has ended. One that is created after this
+        // lookup meets this view or a later one in `admit`, never an earlier one.
         if let Some(entry) = service.entry(kind, key) {
             entry.move_out(StopKind::Drain);
             entry.removed().await;

@@ -283,6 +283,8 @@ impl Entity {
     ///
     /// A load cannot fence an activation that has no row, so this one checks for itself. If it is
     /// still the owner once the row exists, every later load finds the row and raises its epoch.
+    /// If two activations both find the sequence at 0, the second has raised the epoch above the
+    /// first's, whose write then conflicts.
     async fn create_row(&self) -> Result<u64, StoreError> {
         let stored = self.raise_epoch().await?;
         let detail = if stored.sequence > 0 {
@@ -386,6 +388,7 @@ impl Entity {
             if error.kind() == StoreErrorKind::OutcomeUnknown {
                 self.warn_of_dropped_tells(last_step);
             }
+            // Any failure is final. After an unknown outcome, only a new load can tell what the row holds.
             self.state.lock().failure = Some((error, last_step));
             return self.actor.wake();
         }

@@ -20,6 +20,9 @@
 //! So an earlier activation's write either precedes the next load, which then reads it, or conflicts.
 //! After a conflict, the held outputs fail and the state is discarded.
 //!
+//! The store does not know which node is the rightful owner: it fences all but the latest load. If a
+//! previous owner loads late, the new owner's write conflicts instead, and no commit is lost.
+//!
 //! Two cases raise the epoch after the load: the first write of an entity that had no row
 //! (`create_row`), and a lease holder that takes it back (`write_as_owner`). Both continue only if
 //! the sequence is unchanged, so neither overwrites a commit that it has not read.
@@ -219,6 +222,10 @@ impl State {
         self.pending.append(step.changes);
     }
 
+    /// Returns whether the outputs of `step` are released or fail, or `None` while they must be held.
+    ///
+    /// A step in a failed write gets that write's error, whose outcome may be unknown. A later step
+    /// was never submitted, so it is known not to be written.
     fn verdict(&self, step: u64) -> Option<Verdict> {
         match (&self.rolled_back, &self.failure) {
             _ if step <= self.committed => Some(Ok(())),
