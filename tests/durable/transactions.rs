@@ -287,13 +287,22 @@ async fn tells_survive_a_lost_acknowledgment() {
             wallets[notifier].notify(list.clone()),
         );
         // The list must not write while acknowledgments are lost.
-        run(&list, |_, ctx| ctx.become_(ListState::Closed)).await.unwrap();
+        run(&list, |_, ctx| ctx.become_(ListState::Closed))
+            .await
+            .unwrap();
         store.inject(Fault::LostAck);
         let outcome = node.transaction(calls).await;
-        assert!(outcome.as_ref().err().is_none_or(|error| error.may_have_committed()));
+        assert!(
+            outcome
+                .as_ref()
+                .err()
+                .is_none_or(|error| error.may_have_committed())
+        );
         pass(1).await;
         store.heal();
-        run(&list, |_, ctx| ctx.become_(ListState::Open)).await.unwrap();
+        run(&list, |_, ctx| ctx.become_(ListState::Open))
+            .await
+            .unwrap();
         let mut items = filled(&list, 3).await;
         items.sort_unstable();
         assert_eq!(items, [0, 1, 2]);

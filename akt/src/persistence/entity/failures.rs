@@ -210,7 +210,9 @@ impl ReplySink for ErrorSink {
     fn fault(self: Box<Self>, fault: AskFault) {
         let mut state = self.tracker.entity.state.lock();
         // Any other fault belongs to a handler that ran, and its step decides about the call.
-        if state.ended < self.tracker.step && !matches!(fault, AskFault::NoReply | AskFault::Panicked) {
+        if state.ended < self.tracker.step
+            && !matches!(fault, AskFault::NoReply | AskFault::Panicked)
+        {
             state.open.refusal = Some(fault.to_string());
         }
     }

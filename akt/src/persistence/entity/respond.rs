@@ -17,7 +17,11 @@ use crate::wire::{AlignedBuffer, EncodeError, MethodId};
 
 impl Entity {
     /// Returns the destination of the reply to the call that the running step handles.
-    pub(super) fn responder(self: &Arc<Self>, to: Requester, method: MethodId) -> Box<dyn ReplySink> {
+    pub(super) fn responder(
+        self: &Arc<Self>,
+        to: Requester,
+        method: MethodId,
+    ) -> Box<dyn ReplySink> {
         Box::new(Responder {
             tracker: ReplyTracker::new(self, method),
             to,
