@@ -59,7 +59,7 @@ impl Bank {
                 transfer.await.is_ok()
             }
             Self::Sqlite(connection) => {
-                const UPDATE: &str = "UPDATE plain SET balance = balance + ?2 WHERE key = ?1";
+                const UPDATE: &str = "UPDATE balances SET balance = balance + ?2 WHERE key = ?1";
                 let mut connection = Arc::clone(connection).lock_owned().await;
                 let transfer = tokio::task::spawn_blocking(move || {
                     let transaction = connection.transaction()?;
@@ -71,7 +71,7 @@ impl Bank {
                 transfer.await.unwrap().is_ok()
             }
             Self::Postgres(pool) => {
-                const UPDATE: &str = "UPDATE plain SET balance = balance + $2 WHERE key = $1";
+                const UPDATE: &str = "UPDATE balances SET balance = balance + $2 WHERE key = $1";
                 let mut client = pool.get().await.unwrap();
                 let update = client.prepare_cached(UPDATE).await.unwrap();
                 let transaction = client.transaction().await.unwrap();
@@ -172,9 +172,9 @@ async fn compare(database: &str, store: &str, plain: Bank) {
 #[tokio::main(worker_threads = 2)]
 async fn main() {
     let table = format!(
-        "CREATE TABLE plain (key BIGINT PRIMARY KEY, balance BIGINT);
+        "CREATE TABLE balances (key BIGINT PRIMARY KEY, balance BIGINT);
          WITH RECURSIVE keys (key) AS (SELECT 0 UNION ALL SELECT key + 1 FROM keys WHERE key < {ACCOUNTS})
-         INSERT INTO plain SELECT key, 0 FROM keys"
+         INSERT INTO balances SELECT key, 0 FROM keys"
     );
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let connection = rusqlite::Connection::open(folder.path().join("plain.db")).unwrap();
