@@ -158,3 +158,24 @@ async fn unstashed_message_precedes_those_behind_a_key_lookup() {
     assert_eq!(join_all([stash, unstash]).await, [Ok(()), Ok(())]);
     assert_eq!(a.items().await.unwrap(), [1, 2, 3, 4]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn call_waits_for_a_lookup_that_outlasts_a_write() {
+    let (store, node, a) = start().await;
+    a.push(1).idempotency_key("first").await.unwrap();
+    node.shutdown().await;
+
+    // This activation has not written the keys, so it must look each one up.
+    let node = node_at(store.clone(), 0).await;
+    let a = list(&node, "a");
+    a.items().await.unwrap();
+    store.inject(Fault::Slow(secs(2)));
+    let write = tokio::spawn(a.push(2).into_future());
+    pass(1).await;
+    let keyed = tokio::spawn(a.push(3).idempotency_key("second").into_future());
+    assert_eq!(write.await.unwrap(), Ok(2));
+    // This wakes the grain during the lookup.
+    let read = a.items().await;
+    assert_eq!(keyed.await.unwrap(), Ok(3));
+    assert_eq!(read, Ok(vec![1, 2, 3]));
+}

@@ -72,7 +72,9 @@ impl IdleState {
             && open.is_empty()
             && pending.is_empty()
             && outputs.is_empty()
-            && turn.is_idle();
+            && turn.is_idle()
+            // A compact entity counts as ready, so the actor would not wait for the lookup.
+            && !keys.is_looking_up;
         let inbox = inbox.counters_if_empty().filter(|_| is_idle)?;
         Some(Self {
             epoch: *epoch,
