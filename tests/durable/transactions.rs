@@ -4,6 +4,8 @@ use akt::actor::{CallInfo, Caller, MessageContext, SendFault};
 use akt::grain::{CallError, TransactionError};
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::store::{EntityId, Write};
+use akt::wire::KeyBytes;
 
 use crate::fakes::Unindexed;
 use crate::fixtures::*;
@@ -309,6 +311,29 @@ async fn tells_survive_a_lost_acknowledgment() {
         assert_eq!(wallets[payer].get().await, Ok(9));
         assert_eq!(wallets[notifier].add(1).await, Ok(11));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_write_is_not_taken_for_the_commit() {
+    let (store, node, [a, b]) = bank().await;
+    b.add(1).await.unwrap();
+    // Like a repair, this writes at the row's current epoch.
+    let key = KeyBytes::of(&1_u64).unwrap().as_slice().to_vec();
+    let id = EntityId::new("Wallet", key);
+    let row = store.inspectable().unwrap().read(&id).await.unwrap();
+    let row = row.unwrap();
+    let repair = Write::new(id, row.epoch, row.sequence);
+    store.commit(vec![repair]).await.unwrap();
+
+    let list = list(&node, "a");
+    store.inject(Fault::LostAck);
+    let calls = (a.take(1), b.notify(list.clone()));
+    node.transaction(calls).await.unwrap_err();
+    pass(1).await;
+    store.heal();
+    pass(120).await;
+    assert_eq!(list.items().await, Ok(vec![]));
+    assert_eq!(balances(&node).await, (10, 1));
 }
 
 #[tokio::test(start_paused = true)]

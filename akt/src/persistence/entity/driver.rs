@@ -273,7 +273,7 @@ impl Entity {
         Ok(())
     }
 
-    pub(super) async fn raise_epoch(&self) -> Result<Activation, StoreError> {
+    async fn raise_epoch(&self) -> Result<Activation, StoreError> {
         let activations = &self.journal.connect().await?.activations;
         let raised = activations.submit(self.id.clone(), self.id.clone(), 0);
         raised.await

@@ -25,12 +25,16 @@ use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::{
     AskFault, Caller, InboundCall, MessageContext, ReplySink, StoreError, StoreErrorKind,
 };
+use crate::base::rng::Rng;
 use crate::persistence::digest::Digest;
 use crate::persistence::format::{TransactionCall, named_call, note, rejected};
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::{Write, WriteOutcome};
 use crate::wire::inspect::Composite;
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
+
+/// A summary of version 0, which says nothing about the entity's keys.
+const EMPTY_SUMMARY: &[u8] = &[0];
 
 /// How far the entity has come with a transaction whose handler has returned.
 #[derive(Default, Clone, Copy, PartialEq, Eq)]
@@ -94,6 +98,8 @@ pub(crate) struct Part {
 
 /// What becomes true of the entity if its write is committed.
 struct Prepared {
+    /// The write's summary, if that [identifies it](Part::mark).
+    mark: Option<Bytes>,
     last_event: u64,
     snapshot_event: Option<u64>,
     counter: Option<Counter>,
@@ -146,6 +152,7 @@ impl Part {
         };
         entity.complete(&mut pending).await?;
         self.prepared = Some(Prepared {
+            mark: self.mark(&mut pending.write),
             last_event: pending.write.last_event,
             snapshot_event,
             counter,
@@ -176,34 +183,58 @@ impl Part {
         }
     }
 
+    /// Returns `true` if the step holds anything besides the response to the call that began it.
+    fn holds_messages(&self) -> bool {
+        let step = self.entity.step();
+        let state = self.entity.state.lock();
+        let outputs = state.outputs.iter();
+        outputs.filter(|(of, _)| *of == step).count() > 1
+    }
+
+    /// Appends a random ID to the summary of a write that may have to be recognized later, and returns
+    /// the summary. The epoch and sequence cannot identify a write, because a repair changes them in
+    /// the same way.
+    fn mark(&self, write: &mut Write) -> Option<Bytes> {
+        if !(self.entity.journal.is_indexed() && self.holds_messages()) {
+            return None;
+        }
+        let id = Rng::fresh().next_u64().to_be_bytes();
+        let summary = write.summary.as_deref().unwrap_or(EMPTY_SUMMARY);
+        write.summary = Some([summary, &id].concat().into());
+        write.summary.clone()
+    }
+
     /// Returns `Ok` if the prepared write was committed although `error` leaves that open.
     pub(crate) async fn find_outcome(&self, error: StoreError) -> Result<(), StoreError> {
         let entity = &self.entity;
-        let is_owner = entity.is_exclusive() != Some(false) && !entity.actor.is_stopped();
-        let step = entity.step();
-        // One output is the response to the call that began the part.
-        let has_messages = {
-            let state = entity.state.lock();
-            let outputs = state.outputs.iter();
-            outputs.filter(|(of, _)| *of == step).count() > 1
-        };
-        let is_unknown = error.kind() == StoreErrorKind::OutcomeUnknown;
-        if !(is_unknown && is_owner && has_messages && self.prepared.is_some()) {
+        let prepared = self.prepared.as_ref();
+        let mark = prepared.and_then(|prepared| prepared.mark.as_ref());
+        // A former owner must not fence the new one.
+        let is_owner = entity.is_exclusive() != Some(false)
+            && !entity.actor.is_stopped()
+            && !entity.actor.base().is_superseded();
+        if error.kind() != StoreErrorKind::OutcomeUnknown || mark.is_none() || !is_owner {
             return Err(error);
         }
-        // After this, the write can no longer be applied.
-        let Ok(stored) = entity.raise_epoch().await else {
+        // This raises the epoch, so the write can no longer be applied afterwards.
+        let load = async {
+            let loads = &entity.journal.connect().await?.loads;
+            loads.submit(entity.id.clone(), entity.id.clone(), 0).await
+        };
+        let Ok(Some(loaded)) = load.await else {
             return Err(error);
         };
+        let row = loaded.activation;
         let mut state = entity.state.lock();
-        if stored.sequence == state.sequence {
+        if row.sequence == state.sequence {
             return Err(error.unwritten());
         }
-        // Any other writer would have raised the epoch too.
-        if stored.epoch != state.write_epoch + 1 || stored.sequence != state.sequence + 1 {
+        // The activation continues, so nothing else may have been written or loaded since.
+        let is_latest = row.sequence == state.sequence + 1 && row.epoch == state.write_epoch + 1;
+        if !is_latest || loaded.summary.as_ref() != mark {
             return Err(error);
         }
-        state.write_epoch = stored.epoch;
+        state.write_epoch = row.epoch;
         Ok(())
     }
 
