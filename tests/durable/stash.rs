@@ -23,7 +23,7 @@ impl Shop {
             let this = ctx.this();
             ctx.stash(this.order(item).reply_to(reply)).unwrap();
         } else if item == 0 {
-            reply.err("sold out".to_owned());
+            reply.send(Err("sold out".to_owned()));
         } else {
             self.sold.push(item);
             reply.ok(());

@@ -11,6 +11,7 @@ use super::{Entity, State};
 use crate::actor::durable::Gate;
 use crate::actor::reply::Handover;
 use crate::actor::{AskFault, InboundCall};
+use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES};
 use crate::persistence::format::SEND_PREFIX;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
@@ -21,9 +22,9 @@ use crate::wire::MethodId;
 pub(super) enum ReplyUse {
     #[default]
     Held,
-    /// It is attached to another call.
+    /// It is attached to the call that is being stashed.
     Attached,
-    /// That call is stashed, and its record now names the reply's destination.
+    /// That call's record now names the reply's destination.
     Stashed,
 }
 
@@ -44,7 +45,7 @@ impl ReplyTracker {
     }
 
     pub(super) fn passes(&self, handover: Handover) {
-        if matches!(handover, Handover::Back(_) | Handover::Forwarded) {
+        if matches!(handover, Handover::Away) {
             let mut state = self.entity.state.lock();
             if state.ended < self.step {
                 state.open.reply = ReplyUse::Attached;
@@ -70,6 +71,11 @@ impl Entity {
     /// Implements [`Gate::stash`].
     pub(super) fn stash_stored(self: &Arc<Self>, call: InboundCall) -> InboundCall {
         let has_reply = call.sink.is_some();
+        if let Some(sink) = &call.sink {
+            // The handover reaches this step's tracker only if the reply is that of its stored call.
+            self.state.lock().open.reply = ReplyUse::Held;
+            sink.passes(Handover::Away);
+        }
         let mut state = self.state.lock();
         let Some(record) = self.stashed_record(&mut state, &call) else {
             drop(state);
@@ -103,6 +109,7 @@ impl Entity {
         let is_deleted = state.open.changes.records.get(&handled.name) == Some(&None);
         let has_same_reply = has_reply || matches!(original.reply_to, ReplyTo::Nobody);
         if is_send && is_deleted && has_same_reply && original.is_same_call(&stashed) {
+            // The changes keep their size, so the step still writes, which starts the next read.
             state.open.changes.records.remove(&handled.name);
             return Some(handled.clone());
         }
@@ -111,8 +118,14 @@ impl Entity {
         if has_reply {
             stashed.reply_to = original.reply_to;
         }
-        let record = self.send_record(state, self.id.clone(), stashed);
-        let record = state.open.accept(record)?;
+        // Failing the step instead would postpone its call forever. Half of the step's limit is
+        // left for the handler's own events and messages.
+        let bytes = call.body.len();
+        let step_bytes = state.open.changes.bytes + bytes;
+        if bytes > DURABLE_RECORD_BYTES || step_bytes > DURABLE_PENDING_BYTES / 2 {
+            return None;
+        }
+        let record = self.send_record(state, self.id.clone(), stashed).ok()?;
         state.open.changes.put(record.clone());
         Some(record)
     }
