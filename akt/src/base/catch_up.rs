@@ -18,3 +18,12 @@ pub enum MissedTickPolicy {
 // Names from version 0.1.0.
 #[doc(hidden)]
 pub use self::MissedTickPolicy as CatchUp;
+
+/// Returns the first tick after `now` of a stored series that is due at `due`, in Unix milliseconds.
+/// Missed ticks are skipped, and the series keeps its phase.
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+pub(crate) fn next_tick_millis(due: u64, interval: u64, now: u64) -> u64 {
+    let late = now.saturating_sub(due);
+    let last_tick = due + (late - late % interval.max(1));
+    last_tick.saturating_add(interval)
+}

@@ -95,6 +95,14 @@ impl Cron {
         [if self.is_quartz { QUARTZ } else { "" }, &self.expression].concat()
     }
 
+    /// Like [`next`](Self::next), in Unix milliseconds.
+    #[cfg(any(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn next_millis(&self, after: u64) -> Option<u64> {
+        let next = self.next(SystemTime::UNIX_EPOCH + Duration::from_millis(after))?;
+        let since_epoch = next.duration_since(SystemTime::UNIX_EPOCH).ok()?;
+        since_epoch.as_millis().try_into().ok()
+    }
+
     /// Reverses [`stored`](Self::stored).
     #[cfg(any(feature = "persistence", feature = "cluster"))]
     pub(crate) fn from_stored(stored: &str, zone: &str) -> Result<Self, ScheduleError> {

@@ -12,6 +12,7 @@ use futures_util::future::{BoxFuture, try_join_all};
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Way;
 use crate::actor::{Call, WireProtocol};
+use crate::base::catch_up::next_tick_millis;
 use crate::base::{limits, time};
 use crate::cluster::control::state::{Job, Op, Rejection, Timing};
 use crate::dispatch::task;
@@ -293,16 +294,12 @@ fn now(service: &Service) -> u64 {
 /// Returns the first tick after `now`, or `None` if this node cannot evaluate the timing.
 fn next_tick(timing: &Timing, due: u64, now: u64) -> Option<u64> {
     match timing {
-        Timing::Every { millis } => {
-            Some((now - (now - due).checked_rem(*millis)?).saturating_add(*millis))
-        }
+        Timing::Every { millis } => Some(next_tick_millis(due, *millis, now)),
         #[cfg(feature = "cron")]
-        Timing::Cron { expression, zone } => Some(
-            crate::cron::Cron::from_stored(expression, zone)
-                .ok()?
-                .next(SystemTime::UNIX_EPOCH + Duration::from_millis(now))
-                .map_or(NEVER, millis),
-        ),
+        Timing::Cron { expression, zone } => {
+            let cron = crate::cron::Cron::from_stored(expression, zone).ok()?;
+            Some(cron.next_millis(now).unwrap_or(NEVER))
+        }
         #[cfg(not(feature = "cron"))]
         Timing::Cron { .. } => None,
     }

@@ -166,8 +166,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
                 expression: cron.stored(),
                 zone: cron.zone().to_owned(),
             };
-            let next = cron.next(SystemTime::UNIX_EPOCH + Duration::from_millis(now));
-            next.map(unix_millis)
+            cron.next_millis(now)
                 .ok_or_else(|| rejected("the cron expression never matches"))
         });
     }

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use super::changes::Changes;
 use super::{Entity, State};
 use crate::actor::StoreError;
+use crate::base::catch_up::next_tick_millis;
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{Record, RecordId, Write};
@@ -165,16 +166,14 @@ impl State {
 
 /// Returns a repeating reminder's first tick after `now`. Missed ticks are merged into this one.
 pub(super) fn next_due(repeat: &Repeat, due: u64, now: u64) -> Result<Option<u64>, String> {
-    let now = now.max(due);
     match repeat {
         Repeat::Never => Ok(None),
-        Repeat::Every { millis } => Ok(Some(now + millis - (now - due) % millis.max(&1))),
+        Repeat::Every { millis } => Ok(Some(next_tick_millis(due, *millis, now))),
         #[cfg(feature = "cron")]
         Repeat::Cron { expression, zone } => {
             let cron = crate::cron::Cron::from_stored(expression, zone)
                 .map_err(|error| error.to_string())?;
-            let now = std::time::UNIX_EPOCH + std::time::Duration::from_millis(now);
-            Ok(cron.next(now).map(crate::persistence::journal::unix_millis))
+            Ok(cron.next_millis(now.max(due)))
         }
         #[cfg(not(feature = "cron"))]
         Repeat::Cron { .. } => Err("cron reminders require akt's `cron` feature".to_owned()),

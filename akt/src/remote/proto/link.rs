@@ -19,9 +19,9 @@
 //! A short-lived connection counts as a failed dial, so backoff also applies to a peer that accepts
 //! and then disconnects.
 
-use core::time::Duration;
 use std::time::Instant;
 
+use crate::base::backoff::Backoff;
 use crate::{
     base::limits,
     remote::{
@@ -284,7 +284,7 @@ impl Link {
     fn back_off(&mut self, now: Instant, jitter: u64) {
         self.failures = self.failures.saturating_add(1);
         self.state = State::Backoff {
-            until: now + backoff(self.failures, jitter),
+            until: now + REDIAL.delay(self.failures.saturating_sub(1), jitter),
         };
     }
 
@@ -310,13 +310,6 @@ impl Link {
     }
 }
 
-/// Computes exponential backoff, jittered between 50% and 100% so that nodes do not dial in
-/// lockstep.
-fn backoff(failures: u32, jitter: u64) -> Duration {
-    let doubled =
-        limits::REMOTE_BACKOFF_FIRST.saturating_mul(1 << failures.saturating_sub(1).min(10));
-    let longest = doubled.min(limits::REMOTE_BACKOFF_LAST);
-    let half = longest / 2;
-    let spread = u64::try_from(half.as_micros()).unwrap_or(u64::MAX).max(1);
-    half + Duration::from_micros(jitter % spread)
-}
+/// The jitter keeps nodes from dialing in lockstep.
+const REDIAL: Backoff =
+    Backoff::exponential(limits::REMOTE_BACKOFF_FIRST, limits::REMOTE_BACKOFF_LAST).jitter(0.5);
