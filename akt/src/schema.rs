@@ -32,9 +32,7 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
-use crate::actor::{
-    Actor, Contract, Crosses, Message, MethodInfo, StoredSchema, WireProtocol, type_arguments,
-};
+use crate::actor::{Actor, Contract, Crosses, Message, MethodInfo, WireProtocol, type_arguments};
 use crate::wire::{Wire, fingerprint};
 
 /// The environment variable that switches from checking the file to writing it.
@@ -66,14 +64,16 @@ impl SchemaLock {
         let methods = <A::Protocol as WireProtocol>::methods();
         let name = <A::Protocol as WireProtocol>::name().text;
         let lock = self.methods("actor", name.to_owned(), methods);
-        match A::DURABILITY {
-            Some(durability) => lock.stored(name, durability.describe),
-            None => lock,
+        #[cfg(feature = "persistence")]
+        if let Some(durability) = A::DURABILITY {
+            return lock.stored(name, durability.describe);
         }
+        lock
     }
 
-    fn stored(self, name: &str, describe: fn(&mut StoredSchema)) -> Self {
-        let mut schema = StoredSchema::default();
+    #[cfg(feature = "persistence")]
+    fn stored(self, name: &str, describe: fn(&mut crate::actor::StoredSchema)) -> Self {
+        let mut schema = crate::actor::StoredSchema::default();
         describe(&mut schema);
         let mut text = format!("\n  version {}", schema.version);
         for (field, types) in schema.fields {

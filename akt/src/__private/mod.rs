@@ -20,13 +20,15 @@ pub use crate::actor::{
     NoStates, NotBoxed, NotClone, NotGated, NotMoved, NotShared, NotShown, Otherwise, Outbound,
     Overflow, Passivation, Protocol, Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo,
     RemoteYes, Remoting, Reply, Requirement, RequiresSerializable, ResultParts, Sends, ShareProbe,
-    ShowProbe, Side, Signal, Slot, SplitProbe, StartError, Step, StoredSchema, StoredState,
-    Terminated, Ticket, TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol,
-    WithStates, assert_future_fits, assert_orders_by_urgency, capacity, declared_argument,
-    declared_reply, declared_view, decode_implemented, dispatch_carried, dispatch_inbound,
-    duplicate_carried, future_bytes, inbound_priority, is_hidden, local_only, send_call, show,
-    unwrap_carried, unwritten,
+    ShowProbe, Side, Signal, Slot, SplitProbe, StartError, Step, Terminated, Ticket,
+    TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol, WithStates,
+    assert_future_fits, assert_orders_by_urgency, capacity, declared_argument, declared_reply,
+    declared_view, decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried,
+    future_bytes, inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried,
+    unwritten,
 };
+#[cfg(feature = "persistence")]
+pub use crate::actor::{StoredSchema, StoredState};
 pub use crate::base::limits;
 #[cfg(feature = "cluster")]
 pub use crate::grain::{Grain, GrainReference, GrainSpec};

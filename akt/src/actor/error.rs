@@ -9,8 +9,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::actor::durable::StoreError;
 use crate::actor::spawn::naming::WireNameTaken;
+use crate::actor::store_error::StoreError;
 use crate::wire::{EncodeError, KeyError};
 
 /// The reason a message was not accepted.

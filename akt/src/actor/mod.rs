@@ -20,6 +20,7 @@ pub(crate) mod call;
 pub(crate) mod cell;
 mod context;
 pub(crate) mod dead_letter;
+#[cfg_attr(not(feature = "persistence"), path = "without_persistence.rs")]
 pub(crate) mod durable;
 mod error;
 mod error_chain;
@@ -40,6 +41,7 @@ pub(crate) mod remoting;
 pub(crate) mod reply;
 mod report;
 pub(crate) mod spawn;
+mod store_error;
 pub(crate) mod stream;
 mod traits;
 #[cfg(any(feature = "crdt", feature = "persistence", feature = "pubsub"))]
@@ -48,6 +50,7 @@ mod type_name;
 pub use call::ask::{Ask, Call};
 pub use call::ask::{TimedAsk, TimedCall};
 pub use call::caller::{CallInfo, Caller};
+pub use call::deferred_send::DeferredSend;
 pub use call::expiry::ExpiringCall;
 pub use call::message_context::MessageContext;
 pub use cell::services::RootFailurePolicy;
@@ -56,8 +59,6 @@ pub use context::pipe::{Pipe, PipeError, Request, TooManyRequests, WaitId};
 pub use context::timer::TimerSetup;
 pub use context::{AnyActor, Ctx, NotLocal};
 pub use dead_letter::{DeadLetter, DeadLetterReason};
-pub use durable::output::DeferredSend;
-pub use durable::{StoreError, StoreErrorKind};
 pub use error::{
     AskError, AskFault, NotRouted, SendFault, SpawnError, StartError, TellError, Unsent,
 };
@@ -100,6 +101,7 @@ pub(crate) use spawn::naming::{Declared, declare};
 pub use spawn::reactivation::Reactivated;
 pub use spawn::{Factory, Once, Source, Spawn, Spawning};
 pub use spawn::{SpawnOf, Spawned};
+pub use store_error::{StoreError, StoreErrorKind};
 #[cfg(feature = "remote")]
 pub(crate) use stream::Values;
 pub use stream::{StreamClosed, StreamError, StreamSender, Streaming, TrySendError};
@@ -116,11 +118,11 @@ pub type TravelsBetweenNodes<R, T> = RequiresSerializable<R, T>;
 pub use self::{
     cell::{HookSlot, Slot, Step},
     context::untyped::NamesActor,
-    durable::output::{DeferProbe, NotGated},
+    durable::Durability,
     durable::ticket::Ticket,
-    durable::{Durability, StoredSchema, StoredState},
     macro_support::clone_probe::{CloneProbe, NotClone, SplitProbe, duplicate_carried},
     macro_support::debug_probe::{Hides, NotShown, ShowProbe, is_hidden, show, shown},
+    macro_support::defer_probe::{DeferProbe, NotGated},
     macro_support::envelope::{dispatch_carried, unwrap_carried},
     macro_support::future_size::{assert_future_fits, future_bytes},
     macro_support::handler_future::Answering,
@@ -144,6 +146,10 @@ pub use self::{
     remoting::method::{ManyArguments, TakesAny, WireMethod},
     traits::{ContextOf, Crosses, DeclaredRef, HasHandlers, ResultParts},
 };
+
+#[cfg(feature = "persistence")]
+#[doc(hidden)]
+pub use durable::{StoredSchema, StoredState};
 
 // Names from version 0.1.0.
 #[doc(hidden)]

@@ -4,11 +4,11 @@ use std::any::Any;
 use std::fmt;
 
 use crate::actor::call::caller::CallInfo;
+use crate::actor::call::deferred_send::DeferredSend;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::{HookSlot, Slot, Step};
 use crate::actor::context::Ctx;
 use crate::actor::durable::Durability;
-use crate::actor::durable::output::DeferredSend;
 use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::StartError;
 use crate::actor::mailbox::kind::MailboxKind;

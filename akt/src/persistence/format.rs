@@ -9,7 +9,7 @@ use bytes::{Buf, Bytes};
 
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
-use crate::actor::durable::{ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION};
+use crate::actor::remoting::transport::{ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION};
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::inspect::Composite;

@@ -425,6 +425,7 @@ impl AlignedBuffer {
     }
 
     /// Sets what the contents are used for.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn with_purpose(mut self, purpose: Purpose) -> Self {
         self.purpose = purpose;
         self

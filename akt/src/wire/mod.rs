@@ -51,6 +51,7 @@ pub(crate) use named::json;
 pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
 #[cfg(feature = "persistence")]
 pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
+#[cfg_attr(not(feature = "persistence"), allow(unused_imports))]
 pub(crate) use schema::WireType;
 pub use schema::{FieldWriter, RequiresSchema, Schema, SchemaWriter, VariantWriter};
 pub use times::UnixTime;

@@ -13,13 +13,13 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use crate::actor::call::deadline::Deadline;
+use crate::actor::call::deferred_send::DeferredSend;
 use crate::actor::call::message_context::is_gated;
 use crate::actor::call::message_context::{MessageContext, is_set};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current::{self, Poller};
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::waiter::Waiter;
-use crate::actor::durable::output::DeferredSend;
 use crate::actor::durable::ticket::{Ticket, ungated};
 use crate::actor::error::{AskError, AskFault, TellError, Unsent};
 use crate::actor::refs::actor_ref::ActorRef;

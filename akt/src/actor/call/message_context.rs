@@ -241,6 +241,7 @@ impl MessageContext {
     }
 
     /// Adds a budget, if there is one, to a message's context, if it has one.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn with_budget(context: Option<Self>, budget: Option<TimeBudget>) -> Option<Self> {
         if budget.is_none() {
             return context;
@@ -253,6 +254,7 @@ impl MessageContext {
         Some(context)
     }
 
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn budget(&self) -> Option<TimeBudget> {
         self.inner.budget
     }
@@ -419,6 +421,7 @@ pub(crate) fn is_gated() -> bool {
     cfg!(feature = "persistence") && FLAGS.get() & IS_GATED != 0
 }
 
+#[cfg(feature = "persistence")]
 pub(crate) fn set_gated(is_gated: bool) {
     set_flag(IS_GATED, is_gated);
 }

@@ -3,6 +3,7 @@
 pub(super) mod ask;
 pub(crate) mod caller;
 mod deadline;
+pub(crate) mod deferred_send;
 pub(super) mod expiry;
 pub(crate) mod message_context;
 pub(crate) mod time_budget;

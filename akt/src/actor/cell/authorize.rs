@@ -4,10 +4,8 @@ use super::message::AnyMessage;
 use super::turn::Turn;
 use crate::actor::call::caller::{CallInfo, Caller};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::durable::ENVELOPE;
 use crate::actor::error::SendFault;
 use crate::actor::remoting::codec::decode_into;
-use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
 
 /// What becomes of a message after the hook has seen it.
@@ -17,6 +15,7 @@ pub(super) enum Authorization {
     /// The message has been rejected.
     Refused,
     /// A durable send or reminder was refused. Its gate must learn that, to retry it later.
+    #[cfg(feature = "persistence")]
     Postponed,
 }
 
@@ -29,7 +28,8 @@ impl Turn {
             return Authorization::Granted;
         }
         if let Some(call) = message.take_inbound() {
-            if call.method == ENVELOPE && self.vtable().is_durable() {
+            #[cfg(feature = "persistence")]
+            if call.is_envelope() && self.vtable().is_durable() {
                 return self.authorize_envelope(message, call);
             }
             if !decode_into(message, *call, self.base()) {
@@ -46,48 +46,13 @@ impl Turn {
         Authorization::Refused
     }
 
-    fn authorize_envelope(
-        &mut self,
-        message: &mut dyn AnyMessage,
-        envelope: Box<InboundCall>,
-    ) -> Authorization {
-        let method_name = self.vtable().method_name;
-        let name_of = |method| method_name?(method);
-        let mut method = None;
-        let authorization = if let Some(keyed) = envelope.keyed_method() {
-            method = name_of(keyed);
-            if method.is_some_and(|method| self.ask_hook(method)) {
-                Authorization::Granted
-            } else {
-                Authorization::Refused
-            }
-        } else if !self.caller().is_internal() {
-            // Only members wake a grain or deliver its stored calls.
-            Authorization::Refused
-        } else {
-            let stored = self.gate().and_then(|gate| gate.peek(&envelope));
-            match stored.and_then(|call| name_of(call.method)) {
-                Some(method) if !self.ask_hook(method) => Authorization::Postponed,
-                _ => Authorization::Granted,
-            }
-        };
-        if authorization != Authorization::Refused {
-            message.set_inbound(envelope);
-        } else if envelope.sink.is_some() {
-            envelope.refuse(SendFault::Unauthorized.into());
-        } else {
-            self.note_refused(method.unwrap_or("<remote>"));
-        }
-        authorization
-    }
-
-    fn caller(&mut self) -> Caller {
+    pub(super) fn caller(&mut self) -> Caller {
         let context = self.extras_if_any().and_then(|own| own.context.as_ref());
         context.map_or(Caller::INTERNAL, |context| context.caller().clone())
     }
 
     /// A panic in the hook fails the message and the actor, like one in a handler.
-    fn ask_hook(&mut self, method: &'static str) -> bool {
+    pub(super) fn ask_hook(&mut self, method: &'static str) -> bool {
         let Some(hook) = self.vtable().call_hook else {
             return true;
         };
@@ -100,7 +65,7 @@ impl Turn {
         self.parts().is_some_and(|(parts, _)| hook(parts, &call))
     }
 
-    fn note_refused(&self, method: &'static str) {
+    pub(super) fn note_refused(&self, method: &'static str) {
         let base = self.base();
         let letter = DeadLetter::new(base.path(), base.uid, method, DeadLetterReason::Refused);
         base.services().dead_letter(letter);

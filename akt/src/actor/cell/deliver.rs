@@ -22,7 +22,8 @@ use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::durable::{Access, ENVELOPE};
+#[cfg(feature = "persistence")]
+use crate::actor::durable::Access;
 use crate::actor::error::AskFault;
 use crate::actor::message::Signal;
 use crate::actor::options::HandlerOptions;
@@ -91,6 +92,7 @@ impl Turn {
             // Its caller already has the error.
             return message.discard();
         }
+        #[cfg(feature = "persistence")]
         if self.vtable().is_durable()
             && (self.withhold(message, origin) || self.defer_for_gate(message, origin))
         {
@@ -136,7 +138,8 @@ impl Turn {
     /// Returns the handler's options. That requires decoding a remote call, which may fail.
     fn options_of(&mut self, message: &mut dyn AnyMessage) -> Option<HandlerOptions> {
         match message.take_inbound() {
-            Some(call) if self.vtable().is_durable() && call.method == ENVELOPE => {
+            #[cfg(feature = "persistence")]
+            Some(call) if self.vtable().is_durable() && call.is_envelope() => {
                 let options = self.envelope_options(&call);
                 message.set_inbound(call);
                 Some(options)
@@ -187,20 +190,14 @@ impl Turn {
         if authorization == Authorization::Refused {
             return;
         }
-        if !self.vtable().is_durable() {
-            return self.run_handler(message);
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            return self.dispatch_step(message, authorization);
         }
-        if !self.admit(message, authorization) {
-            return self.begin_message();
-        }
-        let _gated = self.enter_step();
         self.run_handler(message);
-        if self.pending().is_none() {
-            drop(self.end_step(Ok(())));
-        }
     }
 
-    fn run_handler(&mut self, message: &mut dyn AnyMessage) {
+    pub(super) fn run_handler(&mut self, message: &mut dyn AnyMessage) {
         self.begin_message();
         let vtable = self.vtable();
         let engine = self.engine();
@@ -215,6 +212,7 @@ impl Turn {
                 return;
             }
             running = self.observe(message);
+            #[cfg(feature = "persistence")]
             if vtable.is_durable() {
                 self.trace_step(running.as_ref());
             }
@@ -252,15 +250,16 @@ impl Turn {
 
     /// Runs a callback in the actor.
     pub(super) fn call(&mut self, run: impl FnOnce(Parts<'_>)) {
-        let is_durable = self.vtable().is_durable();
-        let _gated = is_durable.then(|| {
-            self.begin_step(Access::Write);
-            self.enter_step()
-        });
+        #[cfg(feature = "persistence")]
+        let step = self
+            .vtable()
+            .is_durable()
+            .then(|| self.open_step(Access::Write));
         if let Some((parts, _)) = self.parts() {
             run(parts);
         }
-        if is_durable {
+        #[cfg(feature = "persistence")]
+        if step.is_some() {
             drop(self.end_step(Ok(())));
         }
     }

@@ -30,11 +30,11 @@
 //!   whole body.
 //! - The state is initialized exactly while `Engine::has_state` is set. The last turn drops it.
 
-mod admission;
 mod authorize;
 pub(crate) mod current;
 pub(crate) mod deadlock;
 mod deliver;
+#[cfg(feature = "persistence")]
 mod durable;
 mod enqueue;
 mod future;
@@ -263,6 +263,7 @@ enum Cause {
 enum Activity {
     Message,
     /// Loading the state of a durable actor.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     Recovery,
     StartHook,
     StartedHook,

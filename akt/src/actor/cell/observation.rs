@@ -1,17 +1,14 @@
 //! The count, timing and span of one handler call.
 
 use std::fmt::{self, Display, Write};
-use std::sync::{Arc, OnceLock};
 
 use tracing::Span;
-use tracing::field::{Empty, display};
+use tracing::field::Empty;
 use tracing::span::EnteredSpan;
 
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::trace::{self, Tracer};
 use crate::actor::cell::{Base, log};
-use crate::actor::durable::Gate;
-use crate::actor::durable::output::Output;
 use crate::actor::meter::Sample;
 use crate::base::limits::TRACE_ARGUMENT_BYTES;
 use crate::base::panic::contain;
@@ -20,6 +17,7 @@ use crate::base::time::{self, Instant};
 /// A handler call that is timed or has a span.
 pub(super) struct Handling {
     span: Span,
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     is_traced: bool,
     start: Option<Instant>,
     sample: Option<Sample>,
@@ -81,22 +79,10 @@ impl Running {
         self.handling
     }
 
-    /// Prepares the span of a durable step's commit.
-    pub(super) fn trace_commit(&self, gate: Arc<dyn Gate>, step: u64) -> Option<Box<CommitTrace>> {
-        if !self.handling.is_traced {
-            return None;
-        }
-        let span = Arc::new(OnceLock::<Span>::new());
-        let held = Arc::clone(&span);
-        // As the step's first output, this ends the span before its messages are released.
-        let end = Output::Run(Box::new(move |verdict| {
-            if let (Some(span), Err(fault)) = (held.get(), verdict) {
-                span.record("otel.status_description", display(fault));
-            }
-        }));
-        gate.hold(step, end);
-        let parent = self.handling.span.clone();
-        Some(Box::new(CommitTrace { parent, span }))
+    /// Returns the handler's span, if it belongs to a trace.
+    #[cfg(feature = "persistence")]
+    pub(super) fn traced_span(&self) -> Option<&Span> {
+        self.handling.is_traced.then_some(&self.handling.span)
     }
 }
 
@@ -129,26 +115,6 @@ impl Drop for InSpan {
             self.0
                 .record("otel.status_description", "the handler panicked");
         }
-    }
-}
-
-/// The span of a commit that has not started.
-pub(super) struct CommitTrace {
-    parent: Span,
-    span: Arc<OnceLock<Span>>,
-}
-
-impl CommitTrace {
-    /// Starts the span, which lasts until the outcome of the step is known.
-    pub(super) fn start(self) {
-        self.span.get_or_init(|| {
-            tracing::info_span!(
-                parent: &self.parent,
-                "akt.store.commit",
-                otel.kind = "client",
-                otel.status_description = Empty,
-            )
-        });
     }
 }
 

@@ -50,6 +50,7 @@ pub(super) struct OwnedExtras {
     pub(super) idle: Option<Box<Idle>>,
     /// Per-message instrumentation.
     pub(super) observer: Option<Box<Observer>>,
+    #[cfg(feature = "persistence")]
     pub(super) session: Option<Box<super::durable::Session>>,
 }
 
@@ -83,8 +84,13 @@ impl OwnedExtras {
             work,
             idle,
             observer,
+            #[cfg(feature = "persistence")]
             session,
         } = self;
+        #[cfg(feature = "persistence")]
+        if session.is_some() {
+            return false;
+        }
         factory.is_none()
             && options.is_none()
             && spawner.is_none()
@@ -100,7 +106,6 @@ impl OwnedExtras {
             && work.is_none()
             && idle.is_none()
             && observer.is_none()
-            && session.is_none()
     }
 
     /// Returns an ID that this actor has never used.

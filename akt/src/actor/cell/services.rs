@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Observation, SystemMessage};
 use crate::actor::dead_letter::DeadLetter;
-use crate::actor::durable::StoreError;
 use crate::actor::event::Lifecycle;
 use crate::actor::message::{Signal, StopReason};
 use crate::actor::meter::Meter;
@@ -19,6 +18,7 @@ use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::Activations;
 use crate::actor::spawn::naming::Declared;
 use crate::actor::spawn::options::Options;
+use crate::actor::store_error::StoreError;
 use crate::base::time::Instant;
 use crate::dispatch::task::TaskHandle;
 use crate::dispatch::{Fairness, Fire, Handle, Home, Pinned, TimerId};
@@ -59,6 +59,7 @@ pub(crate) trait Owner: Activations {
     fn mark_passivating(&self);
 
     /// Makes the current activation [stale](Self::is_stale).
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn mark_stale(&self);
 
     /// Returns the encoded key of the grain.
@@ -70,6 +71,7 @@ pub(crate) trait Owner: Activations {
     fn contests(&self) -> u32;
 
     /// Returns the number of replies that the grain's durable activations have not sent yet.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn open_replies(&self) -> &AtomicU32;
 
     /// Returns an `ActorRef` that survives passivation.
@@ -110,6 +112,7 @@ pub(crate) trait Handoff: Send {
     fn not_started(&mut self, why: &str);
 
     /// Called first if a durable actor stops because it has no valid state.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn not_loaded(&mut self, error: &StoreError) {
         self.not_started(&error.to_string());
     }

@@ -33,7 +33,6 @@ use super::{Activity, Base, Body, Cause, Cell, CellVTable, Parts, Phase, body_of
 use crate::actor::cell::current::Entered;
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
-use crate::actor::error::AskFault;
 use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::{Actor, Protocol};
@@ -286,6 +285,7 @@ impl Turn {
             Phase::New => self.begin(),
             Phase::Started => self.greet(),
             // These hooks are steps, so they must not see the changes of an undecided transaction.
+            #[cfg(feature = "persistence")]
             Phase::Renewing | Phase::Leaving
                 if self.vtable().is_durable() && self.is_in_transaction() =>
             {
@@ -294,6 +294,7 @@ impl Turn {
             Phase::Renewing => self.give_up(),
             Phase::Leaving => self.take_leave(),
             Phase::Restarting | Phase::Stopping => return self.wait_for_children(),
+            #[cfg(feature = "persistence")]
             Phase::Ended if self.vtable().is_durable() && self.awaits_flush() => {
                 return self.wait();
             }
@@ -309,8 +310,7 @@ impl Turn {
         // SAFETY: as in `base`; `run` was called for a `Cell<A>`.
         let queue = unsafe { &(*cell).head.lane };
         loop {
-            let is_durable = const { A::DURABILITY.is_some() };
-            match self.before_message(<A::Remoting as Remoting>::REMOTE, is_durable) {
+            match self.before_message::<A>() {
                 Attend::Message => {}
                 Attend::Again => continue,
                 Attend::Phase => return None,
@@ -337,14 +337,15 @@ impl Turn {
         }
     }
 
-    /// Runs the checks that precede a message. The arguments are constants after inlining.
+    /// Runs the checks that precede a message.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn before_message(&mut self, is_remote: bool, is_durable: bool) -> Attend {
+    fn before_message<A: Actor>(&mut self) -> Attend {
         // The process may have been paused during the previous message.
-        if is_remote && self.budget != self.whole {
+        if <A::Remoting as Remoting>::REMOTE && self.budget != self.whole {
             self.kill_if_superseded();
         }
-        if is_durable && self.engine().phase == Phase::Running {
+        #[cfg(feature = "persistence")]
+        if const { A::DURABILITY.is_some() } && self.engine().phase == Phase::Running {
             match self.check_gate() {
                 Attend::Message => {}
                 other => return other,
@@ -483,6 +484,7 @@ impl Turn {
 
     /// Moves messages from the mailbox to the deferred ones that precede it, until there are `limit`
     /// of those. They keep their order and their permits.
+    #[cfg(feature = "persistence")]
     pub(super) fn dequeue_ahead(&mut self, limit: usize) {
         // A drain ends at a position in the queue, and a locked mailbox decides its order late.
         if self.engine().stop.is_some() || self.engine().side {
@@ -610,6 +612,7 @@ impl Turn {
         let waker = waker(self.base_ptr());
         let _scope = self.scope();
         let _entered = self.observe_poll();
+        #[cfg(feature = "persistence")]
         let _gated = self.vtable().is_durable().then(|| self.enter_step());
         let Some(parked) = self.pending() else {
             return Poll::Ready(Ok(()));
@@ -622,17 +625,23 @@ impl Turn {
     }
 
     /// Handles completion of the pending future, which ends its borrows of the state and context.
-    fn finished(&mut self, mut outcome: Outcome) {
-        if self.vtable().is_durable() {
-            outcome = self.end_step(outcome);
-        }
+    fn finished(&mut self, outcome: Outcome) {
+        #[cfg(feature = "persistence")]
+        let outcome = if self.vtable().is_durable() {
+            self.end_step(outcome)
+        } else {
+            outcome
+        };
         if self.engine().activity != Activity::Message {
             self.forget_due();
         }
         self.drop_context();
         match self.engine().activity {
             Activity::Message => self.observed(),
+            #[cfg(feature = "persistence")]
             Activity::Recovery => self.recovered(outcome),
+            #[cfg(not(feature = "persistence"))]
+            Activity::Recovery => unreachable!("invariant: only durable actors recover"),
             Activity::StartHook => self.started(outcome),
             Activity::StartedHook => self.greeted(outcome),
             Activity::StopHook => self.stopped(&outcome),
@@ -657,8 +666,9 @@ impl Turn {
 
     /// Handles a panic in a handler or hook.
     pub(super) fn panicked(&mut self, payload: Box<dyn Any + Send>) {
+        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
-            self.roll_back(Some(AskFault::Panicked));
+            self.roll_back(Some(crate::actor::AskFault::Panicked));
         }
         self.drop_context();
         // A second panic in the future's destructor counts as the same failure.

@@ -20,17 +20,13 @@ use super::message::{AnyMessage, downcast, take};
 use super::{Activity, Base, Cell, Head, turn};
 use crate::actor::call::caller::CallInfo;
 use crate::actor::context::Ctx;
-use crate::actor::durable::methods::MethodTable;
-use crate::actor::durable::ticket::Ticket;
-use crate::actor::durable::{Open, StoredState};
 use crate::actor::macro_support::future_size::assert_futures_fit;
 use crate::actor::message::Signal;
-use crate::actor::options::{BehaviorState, HandlerOptions, Passivation, Requirement};
+use crate::actor::options::{BehaviorState, Passivation, Requirement};
 use crate::actor::protocol::facet::{Facets, method_name};
 use crate::actor::remoting::codec::{MethodInfo, Remoting, WireProtocol};
 use crate::actor::remoting::loopback::{RoundTrip, round_trip_erased};
 use crate::actor::remoting::name::WireName;
-use crate::actor::remoting::transport::InboundCall;
 use crate::actor::spawn::Factory;
 use crate::actor::traits::{Actor, HookEvent, Protocol};
 use crate::dispatch::RunVTable;
@@ -62,7 +58,8 @@ pub(crate) struct CellVTable {
     pub(super) new_message: fn(Option<Signal>, WithMessage<'_>),
     pub(super) failure: fn(Box<dyn Error + Send + Sync>) -> ErasedFailure,
     pub(super) state_name: fn(u8) -> &'static str,
-    pub(super) durable: Option<DurableVTable>,
+    #[cfg(feature = "persistence")]
+    pub(super) durable: Option<super::durable::DurableVTable>,
     pub(crate) name: fn() -> WireName,
     pub(crate) type_name: fn() -> &'static str,
     pub(crate) protocol: fn() -> TypeId,
@@ -87,16 +84,6 @@ pub(crate) struct CellVTable {
     pub(super) has_restart: bool,
     pub(super) has_passivate: bool,
     pub(super) has_state_change: bool,
-}
-
-/// The operations that only durable actors need.
-pub(super) struct DurableVTable {
-    pub(super) open: Open,
-    pub(super) methods: MethodTable,
-    pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
-    /// Makes the reply wait for the step, if one is given. Returns whether the handler takes `&self`.
-    pub(super) admit: fn(&mut dyn AnyMessage, Option<&Ticket>) -> bool,
-    pub(super) options: fn(InboundCall) -> Option<HandlerOptions>,
 }
 
 struct VTableOf<A>(std::marker::PhantomData<A>);
@@ -125,16 +112,8 @@ impl<A: Actor> VTableOf<A> {
         new_message: new_message::<A::Protocol>,
         failure: ErasedFailure::from_error::<A::Fault>,
         state_name: state_name::<A::State>,
-        durable: match A::DURABILITY {
-            Some(durability) => Some(DurableVTable {
-                open: durability.open,
-                methods: MethodTable::of::<A::Protocol>(),
-                stored: stored::<A>,
-                admit: admit::<A::Protocol>,
-                options: |call| Some(A::Protocol::decode(call).ok()?.manner()),
-            }),
-            None => None,
-        },
+        #[cfg(feature = "persistence")]
+        durable: super::durable::DurableVTable::of::<A>(),
         name: A::Protocol::name,
         type_name: type_name::<A>,
         protocol: TypeId::of::<A::Protocol>,
@@ -168,10 +147,17 @@ impl<A: Actor> VTableOf<A> {
 }
 
 impl CellVTable {
+    #[cfg(feature = "persistence")]
     #[inline]
     pub(super) fn is_durable(&self) -> bool {
-        // Only the persistence layer can create a `Durability`, so other builds omit these paths.
-        cfg!(feature = "persistence") && self.durable.is_some()
+        self.durable.is_some()
+    }
+
+    #[cfg(not(feature = "persistence"))]
+    #[inline]
+    #[allow(clippy::unused_self, reason = "it is used with `persistence`")]
+    pub(super) fn is_durable(&self) -> bool {
+        false
     }
 
     #[cfg_attr(not(debug_assertions), inline(always))]
@@ -208,12 +194,12 @@ impl<'a> Parts<'a> {
 }
 
 #[cold]
-fn wrong_actor() -> ! {
+pub(super) fn wrong_actor() -> ! {
     unreachable!("invariant: a cell's callbacks and factory are for its own actor type")
 }
 
 #[inline]
-fn actor<A: Actor>(state: &mut dyn Any) -> &mut A {
+pub(super) fn actor<A: Actor>(state: &mut dyn Any) -> &mut A {
     match state.downcast_mut() {
         Some(actor) => actor,
         None => wrong_actor(),
@@ -285,20 +271,6 @@ fn erase<P: WireProtocol + Send>(message: &mut dyn Any) -> &mut dyn AnyMessage {
 
 fn new_message<P: WireProtocol + Send>(signal: Option<Signal>, then: WithMessage<'_>) {
     then(&mut signal.map(P::from_signal));
-}
-
-fn stored<A: Actor>(state: &mut dyn Any) -> &mut dyn StoredState {
-    match A::DURABILITY {
-        Some(durability) => (durability.state)(actor(state)),
-        None => wrong_actor(),
-    }
-}
-
-fn admit<P: Protocol>(message: &mut dyn AnyMessage, ticket: Option<&Ticket>) -> bool {
-    downcast::<P>(message).as_mut().is_some_and(|message| {
-        ticket.inspect(|ticket| message.gate_reply(ticket));
-        message.is_read_only()
-    })
 }
 
 /// Returns the behavior state with this index.

@@ -26,6 +26,8 @@ use std::marker::PhantomData;
 use std::ptr::{self, NonNull};
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
+
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::pending::in_flight::Later;
 use crate::actor::cell::{Base, current};
@@ -347,11 +349,7 @@ impl<A> Ctx<A> {
             let _open = open;
             reply.send(future.await);
         };
-        let services = self.base().services();
-        let task = match MessageContext::current() {
-            Some(context) => services.spawn_task(after_commit(Box::pin(context.scope(task)))),
-            None => services.spawn_task(after_commit(Box::pin(task))),
-        };
+        let task = self.spawn_owned(Box::pin(task));
         let tasks = &mut self.extras().tasks;
         if tasks.len() == tasks.capacity() {
             tasks.retain(|task| !task.is_over());
@@ -359,6 +357,17 @@ impl<A> Ctx<A> {
             tasks.reserve(tasks.len().max(4));
         }
         tasks.push(task);
+    }
+
+    /// Spawns a task in the message's context. It starts once a durable step has committed, and
+    /// ends with a strict grain's lease.
+    fn spawn_owned(&self, mut task: BoxFuture<'static, ()>) -> TaskHandle {
+        if let Some(context) = MessageContext::current() {
+            task = Box::pin(context.scope(task));
+        }
+        #[cfg(feature = "cluster")]
+        let task = crate::actor::grant::while_valid(task);
+        self.base().services().spawn_task(after_commit(task))
     }
 
     /// Records that the handler takes ownership of the current reply.
@@ -458,6 +467,7 @@ impl<A> Ctx<A> {
         self.extras.as_mut()?.failure.take()
     }
 
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn has_failure(&self) -> bool {
         self.extras
             .as_ref()

@@ -10,14 +10,14 @@ use std::task::Poll;
 use std::time::Duration;
 
 use crate::actor::call::ask::Call;
+use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::{Parts, SystemMessage, Wait};
 use crate::actor::context::Ctx;
-use crate::actor::durable::output::{self, WhenFull};
-use crate::actor::durable::ticket::{Ticket, after_commit};
+use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::options::{Reentrancy, Reentrant};
 use crate::actor::refs::any::AnyRef;
@@ -26,7 +26,6 @@ use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::catch;
 use crate::base::sync::{AtomicBool, Ordering};
 use crate::base::time::{self, Instant};
-use crate::dispatch::task::TaskHandle;
 use crate::supervision::Failure;
 
 /// Identifies a pipe or request for [`Ctx::cancel`].
@@ -160,11 +159,7 @@ impl<A: Actor> Ctx<A> {
 
     /// Spawns the task that produces result `id`.
     fn start_task(&mut self, id: u64, task: impl Future<Output = ()> + Send + 'static) {
-        let services = self.base().services();
-        let task: TaskHandle = match MessageContext::current() {
-            Some(context) => services.spawn_task(after_commit(Box::pin(context.scope(task)))),
-            None => services.spawn_task(after_commit(Box::pin(task))),
-        };
+        let task = self.spawn_owned(Box::pin(task));
         if let Some(wait) = self.work().waits.get_mut(id) {
             wait.task = Some(task);
         }
@@ -198,7 +193,7 @@ impl<A: Actor> Ctx<A> {
                 *slot = reply;
             }
             let sent = match Ticket::current() {
-                Some(ticket) => output::hold(ticket, &target, message, WhenFull::Wait),
+                Some(ticket) => ticket.hold_message(&target, message, WhenFull::Wait),
                 None => target.deliver(message),
             };
             let Err(unsent) = sent else {

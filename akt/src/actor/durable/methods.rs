@@ -74,7 +74,6 @@ impl MethodTable {
     }
 
     /// Formats arguments in the named encoding as a span does, without the redacted ones.
-    #[cfg(feature = "persistence")]
     pub(crate) fn show(&self, method: MethodId, body: &Bytes) -> Option<String> {
         let text = (self.show)(named_call(method, body))?;
         // An argument is formatted by its `Debug`, which knows nothing of redacted fields.

@@ -4,12 +4,8 @@
 //! either commits or rolls back as a whole. Its replies and messages are held by the activation's
 //! [`Gate`] until the store has confirmed that step and all earlier ones.
 //!
-//! The module exists without the `persistence` feature, because public errors and the code that is
-//! generated for every actor name its types. No actor is durable then, and no step has a ticket.
+//! Without the `persistence` feature, `without_persistence.rs` takes the place of this module.
 
-#![cfg_attr(not(feature = "persistence"), allow(dead_code))]
-
-mod error;
 pub(crate) mod methods;
 pub(crate) mod output;
 pub(crate) mod ticket;
@@ -20,23 +16,14 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
-pub use self::error::{StoreError, StoreErrorKind};
 use self::methods::MethodTable;
 use self::output::{OpenReply, Output};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
-use crate::wire::{MethodId, NamedError, NamedReader, NamedWriter, Part, WireType};
-
-/// The method of calls that the gate unwraps, such as those with an idempotency key.
-pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
-/// The first byte of an envelope with an idempotency key. The call's method follows.
-pub(crate) const KEYED: u8 = 0;
-/// Replaces [`KEYED`] if the key must not be reused with other arguments.
-pub(crate) const KEYED_AND_CHECKED: u8 = 4;
-/// The first byte of an envelope whose call is part of a transaction. The method follows here too.
-pub(crate) const TRANSACTION: u8 = 5;
+use crate::actor::store_error::StoreError;
+use crate::wire::{NamedError, NamedReader, NamedWriter, Part, WireType};
 
 /// Access to the stored fields of an actor. Implemented by the `durable` option.
 pub trait StoredState: Send {

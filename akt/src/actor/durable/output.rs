@@ -1,7 +1,5 @@
 //! Replies and messages that wait for a durable step to commit.
 
-use std::fmt;
-use std::marker::PhantomData;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -9,17 +7,16 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
 use super::ticket::{Ticket, uncertain};
-use super::{StoreError, StoreErrorKind};
+use crate::actor::call::deferred_send::{DeferredSend, WhenFull, refuse};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::current;
-use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::services::Owner;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
 use crate::actor::macro_support::clone_probe::SplitProbe;
-use crate::actor::path::ActorPath;
 use crate::actor::refs::actor_ref::ActorRef;
-use crate::actor::reply::{Handover, Reply, ReplyPort, refused};
+use crate::actor::reply::{Handover, Reply, ReplyPort};
+use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::traits::Protocol;
 use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_SEND_TIMEOUT};
 use crate::base::time;
@@ -33,43 +30,7 @@ pub(crate) enum Output {
     Send(BoxFuture<'static, Result<(), DeadLetter>>),
 }
 
-/// A message that has not been sent yet, with its target. See [`Protocol::defer`].
-pub struct DeferredSend {
-    pub(crate) sending: BoxFuture<'static, Result<Option<Callee>, SendFault>>,
-    path: Box<dyn FnOnce() -> ActorPath + Send>,
-}
-
-/// What a held message does if its recipient has no capacity when it is released.
-#[derive(Clone, Copy)]
-pub(crate) enum WhenFull {
-    Fail,
-    /// Waits, which holds up the sender as an ordinary `send` would.
-    Wait,
-}
-
 impl DeferredSend {
-    /// Pairs `message` with `target` without sending it.
-    pub fn new<P: Protocol + Send>(target: &ActorRef<P>, message: P) -> Self {
-        let named = target.clone();
-        let target = target.clone();
-        let sending = Box::pin(async move {
-            match target.send_waiting(message, false).await {
-                Ok(()) => Ok(match target.activations() {
-                    Some(slot) => Some(Callee::Slot(slot)),
-                    None => target.local_recipient().map(Callee::Actor),
-                }),
-                Err(Unsent { fault, message }) => {
-                    refuse(&fault, Box::new(message));
-                    Err(fault)
-                }
-            }
-        });
-        Self {
-            sending,
-            path: Box::new(move || named.path()),
-        }
-    }
-
     fn hold(mut self, ticket: Ticket, method: &'static str, when_full: WhenFull) {
         let sender = current::sender();
         let mut send: BoxFuture<'static, _> = Box::pin(async move {
@@ -101,41 +62,27 @@ impl DeferredSend {
     }
 }
 
-fn refuse(fault: &SendFault, message: Box<dyn Send>) {
-    refused(fault.clone().into(), || drop(message));
-}
-
-impl fmt::Debug for DeferredSend {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("DeferredSend")
-    }
-}
-
-/// Sends `message` when the step of `ticket` commits.
-#[cold]
-pub(crate) fn hold<P: Protocol>(
-    ticket: Ticket,
-    target: &ActorRef<P>,
-    message: P,
-    when_full: WhenFull,
-) -> Result<(), Unsent<P>> {
-    if !ticket.gate.has_capacity() {
-        return Err(Unsent {
-            fault: too_many(),
-            message,
-        });
-    }
-    let method = message.method();
-    match message.defer(target) {
-        Ok(send) => send.hold(ticket, method, when_full),
-        Err(message) => {
-            return Err(Unsent {
-                fault: not_deferrable(),
-                message,
-            });
+impl Ticket {
+    /// Sends `message` when the step commits.
+    #[cold]
+    pub(crate) fn hold_message<P: Protocol>(
+        self,
+        target: &ActorRef<P>,
+        message: P,
+        when_full: WhenFull,
+    ) -> Result<(), Unsent<P>> {
+        if !self.gate.has_capacity() {
+            let fault = too_many();
+            return Err(Unsent { fault, message });
         }
+        let method = message.method();
+        let send = message.defer(target).map_err(|message| Unsent {
+            fault: not_deferrable(),
+            message,
+        })?;
+        send.hold(self, method, when_full);
+        Ok(())
     }
-    Ok(())
 }
 
 fn too_many() -> SendFault {
@@ -211,30 +158,3 @@ impl<T: Send + 'static, E: Send + 'static> SplitProbe<'_, T, E> {
         }
     }
 }
-
-/// Probes whether a message is `Send`, to avoid a second error for one that is not.
-#[derive(Debug)]
-pub struct DeferProbe<P>(pub PhantomData<P>);
-
-impl<P: Protocol + Send> DeferProbe<P> {
-    /// Implements [`Protocol::defer`].
-    #[allow(clippy::missing_errors_doc, reason = "only the fallback fails")]
-    pub fn defer(self, target: &ActorRef<P>, message: P) -> Result<DeferredSend, P> {
-        Ok(DeferredSend::new(target, message))
-    }
-}
-
-/// The probes' fallback for types that are not `Send`, which no actor can receive.
-pub trait NotGated: Sized {
-    /// Does nothing.
-    fn gate(self, _: &Ticket) {}
-
-    /// Returns the message.
-    #[allow(clippy::missing_errors_doc, reason = "always fails")]
-    fn defer<P>(self, _: &ActorRef<P>, message: P) -> Result<DeferredSend, P> {
-        Err(message)
-    }
-}
-
-impl<P> NotGated for DeferProbe<P> {}
-impl<T, E> NotGated for SplitProbe<'_, T, E> {}

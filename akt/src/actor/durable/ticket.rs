@@ -8,12 +8,13 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
+use super::Gate;
 use super::output::{Output, Verdict};
-use super::{Gate, StoreErrorKind};
 use crate::actor::call::message_context;
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::refused;
+use crate::actor::store_error::StoreErrorKind;
 
 thread_local! {
     /// The ticket and the actor that entered it. It does not apply to nested turns.
@@ -32,7 +33,7 @@ pub(crate) type Barrier = BoxFuture<'static, Verdict>;
 
 impl Ticket {
     pub(crate) fn current() -> Option<Self> {
-        if !cfg!(feature = "persistence") || !message_context::is_gated() {
+        if !message_context::is_gated() {
             return None;
         }
         let (ticket, actor) = CURRENT
@@ -142,8 +143,6 @@ pub(crate) async fn ungated<T>(mut future: BoxFuture<'_, T>) -> T {
 
 /// Delays a task that a durable step spawns until the step commits, and cancels it otherwise.
 pub(crate) fn after_commit(task: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
-    #[cfg(feature = "cluster")]
-    let task = crate::actor::grant::while_valid(task);
     let Some(barrier) = Ticket::current().map(Ticket::barrier) else {
         return task;
     };

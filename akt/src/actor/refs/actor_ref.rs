@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
+use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{self, uncarry};
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
@@ -23,7 +24,6 @@ use crate::actor::cell::message::take;
 use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::durable::output::{self, WhenFull};
 use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::{SendFault, TellError, Unsent};
 use crate::actor::mailbox::policy::MailboxPolicy;
@@ -153,8 +153,8 @@ impl<P: Protocol> ActorRef<P> {
         let mut message = Some(message);
         let result = match (restriction(), &self.target) {
             (Some(Restriction::Revoked), _) => Err(SendFault::NoQuorum),
-            (Some(Restriction::Held(ticket)), _) if cfg!(feature = "persistence") => {
-                return output::hold(ticket, self, take(&mut message), when_full);
+            (Some(Restriction::Held(ticket)), _) => {
+                return ticket.hold_message(self, take(&mut message), when_full);
             }
             (_, Target::Port(port)) => return port.deliver(take(&mut message)),
             (_, Target::Local(cell)) => cell.offer(&mut message),

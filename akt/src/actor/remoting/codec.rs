@@ -16,7 +16,6 @@ use bytes::Bytes;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Base, Slot, Step};
 use crate::actor::context::Ctx;
-use crate::actor::durable::ENVELOPE;
 use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
 use crate::actor::protocol::facet::Implemented;
 use crate::actor::remoting::name::WireName;
@@ -537,7 +536,7 @@ impl InboundCall {
     /// Rejects a call to an unknown method.
     #[must_use]
     pub fn unknown_method(mut self) -> RejectedCall {
-        let why = if self.method == ENVELOPE {
+        let why = if self.is_envelope() {
             "an idempotency key requires a durable actor".to_owned()
         } else {
             format!(
@@ -597,7 +596,7 @@ impl Drop for InboundCall {
         // A call that was never opened was never handled.
         if let Some(sink) = self.sink.take() {
             // An envelope is deferred and rejected like a decoded message.
-            let reason = unhandled_reason().filter(|_| self.method == ENVELOPE);
+            let reason = unhandled_reason().filter(|_| self.is_envelope());
             sink.fault(reason.unwrap_or(AskFault::Stopped));
         }
     }

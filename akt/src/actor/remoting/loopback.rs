@@ -133,6 +133,7 @@ impl Way {
     }
 
     /// Creates a transport that uses the named encoding for `purpose`.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn named(purpose: Purpose) -> Self {
         Self {
             body: AlignedBuffer::new().with_purpose(purpose),
@@ -141,6 +142,7 @@ impl Way {
     }
 
     /// Returns `true` if the data depends on the order inside a value with a codec.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn has_coded_order(&self) -> bool {
         self.body.has_coded_order
     }

@@ -7,11 +7,19 @@ use bytes::{Buf, Bytes};
 use crate::actor::call::caller::Caller;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::durable::{ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::reply::Handover;
 use crate::base::time::Instant;
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
+
+/// The method of calls that a durable actor unwraps, such as those with an idempotency key.
+pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
+/// The first byte of an envelope with an idempotency key. The call's method follows.
+pub(crate) const KEYED: u8 = 0;
+/// Replaces [`KEYED`] if the key must not be reused with other arguments.
+pub(crate) const KEYED_AND_CHECKED: u8 = 4;
+/// The first byte of an envelope whose call is part of a transaction. The method follows here too.
+pub(crate) const TRANSACTION: u8 = 5;
 
 /// Serializes all or part of a message in the receiver's encoding.
 pub(crate) type Encode<'a> =
@@ -165,12 +173,16 @@ impl InboundCall {
         let has_call = matches!(*tag, KEYED | KEYED_AND_CHECKED | TRANSACTION);
         let method = rest
             .first_chunk()
-            .filter(|_| self.method == ENVELOPE && has_call)?;
+            .filter(|_| self.is_envelope() && has_call)?;
         Some(MethodId(u32::from_be_bytes(*method)))
     }
 
+    pub(crate) fn is_envelope(&self) -> bool {
+        self.method == ENVELOPE
+    }
+
     pub(crate) fn is_transaction(&self) -> bool {
-        self.method == ENVELOPE && self.body.first() == Some(&TRANSACTION)
+        self.is_envelope() && self.body.first() == Some(&TRANSACTION)
     }
 
     /// Returns the call as a tell without a context, or the call inside the envelope of an
@@ -188,7 +200,7 @@ impl InboundCall {
             outsider: Caller::INTERNAL,
             extras: None,
         };
-        if self.method == ENVELOPE {
+        if self.is_envelope() {
             copy.method = self.keyed_method()?;
             // After the tag and the method come the lengths of the key and of a transaction's plan,
             // then those two, and then the arguments.
@@ -202,6 +214,7 @@ impl InboundCall {
         Some(copy)
     }
 
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn budget(&self) -> Option<TimeBudget> {
         self.extras.as_ref()?.budget
     }

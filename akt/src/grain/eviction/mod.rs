@@ -50,7 +50,10 @@ pub(super) struct Rules {
 
 impl Rules {
     pub(super) fn of<G: Grain>(kind: &GrainKind<G>) -> Self {
+        #[cfg(feature = "persistence")]
         let is_fully_stored = G::DURABILITY.is_some_and(|durable| !durable.has_transient_fields);
+        #[cfg(not(feature = "persistence"))]
+        let is_fully_stored = false;
         Self {
             max_active: kind.max_active,
             node_scope: match kind.is_evictable {

@@ -84,15 +84,17 @@ impl Turn {
         let engine = self.engine();
         let is_running = engine.phase == Phase::Running && engine.stop.is_none() && !engine.held;
         // `parts` requires that no future is parked, so `pending` is checked before it.
-        !is_running
+        let is_busy = !is_running
             || self.pending().is_some()
             || !self.is_queue_empty()
             || self.side().is_some_and(|side| side.len() > 0)
             || self.work_if_any().is_some_and(|work| work.holds())
             || self
                 .parts()
-                .is_none_or(|(parts, _)| parts.untyped().1.has_tasks())
-            || (self.vtable().is_durable() && self.awaits_flush())
+                .is_none_or(|(parts, _)| parts.untyped().1.has_tasks());
+        #[cfg(feature = "persistence")]
+        let is_busy = is_busy || (self.vtable().is_durable() && self.awaits_flush());
+        is_busy
     }
 
     /// No future may be parked.

@@ -42,6 +42,7 @@ use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::turn::{Attend, Exit, Turn};
 use crate::actor::cell::waker::waker;
+#[cfg(feature = "persistence")]
 use crate::actor::durable::Access;
 use crate::actor::error::StartError;
 use crate::actor::event::Lifecycle;
@@ -74,13 +75,16 @@ impl Turn {
             self.enter(Phase::Stopping);
             return;
         }
+        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             // The new gate must wait for the writes of the previous one.
             self.unpark_session();
             if let Some(outcome) = self.run_hook(Activity::Recovery) {
                 self.recovered(outcome);
             }
-        } else if let Some(outcome) = self.hook(Activity::StartHook) {
+            return;
+        }
+        if let Some(outcome) = self.hook(Activity::StartHook) {
             self.started(outcome);
         }
     }
@@ -98,11 +102,11 @@ impl Turn {
 
     /// Runs a hook and returns its outcome if it completes immediately.
     pub(super) fn hook(&mut self, activity: Activity) -> Option<Outcome> {
+        #[cfg(feature = "persistence")]
         if self.vtable().is_durable()
             && (self.vtable().has_start || activity != Activity::StartHook)
         {
-            self.begin_step(Access::Hook);
-            let _gated = self.enter_step();
+            let _gated = self.open_step(Access::Hook);
             return self
                 .run_hook(activity)
                 .map(|outcome| self.end_step(outcome));
@@ -119,8 +123,11 @@ impl Turn {
             return Some(Ok(()));
         };
         let slot = HookSlot::new(pending, &waker, &mut result);
-        let step = match (activity, &vtable.durable) {
-            (Activity::Recovery, Some(durable)) => super::durable::recover(durable, parts, slot),
+        let step = match activity {
+            #[cfg(feature = "persistence")]
+            Activity::Recovery if let Some(durable) = &vtable.durable => {
+                super::durable::recover(durable, parts, slot)
+            }
             _ => (vtable.hook)(parts, activity, slot),
         };
         drop(step);
@@ -322,6 +329,7 @@ impl Turn {
 
     /// Drops the pending future, whatever it was doing.
     pub(super) fn drop_pending(&mut self) {
+        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             self.roll_back(None);
         }
@@ -514,6 +522,7 @@ impl Turn {
     /// Runs the stop hook after the children terminate, unless the actor was killed, failed or
     /// never started.
     fn finish(&mut self) {
+        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() && self.is_state_lost() {
             self.engine().is_down();
         }

@@ -1,21 +1,24 @@
 //! Runs a durable actor's handlers as steps, and reloads its state when a step is lost.
 
+mod admission;
+mod trace;
+mod vtable;
+
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::trace::CommitTrace;
+pub(super) use self::vtable::DurableVTable;
 use super::authorize::Authorization;
 use super::future::Outcome;
 use super::message::AnyMessage;
-use super::observation::{CommitTrace, Running};
+use super::observation::Running;
 use super::pending::deferred::Origin;
 use super::turn::{Attend, Turn};
-use super::vtable::DurableVTable;
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, Ticket};
-use crate::actor::durable::{
-    Access, ENVELOPE, Gate, Status, StoreError, StoreErrorKind, StoredState,
-};
+use crate::actor::durable::{Access, Gate, Status, StoredState};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
 use crate::actor::refs::any::AnyRef;
@@ -23,6 +26,7 @@ use crate::actor::refs::target::StopKind;
 use crate::actor::remoting::codec::decode_into;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
+use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::{DeadLetter, DeadLetterReason};
 use crate::base::limits::{STORE_PAGE, STORE_RETRY};
 use crate::base::time;
@@ -54,14 +58,12 @@ impl Session {
 }
 
 impl<A> Ctx<A> {
-    #[cfg(feature = "persistence")]
     pub(crate) fn gate(&mut self) -> Option<Arc<dyn Gate>> {
         Some(Arc::clone(&self.extras_of_cell().1.session.as_ref()?.gate))
     }
 
     /// Returns what to stash for `message`. A reminder or durable send is deleted when its step
     /// ends, so a message that continues it must be stored too.
-    #[cfg(feature = "persistence")]
     pub(crate) fn store_stashed<P: crate::actor::WireProtocol + Send>(&mut self, message: P) -> P {
         use crate::actor::remoting::loopback::Way;
 
@@ -105,7 +107,7 @@ fn with_envelope<T>(
 ) -> Option<T> {
     message.without_context(|message| {
         let call = message.take_inbound()?;
-        let result = (call.method == ENVELOPE).then(|| inspect(&call));
+        let result = call.is_envelope().then(|| inspect(&call));
         message.set_inbound(call);
         result
     })
@@ -120,7 +122,6 @@ impl Turn {
     /// Frees the session and the extras of an idle grain, which are larger than its cell. Every step
     /// and the termination ask for the session first, so user code never sees it parked.
     fn park_session(&mut self) {
-        #[cfg(feature = "persistence")]
         if self.base().owner().is_some()
             && self.is_queue_empty()
             && !self.has_messages_inside()
@@ -139,7 +140,6 @@ impl Turn {
     }
 
     pub(super) fn unpark_session(&mut self) {
-        #[cfg(feature = "persistence")]
         if self
             .extras_if_any()
             .is_none_or(|extras| extras.session.is_none())
@@ -175,7 +175,7 @@ impl Turn {
         Gated::enter(self.ticket())
     }
 
-    pub(super) fn begin_step(&mut self, access: Access) {
+    fn begin_step(&mut self, access: Access) {
         let Some(session) = self.session() else {
             return;
         };
@@ -191,10 +191,15 @@ impl Turn {
 
     /// Gives the commit of the running step a span, if its handler has one.
     pub(super) fn trace_step(&mut self, running: Option<&Running>) {
-        if let (Some(session), Some(running)) = (self.session(), running)
+        if let Some(span) = running.and_then(Running::traced_span)
+            && let Some(session) = self.session()
             && let Some((step, Access::Write)) = session.open
         {
-            session.trace = running.trace_commit(Arc::clone(&session.gate), step);
+            session.trace = Some(Box::new(CommitTrace::new(
+                span,
+                Arc::clone(&session.gate),
+                step,
+            )));
         }
     }
 
@@ -228,12 +233,30 @@ impl Turn {
         self.keep_first(kept);
     }
 
-    /// Begins the step for a message, and decodes it. Returns `false` if no handler must run.
-    pub(super) fn admit(
+    /// Runs a message's handler as a step.
+    pub(super) fn dispatch_step(
         &mut self,
         message: &mut dyn AnyMessage,
         authorization: Authorization,
-    ) -> bool {
+    ) {
+        if !self.admit(message, authorization) {
+            return self.begin_message();
+        }
+        let _gated = self.enter_step();
+        self.run_handler(message);
+        if self.pending().is_none() {
+            drop(self.end_step(Ok(())));
+        }
+    }
+
+    /// Begins and enters the step of a callback or a hook, which the caller must end.
+    pub(super) fn open_step(&mut self, access: Access) -> Gated {
+        self.begin_step(access);
+        self.enter_step()
+    }
+
+    /// Begins the step for a message, and decodes it. Returns `false` if no handler must run.
+    fn admit(&mut self, message: &mut dyn AnyMessage, authorization: Authorization) -> bool {
         if let Some(error) = self.session().and_then(|session| session.outage.clone()) {
             self.reject(message, error);
             return false;
@@ -252,7 +275,7 @@ impl Turn {
                 call.extras.get_or_insert_default().context = Some(context);
             }
             is_decoded = false;
-            is_gated = call.method == ENVELOPE;
+            is_gated = call.is_envelope();
             let mut decode = |call: InboundCall| {
                 if authorization == Authorization::Postponed {
                     call.refuse(SendFault::Unauthorized.into());
@@ -278,6 +301,42 @@ impl Turn {
             self.begin_step(Access::Write);
         }
         true
+    }
+
+    /// Offers the call in an envelope to the `#[on(call)]` hook.
+    pub(super) fn authorize_envelope(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        envelope: Box<InboundCall>,
+    ) -> Authorization {
+        let method_name = self.vtable().method_name;
+        let name_of = |method| method_name?(method);
+        let mut method = None;
+        let authorization = if let Some(keyed) = envelope.keyed_method() {
+            method = name_of(keyed);
+            if method.is_some_and(|method| self.ask_hook(method)) {
+                Authorization::Granted
+            } else {
+                Authorization::Refused
+            }
+        } else if !self.caller().is_internal() {
+            // Only members wake a grain or deliver its stored calls.
+            Authorization::Refused
+        } else {
+            let stored = self.gate().and_then(|gate| gate.peek(&envelope));
+            match stored.and_then(|call| name_of(call.method)) {
+                Some(method) if !self.ask_hook(method) => Authorization::Postponed,
+                _ => Authorization::Granted,
+            }
+        };
+        if authorization != Authorization::Refused {
+            message.set_inbound(envelope);
+        } else if envelope.sink.is_some() {
+            envelope.refuse(SendFault::Unauthorized.into());
+        } else {
+            self.note_refused(method.unwrap_or("<remote>"));
+        }
+        authorization
     }
 
     fn reject(&self, message: &mut dyn AnyMessage, error: StoreError) {

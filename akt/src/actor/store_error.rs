@@ -96,6 +96,7 @@ impl StoreError {
         )
     }
 
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn with_kind(self, kind: StoreErrorKind) -> Self {
         Self { kind, ..self }
     }
@@ -130,6 +131,7 @@ impl StoreError {
     }
 
     /// Returns this error as it applies to a change that was never sent to the store.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn unwritten(mut self) -> Self {
         if self.may_have_written() {
             self.kind = StoreErrorKind::Unavailable;

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use super::message::AnyMessage;
-use super::pending::deferred::Origin;
-use super::turn::Turn;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::durable::{Decision, ENVELOPE};
+use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::pending::deferred::Origin;
+use crate::actor::cell::turn::Turn;
+use crate::actor::durable::Decision;
 use crate::actor::error::SendFault;
 use crate::actor::meter::Measure;
 use crate::actor::remoting::codec::decode_into;
@@ -16,7 +16,11 @@ use crate::actor::reply::refused;
 impl Turn {
     /// Refuses or defers the message if the grain or its node is overloaded, and returns `true` if
     /// it did.
-    pub(super) fn withhold(&mut self, message: &mut dyn AnyMessage, origin: Origin) -> bool {
+    pub(in crate::actor::cell) fn withhold(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        origin: Origin,
+    ) -> bool {
         let Some(gate) = self.gate().filter(|_| self.base().owner().is_some()) else {
             return false;
         };
@@ -50,7 +54,7 @@ impl Turn {
         let Some(call) = message.take_inbound() else {
             return true;
         };
-        if call.method == ENVELOPE {
+        if call.is_envelope() {
             message.set_inbound(call);
             return true;
         }

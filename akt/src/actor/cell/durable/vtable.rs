@@ -1,0 +1,49 @@
+//! The type-erased operations of a durable actor.
+
+use std::any::Any;
+
+use crate::actor::cell::message::{AnyMessage, downcast};
+use crate::actor::cell::vtable::{actor, wrong_actor};
+use crate::actor::durable::methods::MethodTable;
+use crate::actor::durable::ticket::Ticket;
+use crate::actor::durable::{Open, StoredState};
+use crate::actor::{Actor, HandlerOptions, InboundCall, Protocol, WireProtocol};
+
+/// The operations that only durable actors need.
+pub(in crate::actor::cell) struct DurableVTable {
+    pub(super) open: Open,
+    pub(super) methods: MethodTable,
+    pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
+    /// Makes the reply wait for the step, if one is given. Returns whether the handler takes `&self`.
+    pub(super) admit: fn(&mut dyn AnyMessage, Option<&Ticket>) -> bool,
+    pub(super) options: fn(InboundCall) -> Option<HandlerOptions>,
+}
+
+impl DurableVTable {
+    pub(in crate::actor::cell) const fn of<A: Actor>() -> Option<Self> {
+        let Some(durability) = A::DURABILITY else {
+            return None;
+        };
+        Some(Self {
+            open: durability.open,
+            methods: MethodTable::of::<A::Protocol>(),
+            stored: stored::<A>,
+            admit: admit::<A::Protocol>,
+            options: |call| Some(A::Protocol::decode(call).ok()?.manner()),
+        })
+    }
+}
+
+fn stored<A: Actor>(state: &mut dyn Any) -> &mut dyn StoredState {
+    match A::DURABILITY {
+        Some(durability) => (durability.state)(actor(state)),
+        None => wrong_actor(),
+    }
+}
+
+fn admit<P: Protocol>(message: &mut dyn AnyMessage, ticket: Option<&Ticket>) -> bool {
+    downcast::<P>(message).as_mut().is_some_and(|message| {
+        ticket.inspect(|ticket| message.gate_reply(ticket));
+        message.is_read_only()
+    })
+}
