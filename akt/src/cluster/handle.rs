@@ -26,6 +26,7 @@ use crate::cluster::placement::placement_key;
 use crate::dispatch::task;
 use crate::remote::{NodeId, Remote, hash_of};
 use crate::system::{ActorSystem, Phase};
+use crate::wire::KindId;
 
 /// A handle to this node's cluster membership.
 ///
@@ -68,7 +69,7 @@ struct Shared {
     commands: Option<mpsc::Sender<Command>>,
     max_pause: Duration,
     /// The kinds of the members that have announced theirs.
-    hosted_kinds: ArcSwap<BTreeMap<NodeId, Vec<u64>>>,
+    hosted_kinds: ArcSwap<BTreeMap<NodeId, Vec<KindId>>>,
     /// The grain service's placement, which knows weights and groups.
     placements: ArcSwap<Placements>,
     before_leave: Mutex<Option<BoxFuture<'static, ()>>>,
@@ -242,6 +243,7 @@ impl Cluster {
     /// If no member is left, the result is this node. Takes a few nanoseconds per member.
     #[must_use]
     pub fn owner(&self, kind: u64, key: &[u8]) -> NodeId {
+        let kind = KindId(kind);
         let placements = self.shared.placements.load();
         if placements.is_customized(kind)
             && let Some(owner) = placements.owner(kind, key)
@@ -329,7 +331,7 @@ impl Cluster {
     }
 
     /// Tells the other members what this node hosts, which decides who gives way in a fault.
-    pub(crate) fn set_workload(&self, kinds: usize, durable_kinds: Arc<[u64]>) {
+    pub(crate) fn set_workload(&self, kinds: usize, durable_kinds: Arc<[KindId]>) {
         let mut workload = self.shared.membership.workload.lock();
         workload.kinds = kinds;
         workload.durable_kinds = durable_kinds;
@@ -404,7 +406,7 @@ impl Cluster {
 
     pub(crate) fn set_hosted_kinds(
         &self,
-        kinds: Vec<(NodeId, Vec<u64>)>,
+        kinds: Vec<(NodeId, Vec<KindId>)>,
         placements: Arc<Placements>,
     ) {
         self.shared.placements.store(placements);

@@ -11,40 +11,41 @@ use std::sync::Arc;
 use crate::base::limits::GRAIN_GROUP_FIELD_BYTES;
 use crate::cluster::placement::{Placement, placement_key, strict_kind, weigh};
 use crate::remote::{NodeId, hash_of};
-use crate::wire::KeyField;
+use crate::wire::{KeyField, KindId};
 
 /// A weight's marker is this plus the weight.
 const WEIGHT_BASE: u64 = 0xA7C3_5E19_D46B_0000;
-const WEIGHT_MARKERS: std::ops::RangeInclusive<u64> = WEIGHT_BASE..=WEIGHT_BASE + 0xFFFF;
+const WEIGHT_MARKERS: std::ops::RangeInclusive<KindId> =
+    KindId(WEIGHT_BASE)..=KindId(WEIGHT_BASE + 0xFFFF);
 
 /// Seeds the hash of a group in place of the kind, so that it is the same for all kinds.
 const GROUP_SEED: u64 = 0x61C8_8646_80B5_83EB;
 
 /// The hosts of each kind and marker.
-pub(crate) type Hosts = BTreeMap<u64, Vec<NodeId>>;
+pub(crate) type Hosts = BTreeMap<KindId, Vec<NodeId>>;
 
-pub(crate) fn weight_marker(weight: u32) -> u64 {
-    WEIGHT_BASE + u64::from(weight)
+pub(crate) fn weight_marker(weight: u32) -> KindId {
+    KindId(WEIGHT_BASE + u64::from(weight))
 }
 
-pub(crate) fn group_marker(kind: u64, field: KeyField) -> u64 {
+pub(crate) fn group_marker(kind: KindId, field: KeyField) -> KindId {
     let code = match field {
         KeyField::Sized => 0,
         KeyField::Fixed(bytes) => bytes as u64,
     };
-    weigh(kind, GROUP_SEED ^ code)
+    KindId(weigh(kind.0, GROUP_SEED ^ code))
 }
 
 /// Returns `true` if a node with these kinds either hosts nothing or places grains by the markers.
-pub(crate) fn reads_markers(kinds: &[u64]) -> bool {
+pub(crate) fn reads_markers(kinds: &[KindId]) -> bool {
     kinds.is_empty() || kinds.iter().any(|kind| WEIGHT_MARKERS.contains(kind))
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Placements {
-    by_kind: BTreeMap<u64, Arc<Placement>>,
+    by_kind: BTreeMap<KindId, Arc<Placement>>,
     /// The kinds that are placed by the first field of their keys.
-    groups: BTreeMap<u64, KeyField>,
+    groups: BTreeMap<KindId, KeyField>,
     uses_markers: bool,
 }
 
@@ -53,7 +54,7 @@ impl Placements {
     pub(crate) fn new(hosts: &Hosts, uses_markers: bool) -> Self {
         let mut weights = BTreeMap::new();
         for (marker, nodes) in hosts.range(WEIGHT_MARKERS).filter(|_| uses_markers) {
-            let weight = u32::try_from(marker - WEIGHT_BASE).unwrap_or(1);
+            let weight = u32::try_from(marker.0 - WEIGHT_BASE).unwrap_or(1);
             weights.extend(nodes.iter().map(|node| (*node, weight)));
         }
         let weight_of = |node| weights.get(&node).copied().unwrap_or(1);
@@ -76,12 +77,12 @@ impl Placements {
         self.uses_markers
     }
 
-    pub(crate) fn is_grouped(&self, kind: u64) -> bool {
+    pub(crate) fn is_grouped(&self, kind: KindId) -> bool {
         self.groups.contains_key(&kind)
     }
 
     /// Returns `true` if weights or groups affect the kind.
-    pub(super) fn is_customized(&self, kind: u64) -> bool {
+    pub(super) fn is_customized(&self, kind: KindId) -> bool {
         self.is_grouped(kind) || self.of(kind).is_some_and(Placement::is_weighted)
     }
 
@@ -91,7 +92,7 @@ impl Placements {
             .collect()
     }
 
-    pub(crate) fn of(&self, kind: u64) -> Option<&Placement> {
+    pub(crate) fn of(&self, kind: KindId) -> Option<&Placement> {
         let strict = self.by_kind.get(&strict_kind(kind));
         Some(&**strict.or(self.by_kind.get(&kind))?)
     }
@@ -99,23 +100,23 @@ impl Placements {
     /// Returns the hash that stands for a grain: its group's, or else `hash`, which is its own.
     pub(crate) fn group_hash<K: AsRef<[u8]>>(
         &self,
-        kind: u64,
+        kind: KindId,
         hash: u64,
         key: impl FnOnce() -> K,
     ) -> u64 {
         match self.groups.get(&kind) {
-            Some(field) => hash_of(GROUP_SEED, field.value(key().as_ref())),
+            Some(field) => hash_of(KindId(GROUP_SEED), field.value(key().as_ref())),
             None => hash,
         }
     }
 
     /// Returns the candidates for a [`group_hash`](Self::group_hash), and the hash to score them by.
-    pub(crate) fn candidates(&self, kind: u64, hash: u64) -> Option<(&Placement, u64)> {
+    pub(crate) fn candidates(&self, kind: KindId, hash: u64) -> Option<(&Placement, u64)> {
         let (kind, hash) = placement_key(kind, hash, |kind| self.by_kind.contains_key(&kind));
         Some((&**self.by_kind.get(&kind)?, hash))
     }
 
-    pub(crate) fn owner(&self, kind: u64, key: &[u8]) -> Option<NodeId> {
+    pub(crate) fn owner(&self, kind: KindId, key: &[u8]) -> Option<NodeId> {
         let hash = self.group_hash(kind, hash_of(kind, key), || key);
         let (placement, hash) = self.candidates(kind, hash)?;
         Some(placement.owner(hash))
@@ -123,7 +124,7 @@ impl Placements {
 }
 
 /// Returns the field by which all hosts of a kind group it.
-fn agreed_group(hosts: &Hosts, kind: u64) -> Option<KeyField> {
+fn agreed_group(hosts: &Hosts, kind: KindId) -> Option<KeyField> {
     // The lock of a strict grain is on the shard of its whole key.
     if hosts.contains_key(&strict_kind(kind)) {
         return None;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::remote::NodeId;
+use crate::wire::KindId;
 
 /// A snapshot of a cluster member, as observed by this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,7 +31,7 @@ pub(crate) struct Exclusion {
     /// It hosts nothing, because it has no direct link to another member.
     pub(crate) is_withdrawn: bool,
     /// If it cannot reach the store, the grain kinds that need one.
-    pub(crate) without_store: Option<Arc<[u64]>>,
+    pub(crate) without_store: Option<Arc<[KindId]>>,
 }
 
 impl Exclusion {

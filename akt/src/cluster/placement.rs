@@ -22,6 +22,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use xxhash_rust::const_xxh3::xxh3_64;
 
 use crate::remote::NodeId;
+use crate::wire::KindId;
 
 /// An odd mixing constant, the fractional part of the golden ratio.
 const MIX: u64 = 0x9E37_79B9_7F4A_7C15;
@@ -36,8 +37,8 @@ const CACHE_SLOTS: usize = 1 << 16;
 const FRACTION_BITS: u32 = 20;
 
 /// Returns the additional kind that a node announces if it hosts `kind` as strict.
-pub(crate) fn strict_kind(kind: u64) -> u64 {
-    kind ^ MIX
+pub(crate) fn strict_kind(kind: KindId) -> KindId {
+    KindId(kind.0 ^ MIX)
 }
 
 pub(crate) fn shard_of(hash: u64) -> u64 {
@@ -46,12 +47,12 @@ pub(crate) fn shard_of(hash: u64) -> u64 {
 
 /// Returns the kind and hash that place a grain. The grains of a strict kind are placed by shard.
 pub(super) fn placement_key(
-    kind: u64,
+    kind: KindId,
     hash: u64,
-    is_hosted: impl FnOnce(u64) -> bool,
-) -> (u64, u64) {
+    is_hosted: impl FnOnce(KindId) -> bool,
+) -> (KindId, u64) {
     if is_hosted(strict_kind(kind)) {
-        (strict_kind(kind), weigh(shard_of(hash), kind))
+        (strict_kind(kind), weigh(shard_of(hash), kind.0))
     } else {
         (kind, hash)
     }
@@ -248,14 +249,14 @@ mod tests {
     }
 
     fn owner(placement: &Placement, key: u64) -> NodeId {
-        placement.owner(hash_of(7, &key.to_be_bytes()))
+        placement.owner(hash_of(super::KindId(7), &key.to_be_bytes()))
     }
 
     #[test]
     fn cache_agrees_with_scan() {
         let placement = placement(0..20);
         for key in (0..20_000u64).chain(0..20_000) {
-            let hash = hash_of(1, &key.to_le_bytes());
+            let hash = hash_of(super::KindId(1), &key.to_le_bytes());
             assert_eq!(
                 placement.owner(hash),
                 placement.scan(hash, |_| true).unwrap().1
@@ -385,7 +386,7 @@ mod tests {
     /// clusters.
     #[test]
     fn owners_are_the_same_in_every_version() {
-        assert_eq!(hash_of(7, b"akt"), 0xCAB9_D594_8420_FB4D);
+        assert_eq!(hash_of(super::KindId(7), b"akt"), 0xCAB9_D594_8420_FB4D);
         let placement = placement(0..10);
         let ports: Vec<u16> = (0..16)
             .map(|key| owner(&placement, key).addr.port() - 4000)

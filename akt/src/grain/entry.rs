@@ -24,7 +24,7 @@ use crate::grain::slot::Slot;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
 use crate::grain::target::GrainTarget;
 use crate::remote::NodeId;
-use crate::wire::KeyBytes;
+use crate::wire::{KeyBytes, KindId};
 
 /// Replaces the generation of an activation that must be killed. A fence never reaches it, and it
 /// shares the field so that the check before each message reads only one.
@@ -182,8 +182,8 @@ impl<G: Grain> AnyEntry for Entry<G> {
         self.slot.is_running()
     }
 
-    fn kind(&self) -> u64 {
-        kind_of::<G>().id
+    fn kind(&self) -> KindId {
+        kind_of::<G>().kind_id()
     }
 
     fn hash(&self) -> u64 {

@@ -22,7 +22,7 @@ use crate::grain::spec::{Grain, GrainSpec, kind_of, path_of_key};
 use crate::grain::target::GrainTarget;
 use crate::remote::{ActorKind, Remote, Spawnable, hash_of};
 use crate::system::{ActorSystem, SystemExt};
-use crate::wire::{KeyBytes, KeyError};
+use crate::wire::{KeyBytes, KeyError, KindId};
 
 /// A handle to this node's grain service.
 ///
@@ -111,12 +111,12 @@ impl Grains {
     /// Fails if the key is invalid.
     pub fn explain<G: Grain>(&self, key: &G::Key) -> Result<Explanation, KeyError> {
         let bytes = KeyBytes::of(key)?;
-        Ok(self.explain_encoded(kind_of::<G>().id, &bytes, path_of_key::<G>(key)))
+        Ok(self.explain_encoded(kind_of::<G>().kind_id(), &bytes, path_of_key::<G>(key)))
     }
 
     pub(super) fn explain_encoded(
         &self,
-        kind: u64,
+        kind: KindId,
         bytes: &KeyBytes,
         path: ActorPath,
     ) -> Explanation {
@@ -175,14 +175,14 @@ pub struct GrainsBuilder {
     cluster: Cluster,
     kinds: Vec<Kind>,
     actors: ActorKinds,
-    homes: BTreeMap<u64, Home>,
+    homes: BTreeMap<KindId, Home>,
     hosting: Hosting,
     eviction: eviction::Settings,
     invalid: Option<GrainsError>,
 }
 
 struct Kind {
-    id: u64,
+    id: KindId,
     name: &'static str,
     is_durable: bool,
     host: NewHost,
@@ -209,7 +209,7 @@ impl GrainsBuilder {
 
     /// Hosts grains of this kind, with the given options.
     pub fn register_kind<G: Grain>(mut self, mut kind: GrainKind<G>) -> Self {
-        let id = kind_of::<G>().id;
+        let id = kind_of::<G>().kind_id();
         let name = kind_of::<G>().text;
         if kind.workers > 0
             && (kind.is_strict()
@@ -259,7 +259,7 @@ impl GrainsBuilder {
             .stateless
             .extend((kind.workers > 0).then_some(id));
         self.kinds.push(Kind {
-            id: kind_of::<G>().id,
+            id: kind_of::<G>().kind_id(),
             name: kind_of::<G>().text,
             is_durable: G::DURABILITY.is_some(),
             host: Box::new(|router| Arc::new(Host::new(router, Some(kind)))),

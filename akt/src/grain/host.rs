@@ -41,7 +41,7 @@ use crate::grain::subscription::Subscriptions;
 use crate::persistence::data::KindTypes;
 use crate::remote::hash_of;
 use crate::supervision::Failure;
-use crate::wire::{KeyBytes, KeyError};
+use crate::wire::{KeyBytes, KeyError, KindId};
 
 /// Sweeps per idle timeout. An idle grain is passivated after 1 to 1.25 timeouts.
 const SWEEPS_PER_IDLE: u32 = 8;
@@ -52,7 +52,7 @@ const MIN_SWEEP_INTERVAL: Duration = Duration::from_millis(10);
 pub(super) trait AnyHost: Any + Send + Sync {
     fn name(&self) -> &'static str;
 
-    fn kind_id(&self) -> u64;
+    fn kind_id(&self) -> KindId;
 
     fn router(&self) -> &Router;
 
@@ -210,7 +210,7 @@ impl<G: Grain> Host<G> {
     }
 
     pub(super) fn insert(self: &Arc<Self>, bytes: &KeyBytes, key: &G::Key) -> Arc<Entry<G>> {
-        let hash = hash_of(kind_of::<G>().id, bytes.as_slice());
+        let hash = hash_of(kind_of::<G>().kind_id(), bytes.as_slice());
         let entry = Arc::new(Entry::new(self, key.clone(), hash));
         if let Some(tracker) = self.tracker.get()
             && !self.singletons.contains(bytes)
@@ -356,7 +356,9 @@ impl<G: Grain> Host<G> {
     fn create(&self, entry: &Entry<G>) -> Result<G, SendFault> {
         let kind = self.kind.as_ref().ok_or(SendFault::NoSuchGrainKind)?;
         if self.router.links().is_some()
-            && let Some(home) = self.router.foreign_home(kind_of::<G>().id, &entry.bytes())
+            && let Some(home) = self
+                .router
+                .foreign_home(kind_of::<G>().kind_id(), &entry.bytes())
         {
             return Err(SendFault::WrongDatacenter(home.into()));
         }
@@ -532,7 +534,7 @@ impl<G: Grain> AnyHost for Host<G> {
     fn start_singletons(self: Arc<Self>) {
         for key in &self.singletons {
             let coordinator = &self.router.coordinator;
-            let kind = kind_of::<G>().id;
+            let kind = kind_of::<G>().kind_id();
             if self.find(key).is_none()
                 && self.router.foreign_home(kind, key).is_none()
                 && coordinator.view().is_joined
@@ -598,8 +600,8 @@ impl<G: Grain> AnyHost for Host<G> {
         kind_of::<G>().text
     }
 
-    fn kind_id(&self) -> u64 {
-        kind_of::<G>().id
+    fn kind_id(&self) -> KindId {
+        kind_of::<G>().kind_id()
     }
 
     fn router(&self) -> &Router {

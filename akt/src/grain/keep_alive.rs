@@ -24,7 +24,7 @@ use crate::grain::service::Service;
 use crate::grain::spec::{Grain, kind_of};
 use crate::remote::OperationError;
 use crate::system::SystemExt;
-use crate::wire::{KeyBytes, MethodId};
+use crate::wire::{KeyBytes, KindId, MethodId};
 
 /// Marks a schedule as the record of a grain that is kept alive. It is part of the stored format.
 pub(super) const METHOD: MethodId = MethodId::of("akt.keep_alive");
@@ -78,7 +78,13 @@ impl Grains {
         is_kept: bool,
     ) -> Result<(), OperationError> {
         let key = KeyBytes::of(key).map_err(invalid)?;
-        set(Arc::clone(&self.service), kind_of::<G>().id, key, is_kept).await
+        set(
+            Arc::clone(&self.service),
+            kind_of::<G>().kind_id(),
+            key,
+            is_kept,
+        )
+        .await
     }
 }
 
@@ -101,13 +107,13 @@ impl<A: Actor> Ctx<A> {
             let error = invalid("only a grain that a node has activated can be kept alive");
             return Box::pin(std::future::ready(Err(error)));
         };
-        set(service, kind_of::<A>().id, key, is_kept)
+        set(service, kind_of::<A>().kind_id(), key, is_kept)
     }
 }
 
 fn set(
     service: Arc<Service>,
-    kind: u64,
+    kind: KindId,
     key: KeyBytes,
     is_kept: bool,
 ) -> BoxFuture<'static, Result<(), OperationError>> {
@@ -119,7 +125,7 @@ fn set(
             ));
         }
         let key = Bytes::copy_from_slice(key.as_slice());
-        let name = format!("akt.keep_alive/{:032x}", xxh3_128_with_seed(&key, kind));
+        let name = format!("akt.keep_alive/{:032x}", xxh3_128_with_seed(&key, kind.0));
         let op = if is_kept {
             let job = Job {
                 kind,

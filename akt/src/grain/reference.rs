@@ -34,7 +34,7 @@ impl<G: Grain> MessageCodec<G::Ref> for GrainReference<G> {
             Address::Here(place) => {
                 loopback::kept(place).ok_or_else(|| "target not found in this process".into())
             }
-            Address::Grain { kind, key } if kind == kind_of::<G>().id => {
+            Address::Grain { kind, key } if kind == kind_of::<G>().kind_id() => {
                 let key = KeyBytes::decode::<G::Key>(&key)?;
                 let system = reference_system()
                     .ok_or("deserializing a grain reference requires an actor system")?;
@@ -57,7 +57,7 @@ fn foreign<G: Grain>(qualified: &[u8]) -> Result<G::Ref, CodecError> {
     const NO_ROUTE: &str =
         "a reference to another datacenter requires a `Node` with a `datacenter`, or a `Client`";
     let (datacenter, _, key) = unqualify(qualified)
-        .filter(|(_, kind, _)| *kind == kind_of::<G>().id)
+        .filter(|(_, kind, _)| *kind == kind_of::<G>().kind_id())
         .ok_or(WRONG_KIND)?;
     let key = KeyBytes::decode::<G::Key>(key)?;
     let system = reference_system().ok_or(NO_ROUTE)?;

@@ -22,7 +22,7 @@ use crate::grain::proto::Request;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
 use crate::remote::{NodeId, Remote, Target, unread_path};
 use crate::system::ActorSystem;
-use crate::wire::{KeyBytes, MethodId};
+use crate::wire::{KeyBytes, KindId, MethodId};
 
 /// The method name in a dead letter for an unknown method.
 const UNKNOWN_METHOD: &str = "<remote>";
@@ -47,17 +47,17 @@ impl Router {
     }
 
     /// Returns the home of a grain that must not be activated in this datacenter.
-    pub(super) fn foreign_home(&self, kind: u64, key: &KeyBytes) -> Option<String> {
+    pub(super) fn foreign_home(&self, kind: KindId, key: &KeyBytes) -> Option<String> {
         self.links()?.foreign_home(kind, key.as_slice())
     }
 
-    pub(super) fn owner(&self, kind: u64, key: &[u8]) -> Option<NodeId> {
+    pub(super) fn owner(&self, kind: KindId, key: &[u8]) -> Option<NodeId> {
         self.coordinator.view().layout.owner(kind, key)
     }
 
     /// Deactivates a grain on another node. Like a tell, the request is sent at most once.
-    pub(super) fn stop(&self, kind: u64, key: &[u8], how: StopKind) {
-        let guess = || self.coordinator.cluster.owner(kind, key);
+    pub(super) fn stop(&self, kind: KindId, key: &[u8], how: StopKind) {
+        let guess = || self.coordinator.cluster.owner(kind.0, key);
         let known = self
             .owner(kind, key)
             .filter(|_| self.coordinator.view().is_joined);
@@ -65,13 +65,13 @@ impl Router {
     }
 
     /// Deactivates a stateless worker, which can be active on every host of its kind.
-    pub(super) fn stop_on_other_hosts(&self, kind: u64, key: &[u8], how: StopKind) {
+    pub(super) fn stop_on_other_hosts(&self, kind: KindId, key: &[u8], how: StopKind) {
         for host in self.coordinator.view().layout.hosts_of(kind) {
             self.stop_on(host, kind, key, how);
         }
     }
 
-    fn stop_on(&self, node: NodeId, kind: u64, key: &[u8], how: StopKind) {
+    fn stop_on(&self, node: NodeId, kind: KindId, key: &[u8], how: StopKind) {
         if let Some(remote) = self.remote().filter(|_| node != self.coordinator.me) {
             let request = Request::Stop {
                 kind,
@@ -102,7 +102,7 @@ impl Router {
     pub(super) fn forward(
         &self,
         owner: NodeId,
-        kind: u64,
+        kind: KindId,
         key: &[u8],
         call: InboundCall,
     ) -> Result<(), (SendFault, InboundCall)> {
@@ -123,7 +123,7 @@ impl Router {
         key: &KeyBytes,
         parcel: Parcel<G::Protocol>,
     ) -> Option<Parcel<G::Protocol>> {
-        let kind = kind_of::<G>().id;
+        let kind = kind_of::<G>().kind_id();
         let (fault, parcel) = match parcel {
             Parcel::Activate => return None,
             Parcel::Call(call) => {
@@ -198,15 +198,15 @@ pub(super) fn refuse_call(
 /// Rejects a call to an unknown grain kind.
 pub(super) fn reject_unknown_kind(
     system: &ActorSystem,
-    kind: u64,
+    kind: KindId,
     key: &[u8],
     fault: SendFault,
     call: InboundCall,
 ) {
-    debug!(grain.kind = kind, fault = %fault, "rejected a call to an unknown grain kind");
+    debug!(grain.kind = kind.0, fault = %fault, "rejected a call to an unknown grain kind");
     refuse_call(system, call, fault, |_| {
         (
-            unread_path(&format_args!("{kind:016x}"), key),
+            unread_path(&format_args!("{:016x}", kind.0), key),
             UNKNOWN_METHOD,
         )
     });
@@ -228,7 +228,7 @@ fn reason_of(fault: &SendFault) -> DeadLetterReason {
     }
 }
 
-pub(super) fn grain(kind: u64, key: &KeyBytes) -> Target<'_> {
+pub(super) fn grain(kind: KindId, key: &KeyBytes) -> Target<'_> {
     Target::Grain {
         kind,
         key: key.as_slice(),

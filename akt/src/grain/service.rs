@@ -24,6 +24,7 @@ use crate::grain::spec::{Grain, kind_of};
 use crate::grain::{handoff, keep_alive, named};
 use crate::remote::{InboundGrain, NAMED, NodeId, requested_stop};
 use crate::system::{ActorSystem, Phase};
+use crate::wire::KindId;
 use std::net::SocketAddr;
 
 /// A call that has been forwarded this often may come from a foreign node, so it stays in this datacenter.
@@ -36,7 +37,7 @@ pub(super) struct Service {
     pub(super) directory: Arc<Directory>,
     /// Has a receiver for each schedule tick that is being delivered.
     pub(super) firing: watch::Sender<()>,
-    pub(super) hosts: BTreeMap<u64, Arc<dyn AnyHost>>,
+    pub(super) hosts: BTreeMap<KindId, Arc<dyn AnyHost>>,
     /// The memory in use, in percent of the eviction threshold.
     #[cfg(feature = "metrics")]
     pub(super) memory_pressure: Arc<std::sync::atomic::AtomicU32>,
@@ -66,7 +67,7 @@ impl Drop for Running {
 pub(super) fn host_of<G: Grain>(system: &ActorSystem) -> Option<Arc<Host<G>>> {
     let service = system.grain_slot::<Registered>().0.load();
     let service = service.as_ref()?;
-    if let Some(host) = service.any_host(kind_of::<G>().id)
+    if let Some(host) = service.any_host(kind_of::<G>().kind_id())
         && let Ok(host) = (host as Arc<dyn Any + Send + Sync>).downcast()
     {
         return Some(host);
@@ -82,7 +83,7 @@ impl Service {
 
     pub(super) fn start(
         cluster: &Cluster,
-        hosts: BTreeMap<u64, NewHost>,
+        hosts: BTreeMap<KindId, NewHost>,
         hosting: Hosting,
         actors: ActorKinds,
         eviction: eviction::Settings,
@@ -195,15 +196,15 @@ impl Service {
         &self.router.coordinator
     }
 
-    pub(super) fn kinds(&self) -> Vec<u64> {
+    pub(super) fn kinds(&self) -> Vec<KindId> {
         self.coordinator().hosting.kinds.clone()
     }
 
-    pub(super) fn any_host(&self, kind: u64) -> Option<Arc<dyn AnyHost>> {
+    pub(super) fn any_host(&self, kind: KindId) -> Option<Arc<dyn AnyHost>> {
         self.hosts.get(&kind).cloned()
     }
 
-    pub(super) fn entry(&self, kind: u64, key: &[u8]) -> Option<Arc<dyn AnyEntry>> {
+    pub(super) fn entry(&self, kind: KindId, key: &[u8]) -> Option<Arc<dyn AnyEntry>> {
         self.hosts.get(&kind)?.entry(key)
     }
 
@@ -235,7 +236,7 @@ impl Service {
     pub(super) fn call(
         &self,
         from: NodeId,
-        kind: u64,
+        kind: KindId,
         key: &[u8],
         call: InboundCall,
     ) -> Option<InboundCall> {
@@ -269,7 +270,7 @@ impl Service {
 
     /// The other datacenter sees a call that crosses as this node's, so a client's call is checked here.
     /// A policy refuses it if this node does not host its kind, and so cannot name it.
-    fn permits_crossing(&self, kind: u64, key: &[u8], call: &InboundCall) -> bool {
+    fn permits_crossing(&self, kind: KindId, key: &[u8], call: &InboundCall) -> bool {
         match (self.hosts.get(&kind), self.router.remote()) {
             (Some(host), _) => host.permits(key, call),
             (None, remote) => remote.is_none_or(|remote| remote.permits(call, |_, _| None)),
@@ -277,7 +278,7 @@ impl Service {
     }
 
     #[cfg(feature = "persistence")]
-    pub(super) fn is_in_other_datacenter(&self, kind: u64, key: &[u8]) -> bool {
+    pub(super) fn is_in_other_datacenter(&self, kind: KindId, key: &[u8]) -> bool {
         let links = self.router.links();
         links.is_some_and(|links| links.destination(kind, key).datacenter.is_some())
     }
@@ -290,7 +291,7 @@ impl Service {
     fn call_here(
         &self,
         from: NodeId,
-        kind: u64,
+        kind: KindId,
         key: &[u8],
         mut call: InboundCall,
     ) -> Option<InboundCall> {
@@ -322,7 +323,7 @@ impl Service {
         if let Some(host) = host.filter(|host| !is_elsewhere || host.entry(key).is_some()) {
             return host.receive(key, call);
         }
-        let owner = known.unwrap_or_else(|| coordinator.cluster.owner(kind, key));
+        let owner = known.unwrap_or_else(|| coordinator.cluster.owner(kind.0, key));
         let sent = if owner == coordinator.me {
             Err((coordinator.no_host(kind), call))
         } else if let Some(remote) = self.router.remote().filter(|_| from == coordinator.me) {
@@ -345,7 +346,7 @@ struct Inbound {
 
 impl InboundGrain for Inbound {
     #[cfg(feature = "persistence")]
-    fn hosts_durable(&self, kind: u64) -> bool {
+    fn hosts_durable(&self, kind: KindId) -> bool {
         let host = self
             .service
             .upgrade()
@@ -353,7 +354,7 @@ impl InboundGrain for Inbound {
         host.is_some_and(|host| host.is_durable())
     }
 
-    fn next_hop(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+    fn next_hop(&self, kind: KindId, key: &[u8]) -> Option<SocketAddr> {
         let service = self.service.upgrade()?;
         if let Some(links) = service.router.links()
             && let Destination {
@@ -372,7 +373,13 @@ impl InboundGrain for Inbound {
         (node != service.coordinator().me).then_some(node.addr)
     }
 
-    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn call(
+        &self,
+        from: NodeId,
+        kind: KindId,
+        key: &[u8],
+        call: InboundCall,
+    ) -> Option<InboundCall> {
         match self.service.upgrade() {
             Some(service) => service.call(from, kind, key, call),
             None => {
@@ -382,7 +389,7 @@ impl InboundGrain for Inbound {
         }
     }
 
-    fn activation(&self, kind: u64, key: &[u8]) -> Option<AnyRef> {
+    fn activation(&self, kind: KindId, key: &[u8]) -> Option<AnyRef> {
         let service = self.service.upgrade()?;
         if kind == NAMED {
             return service.directory.local(str::from_utf8(key).ok()?);

@@ -102,7 +102,7 @@ impl<G: Grain> GrainTarget<G> {
         };
         let links = host.router.links()?;
         let key = self.bytes.as_ref().ok()?;
-        Some(links.members(&links.foreign_home(kind_of::<G>().id, key.as_slice())?))
+        Some(links.members(&links.foreign_home(kind_of::<G>().kind_id(), key.as_slice())?))
     }
 
     /// The reference may have been created before the grain service started.
@@ -125,7 +125,9 @@ impl<G: Grain> GrainTarget<G> {
 
     fn hash(&self) -> u64 {
         let bytes = self.bytes.as_ref();
-        bytes.map_or(0, |bytes| hash_of(kind_of::<G>().id, bytes.as_slice()))
+        bytes.map_or(0, |bytes| {
+            hash_of(kind_of::<G>().kind_id(), bytes.as_slice())
+        })
     }
 
     /// Returns the message as `Some` if the entry has been removed.
@@ -150,7 +152,7 @@ impl<G: Grain> GrainTarget<G> {
         mut message: G::Protocol,
     ) -> Sent<G::Protocol> {
         let coordinator = &host.router.coordinator;
-        let kind = kind_of::<G>().id;
+        let kind = kind_of::<G>().kind_id();
         loop {
             let entry = if let Some(entry) = host.find(bytes) {
                 entry
@@ -190,7 +192,10 @@ impl<G: Grain> GrainTarget<G> {
                 (Err(unsent), Ok((host, bytes))) if unsent.fault.is_full() => (unsent, host, bytes),
                 (sent, _) => return sent,
             };
-            let owner_now = || host.router.owner(kind_of::<G>().id, bytes.as_slice());
+            let owner_now = || {
+                host.router
+                    .owner(kind_of::<G>().kind_id(), bytes.as_slice())
+            };
             let owner = owner_now();
             let waited = match (host.find(bytes), owner.zip(host.router.remote())) {
                 (Some(entry), _) => match host.wait(&entry, unsent.message).await {
@@ -212,7 +217,7 @@ impl<G: Grain> GrainTarget<G> {
                     remote
                         .with_backpressure(
                             to.addr,
-                            grain(kind_of::<G>().id, bytes),
+                            grain(kind_of::<G>().kind_id(), bytes),
                             unsent.message,
                             send,
                         )
@@ -301,7 +306,7 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
 
     fn address(&self) -> Option<Address> {
         Some(Address::Grain {
-            kind: kind_of::<G>().id,
+            kind: kind_of::<G>().kind_id(),
             key: self.bytes.as_ref().ok()?.as_slice().to_vec(),
         })
     }
@@ -311,7 +316,7 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
         if let Some(entry) = self.entry.get().filter(|entry| !entry.is_removed()) {
             return host.pace(Some(entry));
         }
-        let kind = kind_of::<G>().id;
+        let kind = kind_of::<G>().kind_id();
         match host
             .router
             .remote()

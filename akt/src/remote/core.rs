@@ -18,6 +18,7 @@ use crate::dispatch::task;
 use crate::remote::NodeId;
 use crate::remote::call::dedup::Sessions;
 use crate::remote::call::epochs::Epochs;
+use crate::wire::KindId;
 
 use crate::remote::call::service::Services;
 use crate::remote::call::watch::Watches;
@@ -46,22 +47,28 @@ const UNKNOWN_METHOD: &str = "<remote>";
 /// Handles incoming grain calls.
 pub(crate) trait InboundGrain: Send + Sync + 'static {
     /// Returns `true` if this node hosts `kind`, and it is durable.
-    fn hosts_durable(&self, _kind: u64) -> bool {
+    fn hosts_durable(&self, _kind: KindId) -> bool {
         false
     }
 
     /// Handles a call from another node. Must not block.
     ///
     /// Returns the call if the grain's mailbox reported backpressure.
-    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall>;
+    fn call(
+        &self,
+        from: NodeId,
+        kind: KindId,
+        key: &[u8],
+        call: InboundCall,
+    ) -> Option<InboundCall>;
 
     /// Returns the other node that a call would be sent to now.
-    fn next_hop(&self, _kind: u64, _key: &[u8]) -> Option<SocketAddr> {
+    fn next_hop(&self, _kind: KindId, _key: &[u8]) -> Option<SocketAddr> {
         None
     }
 
     /// Returns the grain's activation on this node.
-    fn activation(&self, _kind: u64, _key: &[u8]) -> Option<AnyRef> {
+    fn activation(&self, _kind: KindId, _key: &[u8]) -> Option<AnyRef> {
         None
     }
 

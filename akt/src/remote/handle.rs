@@ -24,6 +24,7 @@ use crate::remote::proto::protocols::Found;
 use crate::remote::refs::target::RemoteActor;
 use crate::remote::{LookupError, NodeId, RemoteBuilder, RemoteStats};
 use crate::system::ActorSystem;
+use crate::wire::KindId;
 
 /// A handle to an actor system's remoting, which connects its actors to other nodes.
 ///
@@ -261,7 +262,7 @@ impl Remote {
     pub(crate) fn forward(
         &self,
         to: SocketAddr,
-        kind: u64,
+        kind: KindId,
         key: &[u8],
         call: InboundCall,
     ) -> Result<(), (SendFault, InboundCall)> {
@@ -288,7 +289,7 @@ impl Remote {
     pub(crate) fn send_serialized(
         &self,
         to: SocketAddr,
-        kind: u64,
+        kind: KindId,
         key: &[u8],
         call: InboundCall,
     ) -> Result<(), (SendFault, InboundCall)> {

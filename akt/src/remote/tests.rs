@@ -19,7 +19,7 @@ use crate::remote::call::caller::Caller;
 use crate::remote::call::inbound::Inbound;
 use crate::remote::call::retry::RetryOnce;
 use crate::system::ActorSystem;
-use crate::wire::{AlignedBuffer, Arguments, Encoding, Method, MethodId, Wire};
+use crate::wire::{AlignedBuffer, Arguments, Encoding, KindId, Method, MethodId, Wire};
 
 const SAY: &str = "say";
 const METHOD: &Method = &Method::new(MethodId::of(SAY), SAY, Arguments::new(&["text"]));
@@ -93,12 +93,13 @@ impl WireProtocol for Echo {
 struct Host;
 
 impl InboundGrain for Host {
-    fn call(&self, _: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn call(&self, _: NodeId, kind: KindId, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         let hops = call.hops;
         match Echo::decode(call) {
             Ok(Echo::Say { text, reply }) => {
                 reply.send(Ok(format!(
-                    "{text} {kind} {} {hops}",
+                    "{text} {} {} {hops}",
+                    kind.0,
                     String::from_utf8_lossy(key)
                 )));
             }
@@ -116,7 +117,7 @@ struct Forwarder {
 }
 
 impl InboundGrain for Forwarder {
-    fn call(&self, _: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn call(&self, _: NodeId, kind: KindId, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         if let Err((fault, call)) = self.remote.forward(self.to, kind, key, call) {
             call.refuse(fault.into());
         }
@@ -136,7 +137,7 @@ impl RefTarget<Echo> for GrainTarget {
             self.to,
             Target::Grain {
                 is_accepted: false,
-                kind: 7,
+                kind: KindId(7),
                 key: &self.key,
                 hops: 0,
             },
@@ -250,7 +251,7 @@ async fn forwarding_loops_terminate() {
 struct Keeper(flume::Sender<InboundCall>);
 
 impl InboundGrain for Keeper {
-    fn call(&self, _: NodeId, _: u64, _: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn call(&self, _: NodeId, _: KindId, _: &[u8], call: InboundCall) -> Option<InboundCall> {
         self.0.send(call).unwrap();
         None
     }
@@ -275,7 +276,7 @@ async fn expired_call_is_not_forwarded() {
         }
     })
     .await;
-    assert!(b.forward(c.local_addr(), 7, b"LH400", call).is_ok());
+    assert!(b.forward(c.local_addr(), KindId(7), b"LH400", call).is_ok());
     assert_eq!(b.stats().asks_late, 1);
     assert_eq!(c.stats().messages_received, 0);
 }
@@ -325,7 +326,7 @@ async fn unforwardable_call_is_returned() {
         sink: None,
     };
     let (fault, call) = a
-        .forward(b.local_addr(), 7, b"LH400", call)
+        .forward(b.local_addr(), KindId(7), b"LH400", call)
         .expect_err("it is shut down");
     assert!(matches!(fault, SendFault::Unreachable(_)), "{fault}");
     assert_eq!(call.method, MethodId::of(SAY));
@@ -553,7 +554,7 @@ async fn new_peers_are_rejected_when_peer_table_is_full_and_busy() {
 struct Blocker(flume::Sender<Vec<u8>>, flume::Receiver<()>);
 
 impl InboundGrain for Blocker {
-    fn call(&self, _: NodeId, _: u64, key: &[u8], _: InboundCall) -> Option<InboundCall> {
+    fn call(&self, _: NodeId, _: KindId, key: &[u8], _: InboundCall) -> Option<InboundCall> {
         self.0.send(key.to_vec()).unwrap();
         if key == b"first" {
             let _ = tokio::task::block_in_place(|| self.1.recv());

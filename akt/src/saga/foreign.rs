@@ -15,6 +15,7 @@ use crate::grain::Grains;
 use crate::grain::transaction::Begin;
 use crate::persistence::format::Envelope;
 use crate::persistence::stored_call::StoredCall;
+use crate::wire::KindId;
 
 const BACKOFF: Backoff = Backoff::exponential(Duration::from_millis(100), Duration::from_secs(5));
 
@@ -28,7 +29,7 @@ pub(super) struct ForeignCall {
 
 pub(super) enum KeyedRequest {
     Call {
-        kind: u64,
+        kind: KindId,
         key: Vec<u8>,
         call: StoredCall,
     },

@@ -23,7 +23,7 @@ use crate::persistence::format::{self, named_call};
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{CallFailure, StoredCall};
 use crate::system::ActorSystem;
-use crate::wire::{KeyBytes, MethodId, Wire, stable_id};
+use crate::wire::{KeyBytes, KindId, MethodId, Wire, stable_id};
 
 pub(super) struct Step {
     /// Compared with the journal. It leaves out the arguments, which are compared by value.
@@ -103,7 +103,7 @@ pub(super) enum Action {
 pub(super) struct EncodedCall<'a, P: WireProtocol> {
     target: &'a ActorRef<P>,
     handler: &'static str,
-    kind: u64,
+    kind: KindId,
     key: Vec<u8>,
     call: StoredCall,
 }
@@ -138,8 +138,8 @@ impl<'a, P: WireProtocol> EncodedCall<'a, P> {
     }
 }
 
-fn call_id(kind: u64, key: &[u8], method: MethodId) -> u64 {
-    xxh3_64_with_seed(key, kind ^ u64::from(method.0))
+fn call_id(kind: KindId, key: &[u8], method: MethodId) -> u64 {
+    xxh3_64_with_seed(key, kind.0 ^ u64::from(method.0))
 }
 
 impl Step {
@@ -304,7 +304,7 @@ impl Step {
 }
 
 /// Calls a grain that is not durable.
-fn ask(system: &ActorSystem, kind: u64, key: Vec<u8>, call: StoredCall) -> Task {
+fn ask(system: &ActorSystem, kind: KindId, key: Vec<u8>, call: StoredCall) -> Task {
     let grains = Grains::of(system);
     Box::new(move |_| {
         Box::pin(async move {

@@ -14,6 +14,36 @@ pub const fn stable_id(name: &str) -> u64 {
     xxh3_64(name.as_bytes())
 }
 
+/// The ID of a grain kind: the [`stable_id`] of its name. It is sent and stored as that integer.
+///
+/// Nodes also announce facts about their kinds as IDs that no grain has; see `cluster::hosts`.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    PartialOrd,
+    Ord,
+    rkyv::Archive,
+    rkyv::Serialize,
+    rkyv::Deserialize,
+)]
+#[cfg_attr(
+    feature = "cluster",
+    derive(serde::Serialize, serde::Deserialize),
+    serde(transparent)
+)]
+pub struct KindId(pub(crate) u64);
+
+impl KindId {
+    #[cfg(feature = "remote")]
+    pub(crate) const fn of(name: &str) -> Self {
+        Self(stable_id(name))
+    }
+}
+
 /// The wire ID of a method: the low 32 bits of the [`stable_id`] of its name.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct MethodId(pub u32);

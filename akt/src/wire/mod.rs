@@ -34,6 +34,7 @@ pub(crate) use codec::{CodedOrder, Purpose};
 pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
 pub use fingerprint::{fingerprint, fold_fingerprint};
+pub(crate) use id::KindId;
 pub use id::{Method, MethodId, stable_id};
 #[cfg(feature = "cluster")]
 pub(crate) use key::KeyField;

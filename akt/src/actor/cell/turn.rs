@@ -32,7 +32,9 @@ use super::waker::waker;
 use super::{Activity, Base, Body, Cause, Cell, CellVTable, Parts, Phase, body_of};
 use crate::actor::cell::current::Entered;
 use crate::actor::cell::log;
-use crate::actor::cell::pending::deferred::{Deferred, Origin};
+use crate::actor::cell::pending::deferred::Deferred;
+#[cfg(feature = "persistence")]
+use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::{Actor, Protocol};

@@ -13,6 +13,8 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
+use crate::wire::KindId;
+
 /// The serialized location of an actor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Address {
@@ -30,7 +32,7 @@ pub enum Address {
     /// A grain.
     Grain {
         /// The id of its kind.
-        kind: u64,
+        kind: KindId,
         /// The bytes of its key.
         key: Vec<u8>,
     },
@@ -48,7 +50,7 @@ impl fmt::Display for Address {
                 path,
             } => write!(f, "actor {node} {run:x} {uid:x} {path}"),
             Self::Grain { kind, key } => {
-                write!(f, "grain {kind:x} ")?;
+                write!(f, "grain {:x} ", kind.0)?;
                 key.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
             }
             Self::Here(place) => write!(f, "here {place}"),
@@ -98,7 +100,7 @@ fn grain(text: &str) -> Option<Address> {
         two.then(|| u8::from_str_radix(pair, 16).ok())?
     };
     Some(Address::Grain {
-        kind: number(kind)?,
+        kind: KindId(number(kind)?),
         key: key.as_bytes().chunks(2).map(byte).collect::<Option<_>>()?,
     })
 }
@@ -119,11 +121,11 @@ mod tests {
                 path: "/user/with a space".to_owned(),
             },
             Address::Grain {
-                kind: 7,
+                kind: super::KindId(7),
                 key: vec![0, 255, 16],
             },
             Address::Grain {
-                kind: 0,
+                kind: super::KindId(0),
                 key: Vec::new(),
             },
             Address::Here(3),

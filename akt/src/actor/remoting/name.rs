@@ -29,6 +29,12 @@ impl WireName {
         }
     }
 
+    /// Returns the ID of the grain kind with this name.
+    #[cfg(feature = "cluster")]
+    pub(crate) const fn kind_id(self) -> crate::wire::KindId {
+        crate::wire::KindId(self.id)
+    }
+
     /// Returns the name of a generic actor, such as `bank.Shelf<Vec<u8>>`.
     #[must_use]
     pub fn of_concrete<A: ActorSpec>() -> Self {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::actor::grant::Epoch;
 use crate::cluster::shard_of;
+use crate::wire::KindId;
 
 /// Identifies a session by the epoch of the command that opened it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -17,15 +18,15 @@ pub(crate) struct TermNumber(pub(super) u64);
 
 /// The strict grains of one kind that are placed and locked together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(from = "(u64, u64)", into = "(u64, u64)")]
+#[serde(from = "(KindId, u64)", into = "(KindId, u64)")]
 pub(crate) struct Shard {
-    pub(crate) kind: u64,
+    pub(crate) kind: KindId,
     pub(crate) number: u64,
 }
 
 impl Shard {
     /// Returns the shard of the grain with this hash.
-    pub(crate) fn containing(kind: u64, hash: u64) -> Self {
+    pub(crate) fn containing(kind: KindId, hash: u64) -> Self {
         let number = shard_of(hash);
         Self { kind, number }
     }
@@ -35,13 +36,13 @@ impl Shard {
     }
 }
 
-impl From<(u64, u64)> for Shard {
-    fn from((kind, number): (u64, u64)) -> Self {
+impl From<(KindId, u64)> for Shard {
+    fn from((kind, number): (KindId, u64)) -> Self {
         Self { kind, number }
     }
 }
 
-impl From<Shard> for (u64, u64) {
+impl From<Shard> for (KindId, u64) {
     fn from(shard: Shard) -> Self {
         (shard.kind, shard.number)
     }

@@ -13,6 +13,7 @@ use super::recovery::Export;
 use super::state::Job;
 use super::{Control, NoQuorum, RETRY};
 use crate::base::{limits, time};
+use crate::wire::KindId;
 
 /// By name, each with the Unix time of its next tick in milliseconds.
 pub(crate) type Schedules = BTreeMap<String, (Job, u64)>;
@@ -23,7 +24,7 @@ pub(crate) struct Targets {
     /// Changes with the list.
     pub(crate) digest: u64,
     /// Kinds and keys. `None` if the caller has this list already.
-    pub(crate) grains: Option<Vec<(u64, Bytes)>>,
+    pub(crate) grains: Option<Vec<(KindId, Bytes)>>,
 }
 
 impl Targets {
@@ -31,7 +32,7 @@ impl Targets {
         let jobs = schedules.values().map(|(job, _)| job);
         let jobs = jobs.filter(|job| job.method == method);
         let digest = (jobs.clone()).fold(0, |digest, job| {
-            xxh3_64_with_seed(&job.key, digest ^ job.kind)
+            xxh3_64_with_seed(&job.key, digest ^ job.kind.0)
         });
         let grains = jobs.map(|job| (job.kind, job.key.clone()));
         Self {

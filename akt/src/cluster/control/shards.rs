@@ -180,7 +180,7 @@ impl Session {
             slots.remove(&shard);
             if let Ok(epoch) = outcome {
                 let lock = ShardLock {
-                    grant: session.grant(shard.kind ^ shard.number, epoch),
+                    grant: session.grant(shard.kind.0 ^ shard.number, epoch),
                     shard,
                     extent: Extent::Shard,
                     session: Arc::downgrade(&session),
@@ -202,7 +202,7 @@ impl Session {
         self.submit(Op::AcquireGrain(shard.grain(hash)), move |outcome| {
             if let Ok(epoch) = outcome {
                 drop(done.send(Arc::new(ShardLock {
-                    grant: session.grant(shard.kind ^ hash, epoch),
+                    grant: session.grant(shard.kind.0 ^ hash, epoch),
                     shard,
                     extent: Extent::Grain(hash),
                     session: Arc::downgrade(&session),

@@ -14,6 +14,7 @@ use super::ids::{Grain, SessionId, Shard, TermNumber};
 use crate::actor::grant::Epoch;
 use crate::base::limits;
 use crate::remote::NodeId;
+use crate::wire::KindId;
 
 /// More epochs than a log can have granted beyond any copy of it.
 pub(super) const EPOCH_GAP: u64 = 1 << 32;
@@ -123,7 +124,7 @@ pub(crate) struct NameSpec {
 /// A call to a grain or named actor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Job {
-    pub(crate) kind: u64,
+    pub(crate) kind: KindId,
     pub(crate) key: Bytes,
     pub(crate) method: u32,
     pub(crate) body: Bytes,

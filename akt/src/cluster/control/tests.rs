@@ -15,6 +15,7 @@ use super::voters::plan;
 use crate::actor::grant::Epoch;
 use crate::cluster::disk::{Disk, DiskError, VoterId};
 use crate::remote::{NodeId, cbor};
+use crate::wire::KindId;
 
 struct OnDisk;
 
@@ -55,7 +56,10 @@ fn shard_moves_only_after_release_or_expiry_in_same_term() {
         number,
         ops: vec![op],
     };
-    let shard = Shard { kind: 1, number: 2 };
+    let shard = Shard {
+        kind: KindId(1),
+        number: 2,
+    };
     let conflict = [Err(Rejection::Conflict)];
     apply(Command::Init {
         base: Epoch(100),
@@ -126,7 +130,10 @@ fn split_shard_is_acquired_grain_by_grain() {
         };
         state.apply(TermNumber(1), number, batch)[0]
     };
-    let shard = Shard { kind: 1, number: 2 };
+    let shard = Shard {
+        kind: KindId(1),
+        number: 2,
+    };
     let conflict = Err(Rejection::Conflict);
     let kept = shard.grain(7);
     let moved = shard.grain(8);
@@ -174,7 +181,11 @@ fn lease_that_passes_through_0_1_1_becomes_the_longest() {
 
 #[test]
 fn identifiers_are_encoded_as_integers() {
-    let grain = Shard { kind: 1, number: 2 }.grain(3);
+    let grain = Shard {
+        kind: KindId(1),
+        number: 2,
+    }
+    .grain(3);
     let typed = (SessionId(Epoch(4)), TermNumber(5), VoterId(6), grain);
     let released = cbor::encode(&(4, 5, 6, ((1, 2), 3)));
     assert_eq!(cbor::encode(&typed), released);

@@ -23,6 +23,7 @@ use super::origins::Origins;
 use crate::base::limits::{DOWN_AFTER, STORE_SILENCE};
 use crate::cluster::member::Exclusion;
 use crate::remote::NodeId;
+use crate::wire::KindId;
 
 /// How long a conclusion about links must hold. The reports of one fault arrive within this time.
 const LINK_SETTLE: Duration = Duration::from_secs(1);
@@ -68,11 +69,11 @@ impl fmt::Display for Health {
         }
         if let Some(kinds) = &self.exclusion.without_store {
             f.write_str(" without_store=")?;
-            write_ids(f, kinds)?;
+            write_ids(f, kinds.iter().map(|kind| kind.0))?;
         }
         if self.origins.is_known() {
             f.write_str(" origins=")?;
-            write_ids(f, &self.origins.0)?;
+            write_ids(f, self.origins.0.iter().copied())?;
         }
         Ok(())
     }
@@ -89,8 +90,10 @@ impl Health {
                 ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
                 ("withdrawn", _) => health.exclusion.is_withdrawn = true,
-                ("without_store", kinds) => health.exclusion.without_store = Some(parse_ids(kinds)),
-                ("origins", origins) => health.origins = Origins(parse_ids(origins)),
+                ("without_store", kinds) => {
+                    health.exclusion.without_store = Some(parse_ids(kinds).map(KindId).collect())
+                }
+                ("origins", origins) => health.origins = Origins(parse_ids(origins).collect()),
                 _ => {}
             }
         }
@@ -98,13 +101,12 @@ impl Health {
     }
 }
 
-fn write_ids(f: &mut fmt::Formatter<'_>, ids: &[u64]) -> fmt::Result {
-    ids.iter().try_for_each(|id| write!(f, "{id:x},"))
+fn write_ids(f: &mut fmt::Formatter<'_>, mut ids: impl Iterator<Item = u64>) -> fmt::Result {
+    ids.try_for_each(|id| write!(f, "{id:x},"))
 }
 
-fn parse_ids(text: &str) -> Arc<[u64]> {
-    let ids = text.split(',').flat_map(|id| u64::from_str_radix(id, 16));
-    ids.collect()
+fn parse_ids(text: &str) -> impl Iterator<Item = u64> {
+    text.split(',').flat_map(|id| u64::from_str_radix(id, 16))
 }
 
 /// What the layers above report about this node.
@@ -113,7 +115,7 @@ pub(crate) struct Workload {
     pub(crate) kinds: usize,
     pub(crate) is_sole_host: bool,
     /// The kinds that need the store.
-    pub(crate) durable_kinds: Arc<[u64]>,
+    pub(crate) durable_kinds: Arc<[KindId]>,
     /// The time since the store last responded, or `None` if this node does not use one.
     pub(crate) store_silence: Option<Duration>,
 }

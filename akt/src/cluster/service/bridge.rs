@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
-use crate::remote::{Remote, Request, hash_of};
+use crate::remote::{Remote, Request};
 
 /// The system extension that lists the datacenters to replicate with.
 #[cfg_attr(
@@ -70,7 +70,9 @@ impl Bridge {
     ) -> Option<(SocketAddr, R::Response)> {
         let mut members = (self.members)();
         let me = remote.local_addr();
-        members.sort_by_cached_key(|addr| hash_of(0, format!("{me} {addr}").as_bytes()));
+        members.sort_by_cached_key(|addr| {
+            xxhash_rust::xxh3::xxh3_64(format!("{me} {addr}").as_bytes())
+        });
         for addr in members {
             let reply = time::within(limits::DATACENTER_TIMEOUT, remote.request(addr, probe));
             if let Some(Ok(reply)) = reply.await {

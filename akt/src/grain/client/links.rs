@@ -15,6 +15,7 @@ use crate::base::panic::contain;
 use crate::grain::spec::kind_of;
 use crate::grain::{Grain, GrainExt};
 use crate::remote::{NAMED, QUALIFIED, Remote, unqualify};
+use crate::wire::KindId;
 
 /// Maps the encoded key of a grain to the name of its datacenter.
 pub(in crate::grain) type Home = Box<dyn Fn(&[u8]) -> Option<String> + Send + Sync>;
@@ -24,13 +25,13 @@ pub(crate) struct Links {
     pub(crate) local: Arc<str>,
     /// One for each trusted datacenter.
     pub(crate) others: BTreeMap<Arc<str>, Arc<Members>>,
-    homes: BTreeMap<u64, Home>,
+    homes: BTreeMap<KindId, Home>,
 }
 
 pub(in crate::grain) struct Destination<'a> {
     /// `None` for this datacenter.
     pub(in crate::grain) datacenter: Option<String>,
-    pub(in crate::grain) kind: u64,
+    pub(in crate::grain) kind: KindId,
     pub(in crate::grain) key: &'a [u8],
 }
 
@@ -38,7 +39,7 @@ impl Links {
     /// Returns `None` if the node is not in a datacenter.
     pub(in crate::grain) fn start(
         remote: &Remote,
-        homes: BTreeMap<u64, Home>,
+        homes: BTreeMap<KindId, Home>,
     ) -> Option<Arc<Self>> {
         let boundary = remote.boundary()?;
         let others = boundary.trusted.iter().map(|trust| {
@@ -76,7 +77,7 @@ impl Links {
     }
 
     /// Returns the home of a grain if its kind has one and it is another datacenter.
-    pub(in crate::grain) fn foreign_home(&self, kind: u64, key: &[u8]) -> Option<String> {
+    pub(in crate::grain) fn foreign_home(&self, kind: KindId, key: &[u8]) -> Option<String> {
         let home = self.homes.get(&kind)?;
         // After a panic, no datacenter may activate the grain.
         let mut name = Some(String::new());
@@ -85,7 +86,7 @@ impl Links {
     }
 
     /// Returns where a serialized call must go.
-    pub(in crate::grain) fn destination<'a>(&self, kind: u64, key: &'a [u8]) -> Destination<'a> {
+    pub(in crate::grain) fn destination<'a>(&self, kind: KindId, key: &'a [u8]) -> Destination<'a> {
         let qualified = (kind == QUALIFIED).then(|| unqualify(key)).flatten();
         let (named, kind, key) = qualified.unwrap_or((&self.local, kind, key));
         let datacenter = if self.homes.contains_key(&kind) {
@@ -102,7 +103,7 @@ impl Links {
 
     /// Returns a reference to a grain in `datacenter`, or in its home if its kind has one.
     pub(crate) fn grain<G: Grain>(&self, datacenter: &str, key: G::Key) -> G::Ref {
-        if *datacenter == *self.local || self.homes.contains_key(&kind_of::<G>().id) {
+        if *datacenter == *self.local || self.homes.contains_key(&kind_of::<G>().kind_id()) {
             return self.remote.system().grain::<G>(key);
         }
         TypedRef::from_actor_ref(ClientTarget::grain::<G>(self.members(datacenter), &key))

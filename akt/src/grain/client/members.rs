@@ -23,6 +23,7 @@ use crate::dispatch::task::TaskHandle;
 use crate::grain::router::reject_unknown_kind;
 use crate::remote::{NodeId, Remote, Reroute, Target, dns};
 use crate::system::Phase;
+use crate::wire::KindId;
 
 const RETRY: Duration = Duration::from_millis(250);
 
@@ -199,7 +200,7 @@ impl Members {
     /// Calls `send` with the member for a grain. The route does not change until it returns.
     pub(super) fn routed<R>(
         &self,
-        kind: u64,
+        kind: KindId,
         key: &[u8],
         send: impl FnOnce(Result<SocketAddr, SendFault>) -> R,
     ) -> R {
@@ -208,12 +209,12 @@ impl Members {
         send(self.check(|| routes.route(kind, key).or_else(|| *self.fallback.lock())))
     }
 
-    pub(in crate::grain) fn route(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+    pub(in crate::grain) fn route(&self, kind: KindId, key: &[u8]) -> Option<SocketAddr> {
         self.routed(kind, key, Result::ok)
     }
 
     /// Sends a serialized call, which has been forwarded `hops` times.
-    pub(in crate::grain) fn forward(&self, kind: u64, key: &[u8], hops: u8, call: InboundCall) {
+    pub(in crate::grain) fn forward(&self, kind: KindId, key: &[u8], hops: u8, call: InboundCall) {
         let target = Target::Grain {
             kind,
             key,

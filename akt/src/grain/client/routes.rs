@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use crate::cluster::{Hosts, Placements};
 use crate::remote::hash_of;
+use crate::wire::KindId;
 
 /// What the members agree on about placement.
 #[derive(Default, PartialEq)]
@@ -24,11 +25,13 @@ pub(super) struct Routes {
 impl Routes {
     /// Returns the grain's owner if it is usable, and otherwise a member that forwards to it.
     /// The choice is stable, which keeps calls in order.
-    pub(super) fn route(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+    pub(super) fn route(&self, kind: KindId, key: &[u8]) -> Option<SocketAddr> {
         let any = || {
             let hash = hash_of(kind, key);
             let members = self.usable.iter().copied();
-            members.max_by_key(|addr| hash_of(hash, addr.to_string().as_bytes()))
+            members.max_by_key(|addr| {
+                xxhash_rust::xxh3::xxh3_64_with_seed(addr.to_string().as_bytes(), hash)
+            })
         };
         self.placements
             .owner(kind, key)

@@ -17,24 +17,30 @@ use crate::grain::spec::{Grain, kind_of, path_of_key};
 use crate::remote::{
     InboundGrain, NAMED, NodeId, QUALIFIED, Reroute, Target, hash_of, qualify, stop_call,
 };
-use crate::wire::{KeyBytes, KeyError};
+use crate::wire::{KeyBytes, KeyError, KindId};
 
 /// Gives grain references and remoting access to the members.
 pub(in crate::grain) struct Gateway(pub(in crate::grain) Weak<Members>);
 
 impl Reroute for Gateway {
-    fn route(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+    fn route(&self, kind: KindId, key: &[u8]) -> Option<SocketAddr> {
         self.0.upgrade()?.route(kind, key)
     }
 }
 
 impl InboundGrain for Gateway {
-    fn next_hop(&self, kind: u64, key: &[u8]) -> Option<SocketAddr> {
+    fn next_hop(&self, kind: KindId, key: &[u8]) -> Option<SocketAddr> {
         self.route(kind, key)
     }
 
     /// Sends a call that was made through a protocol reference.
-    fn call(&self, from: NodeId, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn call(
+        &self,
+        from: NodeId,
+        kind: KindId,
+        key: &[u8],
+        call: InboundCall,
+    ) -> Option<InboundCall> {
         let members = self
             .0
             .upgrade()
@@ -47,7 +53,7 @@ impl InboundGrain for Gateway {
 #[derive(Clone)]
 pub(in crate::grain) struct ClientTarget {
     pub(super) members: Arc<Members>,
-    pub(super) kind: u64,
+    pub(super) kind: KindId,
     pub(super) key: Result<Vec<u8>, KeyError>,
     pub(super) path: ActorPath,
     pub(super) is_durable: bool,
@@ -60,7 +66,7 @@ impl ClientTarget {
     ) -> ActorRef<G::Protocol> {
         ActorRef::from_target(Arc::new(Self {
             members,
-            kind: kind_of::<G>().id,
+            kind: kind_of::<G>().kind_id(),
             key: KeyBytes::of(key).map(|key| key.as_slice().to_vec()),
             path: path_of_key::<G>(key),
             is_durable: G::DURABILITY.is_some(),
@@ -86,7 +92,7 @@ impl ClientTarget {
     }
 
     /// Returns the kind and key by which this node's own cluster knows the target.
-    fn local_name(&self) -> Option<(u64, Vec<u8>)> {
+    fn local_name(&self) -> Option<(KindId, Vec<u8>)> {
         let key = self.key.as_ref().ok()?;
         Some(match &self.members.datacenter {
             Some(datacenter) => (QUALIFIED, qualify(datacenter, self.kind, key)),

@@ -18,7 +18,7 @@ use crate::grain::proto::{Request, Response};
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
 use crate::remote::{ControlError, NodeId};
-use crate::wire::stable_id;
+use crate::wire::KindId;
 
 /// Answers [`Request::Store`].
 pub(in crate::grain) fn describe_store(service: &Service) -> Response {
@@ -35,7 +35,7 @@ pub(in crate::grain) fn describe_store(service: &Service) -> Response {
         (Some(Err(_)), _) | (_, None) => Response::Done,
         (verdict, Some(id)) => Response::Store {
             is_serving: verdict.is_some(),
-            kinds: durable.kinds.iter().map(|kind| stable_id(kind)).collect(),
+            kinds: durable.kinds.iter().map(|kind| KindId::of(kind)).collect(),
             id: *id,
         },
     }
@@ -79,7 +79,7 @@ impl Check<'_> {
         let shared = self
             .kinds
             .iter()
-            .find(|kind| kinds.contains(&stable_id(kind)));
+            .find(|kind| kinds.contains(&KindId::of(kind)));
         let kind = shared.map_or("durable grains".to_owned(), |kind| format!("`{kind}`"));
         let detail = format!(
             "{} hosts {kind} on a different store ({id:016x}, here {:016x}); give all nodes the \

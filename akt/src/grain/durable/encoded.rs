@@ -7,14 +7,14 @@ use tokio::sync::oneshot;
 use crate::actor::{AskFault, InboundCall, ReplySink};
 use crate::grain::service::Service;
 use crate::persistence::format;
-use crate::wire::{AlignedBuffer, EncodeError};
+use crate::wire::{AlignedBuffer, EncodeError, KindId};
 
 #[cfg(any(feature = "encryption", feature = "saga"))]
 impl crate::grain::Grains {
     /// Returns the reply in the stored format.
     pub(crate) async fn ask_encoded(
         &self,
-        kind: u64,
+        kind: KindId,
         key: &[u8],
         call: InboundCall,
     ) -> Result<Bytes, AskFault> {
@@ -25,7 +25,7 @@ impl crate::grain::Grains {
 impl Service {
     pub(in crate::grain) async fn ask_encoded(
         &self,
-        kind: u64,
+        kind: KindId,
         key: &[u8],
         mut call: InboundCall,
     ) -> Result<Bytes, AskFault> {

@@ -7,7 +7,7 @@ use crate::persistence::Durable;
 use crate::persistence::format::Envelope;
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::EntityId;
-use crate::wire::{KeyBytes, stable_id};
+use crate::wire::{KeyBytes, KindId};
 
 impl Grains {
     /// Destroys a grain's key, which makes every copy of its stored data unreadable, and deletes its
@@ -26,7 +26,7 @@ impl Grains {
         let erased = bounded(async { journal.connect().await?.store.erase(&entity).await });
         erased.await.map_err(AskFault::Store)?;
         let probe = Envelope::Probe.into_call(None);
-        let probed = self.ask_encoded(stable_id(&entity.kind), &entity.key, probe);
+        let probed = self.ask_encoded(KindId::of(&entity.kind), &entity.key, probe);
         match probed.await {
             Err(AskFault::Store(error)) if error.kind() == StoreErrorKind::Superseded => Ok(()),
             result => result.map(drop),

@@ -38,7 +38,7 @@ use crate::persistence::format::{Envelope, is_internal_kind};
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
 use crate::persistence::store::EntityId;
 use crate::remote::ControlError;
-use crate::wire::{AlignedBuffer, EncodeError, stable_id};
+use crate::wire::{AlignedBuffer, EncodeError, KindId};
 
 struct DurableService {
     service: Weak<Service>,
@@ -124,7 +124,7 @@ fn stored_kinds(service: &Service) -> Vec<StoredKind> {
 
 /// Asks every member, because the grain may be moving or active twice.
 async fn discard(service: &Service, entity: &EntityId) -> Vec<SocketAddr> {
-    let kind = stable_id(&entity.kind);
+    let kind = KindId::of(&entity.kind);
     if let Some(entry) = service.entry(kind, &entity.key) {
         entry.discard();
     }
@@ -241,5 +241,5 @@ fn now(service: &Service) -> u64 {
 /// Activates a grain on whichever node owns it, and tells it to read its due records.
 fn wake(service: &Service, kind: &str, key: &[u8], sink: Option<Box<dyn ReplySink>>) {
     let call = Envelope::Wake { now: now(service) }.into_call(sink);
-    service.call(service.coordinator().me, stable_id(kind), key, call);
+    service.call(service.coordinator().me, KindId::of(kind), key, call);
 }

@@ -10,7 +10,7 @@ use crate::base::limits::STORE_PAGE;
 use crate::grain::service::Service;
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::ListedEntity;
-use crate::wire::stable_id;
+use crate::wire::KindId;
 
 /// The prefix of the kinds that akt stores for its own use.
 const INTERNAL: &str = "akt.";
@@ -36,7 +36,7 @@ pub(super) async fn check(service: Arc<Service>, kinds: Vec<&'static str>) {
     // In a rolling upgrade, the old name has a host until the last old node has left.
     while !mismatch.unregistered.is_empty() {
         let view = coordinator.barrier().await;
-        let has_host = |kind: &String| view.layout.placements.of(stable_id(kind)).is_some();
+        let has_host = |kind: &String| view.layout.placements.of(KindId::of(kind)).is_some();
         let unregistered = mismatch.unregistered.iter();
         let unhosted: Vec<_> = unregistered.filter(|kind| !has_host(kind)).collect();
         let knows_hosts = !view.is_withdrawn && !coordinator.cluster.is_leaving();

@@ -157,7 +157,7 @@ impl Grains {
     /// Showing, checking and replacing a state, and skipping an event, need a node that hosts the kind.
     #[must_use]
     pub fn stored<G: Grain + Durable>(&self) -> StoredGrains<G> {
-        let host = self.service.hosts.get(&kind_of::<G>().id);
+        let host = self.service.hosts.get(&kind_of::<G>().kind_id());
         let types = host.and_then(|host| host.stored_types());
         let types = types.unwrap_or_else(|| Arc::new(Types::<G>(None)));
         StoredGrains {

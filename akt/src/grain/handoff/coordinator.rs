@@ -17,7 +17,7 @@ use crate::grain::handoff::resolve::Resolving;
 use crate::grain::handoff::{AnyEntry, Fence};
 use crate::grain::proto::{Layout, Request, Response, Roster, Status};
 use crate::remote::{ControlError, NodeId};
-use crate::wire::KeyField;
+use crate::wire::{KeyField, KindId};
 
 /// The number of unsettled layouts that are remembered. Beyond it, every activation needs a claim.
 const HISTORY_MAX: usize = 16;
@@ -64,12 +64,12 @@ pub(super) struct Progress {
 #[derive(Default)]
 pub(in crate::grain) struct Hosting {
     /// Sorted.
-    pub(in crate::grain) kinds: Vec<u64>,
+    pub(in crate::grain) kinds: Vec<KindId>,
     pub(in crate::grain) weight: u32,
     pub(in crate::grain) groups: Vec<Grouping>,
-    pub(in crate::grain) stateless: Vec<u64>,
+    pub(in crate::grain) stateless: Vec<KindId>,
     /// The registered actor kinds that need the store.
-    pub(in crate::grain) durable_actors: Vec<u64>,
+    pub(in crate::grain) durable_actors: Vec<KindId>,
     pub(in crate::grain) has_strict: bool,
     pub(in crate::grain) rebalance_rate: u32,
     pub(in crate::grain) reactivation_rate: u32,
@@ -85,13 +85,13 @@ pub(in crate::grain) struct Grouping {
 
 impl Hosting {
     /// Returns the kinds with their markers. A node without kinds must not look like a host.
-    pub(super) fn announced(&self) -> Vec<u64> {
+    pub(super) fn announced(&self) -> Vec<KindId> {
         let mut kinds = self.kinds.clone();
         if !kinds.is_empty() {
             kinds.push(weight_marker(self.weight));
         }
         let groups = self.groups.iter();
-        kinds.extend(groups.map(|group| group_marker(group.kind.id, group.field)));
+        kinds.extend(groups.map(|group| group_marker(group.kind.kind_id(), group.field)));
         kinds.sort_unstable();
         kinds
     }
@@ -101,7 +101,7 @@ impl Hosting {
             tracing::warn!("placement weights are ignored while a host runs akt 0.1.1 or earlier");
         }
         for Grouping { kind, .. } in &self.groups {
-            if !placements.is_grouped(kind.id) {
+            if !placements.is_grouped(kind.kind_id()) {
                 tracing::warn!(
                     kind = kind.text,
                     "grains are not grouped until all hosts run akt 0.1.2 or later, and all hosts of this kind group it"
@@ -213,7 +213,7 @@ impl Coordinator {
     }
 
     /// Returns the fault for a call to a kind that has no host in the view.
-    pub(in crate::grain) fn no_host(&self, kind: u64) -> SendFault {
+    pub(in crate::grain) fn no_host(&self, kind: KindId) -> SendFault {
         if self.state.lock().roster.has_withdrawn_host(kind) {
             SendFault::Unreachable("the hosts of the grain have withdrawn".into())
         } else if self.cluster.is_leaving() || self.cluster.system().is_shutting_down() {
@@ -430,7 +430,7 @@ impl Coordinator {
 
     /// Waits until `to` has received the calls and replies queued so far, or only the calls to one
     /// grain. Returns `false` if the node is unreachable.
-    pub(super) async fn flush(&self, to: NodeId, grain: Option<(u64, &[u8])>) -> bool {
+    pub(super) async fn flush(&self, to: NodeId, grain: Option<(KindId, &[u8])>) -> bool {
         match self.cluster.remote() {
             Some(remote) => remote.flush(to.addr, grain).await,
             None => false,
@@ -487,7 +487,7 @@ impl View {
 }
 
 /// Lists the kinds that each participant accepts, for [`Cluster::owner`].
-fn hosted_kinds(roster: &Roster, layout: &Layout) -> Vec<(NodeId, Vec<u64>)> {
+fn hosted_kinds(roster: &Roster, layout: &Layout) -> Vec<(NodeId, Vec<KindId>)> {
     if layout.is_legacy() {
         return Vec::new();
     }
@@ -495,7 +495,8 @@ fn hosted_kinds(roster: &Roster, layout: &Layout) -> Vec<(NodeId, Vec<u64>)> {
     let participants = roster.participants().into_iter();
     let accepted = participants.map(|(node, status)| match status {
         Status::Ready(kinds) => {
-            let is_host = |kind: &&u64| hosts.get(kind).is_some_and(|hosts| hosts.contains(&node));
+            let is_host =
+                |kind: &&KindId| hosts.get(kind).is_some_and(|hosts| hosts.contains(&node));
             (node, kinds.iter().filter(is_host).copied().collect())
         }
         _ => (node, Vec::new()),

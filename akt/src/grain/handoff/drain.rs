@@ -13,6 +13,7 @@ use crate::grain::handoff::round::{move_out, probe_all};
 use crate::grain::proto::Status;
 use crate::grain::service::Service;
 use crate::remote::Remote;
+use crate::wire::KindId;
 
 /// How long the last messages of a leaving node may take.
 const GRACE: Duration = Duration::from_secs(1);
@@ -52,7 +53,7 @@ async fn drain_grains(service: &Service) {
 }
 
 /// Moves placement away from this node. It remains a participant, so new owners still claim from it.
-async fn start_draining(service: &Service, kinds: &[u64]) {
+async fn start_draining(service: &Service, kinds: &[KindId]) {
     let coordinator = service.coordinator();
     // Overlapping handoffs can reorder messages, so let the previous one finish.
     let settled = time::poll_until(|| coordinator.view().is_settled());
@@ -69,7 +70,7 @@ async fn start_draining(service: &Service, kinds: &[u64]) {
 
 /// Waits for the handoff, and stops the remaining grains more forcefully after each timeout. Returns
 /// `false` if it had to kill them.
-async fn hand_off_or_kill(service: &Service, kinds: &[u64]) -> bool {
+async fn hand_off_or_kill(service: &Service, kinds: &[KindId]) -> bool {
     let coordinator = service.coordinator();
     let timeout = coordinator.cluster.system().shutdown_timeout();
     for (limit, then) in [
@@ -108,7 +109,7 @@ async fn announce(coordinator: &Coordinator) {
 
 /// Waits until all moved grains have stopped and the replies to forwarded calls are relayed. Then
 /// the node is gone, unless it keeps a kind.
-async fn hand_off(coordinator: &Coordinator, kinds: &[u64]) {
+async fn hand_off(coordinator: &Coordinator, kinds: &[KindId]) {
     loop {
         let view = coordinator.snapshot();
         let is_clean = coordinator.progress.borrow().clean_epoch == view.epoch;
@@ -131,7 +132,7 @@ async fn hand_off(coordinator: &Coordinator, kinds: &[u64]) {
 }
 
 /// Returns `true` if this draining node is the last host of `kind` in a cluster that shuts down.
-fn keeps(coordinator: &Coordinator, kind: u64) -> bool {
+fn keeps(coordinator: &Coordinator, kind: KindId) -> bool {
     let view = coordinator.view();
     !view.is_unordered && view.layout.owner_of_group(kind, 0) == Some(coordinator.me)
 }

@@ -14,10 +14,11 @@ use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View, ViewEpoch};
 use crate::grain::proto::{Layout, Request, Response};
 use crate::remote::{ControlError, NodeId};
+use crate::wire::KindId;
 
 /// A grain's directory entry, with its type erased.
 pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
-    fn kind(&self) -> u64;
+    fn kind(&self) -> KindId;
 
     fn hash(&self) -> u64;
     fn is_strict(&self) -> bool;

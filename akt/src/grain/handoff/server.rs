@@ -10,6 +10,7 @@ use crate::grain::handoff::Coordinator;
 use crate::grain::proto::{Request, Response, Status};
 use crate::grain::service::Service;
 use crate::remote::NodeId;
+use crate::wire::KindId;
 
 pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: InboundCall) {
     let Some(request) = Request::decode(&call.body) else {
@@ -57,7 +58,7 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
     }
 }
 
-fn stop(service: &Service, from: NodeId, kind: u64, key: &[u8], how: StopKind) {
+fn stop(service: &Service, from: NodeId, kind: KindId, key: &[u8], how: StopKind) {
     let Some(host) = service.any_host(kind) else {
         return;
     };
@@ -110,7 +111,7 @@ async fn probe(
 }
 
 /// Returns `true` once this node has no activation of the grain, and has forwarded its held calls.
-async fn claim(service: &Service, from: NodeId, digest: u64, kind: u64, key: &[u8]) -> bool {
+async fn claim(service: &Service, from: NodeId, digest: u64, kind: KindId, key: &[u8]) -> bool {
     let coordinator = service.coordinator();
     let view = coordinator.snapshot();
     // In the claimant's layout, this node is not the owner. So `admit` starts no new activation.

@@ -19,7 +19,7 @@ use crate::cluster::control::state::{NameSpec, Op, Rejection};
 use crate::dispatch::task;
 use crate::remote::{ActorKind, NAMED, NodeId, OperationError, Request, Spawnable, hash_of};
 use crate::system::ActorSystem;
-use crate::wire::Wire;
+use crate::wire::{KindId, Wire};
 
 type Starting = BoxFuture<'static, Result<AnyRef, OperationError>>;
 type Start = dyn Fn(&Directory, &[u8], Option<(&str, Arc<Grant>)>) -> Result<Starting, OperationError>
@@ -99,7 +99,7 @@ impl Request for HostActor {
     type Response = Result<(), OperationError>;
 
     fn key(&self) -> u64 {
-        NAMED
+        NAMED.0
     }
 }
 
@@ -208,20 +208,20 @@ impl Directory {
     }
 
     /// Returns `true` if actors of `kind` need the store, and this node has reported losing it.
-    fn lacks_store(&self, kind: u64) -> bool {
+    fn lacks_store(&self, kind: KindId) -> bool {
         let snapshot = self.coordinator().cluster.snapshot();
         let kinds = snapshot.exclusion.without_store.as_ref();
         kinds.is_some_and(|kinds| kinds.contains(&kind))
     }
 
     /// Returns `true` if other nodes host `kind` because this one has lost the store.
-    fn has_handed_over(&self, kind: u64) -> bool {
+    fn has_handed_over(&self, kind: KindId) -> bool {
         let coordinator = self.coordinator();
         let is_me = |node| node == coordinator.me;
         self.lacks_store(kind) && !coordinator.view().layout.hosts_of(kind).any(is_me)
     }
 
-    async fn handed_over(&self, kind: u64) {
+    async fn handed_over(&self, kind: KindId) {
         let coordinator = self.coordinator();
         let mut changes = coordinator.cluster.changes();
         loop {

@@ -23,6 +23,7 @@ use crate::grain::handoff::Coordinator;
 use crate::grain::router::Router;
 use crate::remote::{NAMED, hash_of};
 use crate::system::Phase;
+use crate::wire::KindId;
 
 pub(super) use self::host::ActorKinds;
 pub(super) use self::relocation::relocate;
@@ -33,8 +34,8 @@ pub(crate) use self::target::check;
 pub(super) use self::target::{raw_ask, watch_name};
 
 /// Returns the kind that a node announces if it can spawn actors with this wire name.
-pub(super) fn actor_kind(name: &str) -> u64 {
-    hash_of(NAMED, name.as_bytes())
+pub(super) fn actor_kind(name: &str) -> KindId {
+    KindId(hash_of(NAMED, name.as_bytes()))
 }
 
 /// The named actors of this node, and its routes to the others.

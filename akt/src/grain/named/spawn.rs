@@ -18,7 +18,7 @@ use crate::base::{limits, time};
 use crate::cluster::MemberStatus;
 use crate::cluster::control::state::NameSpec;
 use crate::grain::handle::Grains;
-use crate::remote::{NodeId, OperationError, Spawnable, hash_of};
+use crate::remote::{NodeId, OperationError, Spawnable};
 use crate::wire::{AlignedBuffer, Wire};
 
 /// How long [`Placement::LeastLoad`] waits for a member to report its load.
@@ -253,7 +253,10 @@ impl Directory {
             Placement::Local => nodes.retain(|node| *node == coordinator.me),
             Placement::Node(wanted) => nodes.retain(|node| *node == wanted),
             Placement::NameHash => nodes.sort_by_key(|node| {
-                hash_of(crate::cluster::Placement::seed(*node), name.as_bytes())
+                xxhash_rust::xxh3::xxh3_64_with_seed(
+                    name.as_bytes(),
+                    crate::cluster::Placement::seed(*node),
+                )
             }),
             Placement::LeastLoad => {
                 if let Some(remote) = self.router.remote() {

@@ -8,6 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::cluster::{Exclusion, Hosts, Placement, Placements, reads_markers};
 use crate::grain::proto::Status;
 use crate::remote::{NodeId, hash_of};
+use crate::wire::KindId;
 
 /// Maps each grain to its owner.
 #[derive(Debug, Default)]
@@ -18,7 +19,7 @@ pub(in crate::grain) struct Layout {
     /// The placement of every kind while a legacy node is a member.
     legacy: Option<Placement>,
     /// The stateless worker kinds that this node serves itself.
-    pub(in crate::grain) local: BTreeMap<u64, NodeId>,
+    pub(in crate::grain) local: BTreeMap<KindId, NodeId>,
 }
 
 impl Layout {
@@ -80,7 +81,7 @@ impl Layout {
         self.placements.hosts()
     }
 
-    pub(in crate::grain) fn hosts_of(&self, kind: u64) -> impl Iterator<Item = NodeId> {
+    pub(in crate::grain) fn hosts_of(&self, kind: KindId) -> impl Iterator<Item = NodeId> {
         self.legacy
             .as_ref()
             .or(self.placements.of(kind))
@@ -93,14 +94,14 @@ impl Layout {
     }
 
     /// Returns `None` if no node hosts the kind.
-    pub(in crate::grain) fn owner(&self, kind: u64, key: &[u8]) -> Option<NodeId> {
+    pub(in crate::grain) fn owner(&self, kind: KindId, key: &[u8]) -> Option<NodeId> {
         self.owner_with_hash(kind, hash_of(kind, key), || key)
     }
 
     /// Like [`owner`](Self::owner), but needs the key only if the kind is grouped.
     pub(in crate::grain) fn owner_with_hash<K: AsRef<[u8]>>(
         &self,
-        kind: u64,
+        kind: KindId,
         hash: u64,
         key: impl FnOnce() -> K,
     ) -> Option<NodeId> {
@@ -108,7 +109,7 @@ impl Layout {
     }
 
     /// Returns the owner of a group's hash or of a shard.
-    pub(in crate::grain) fn owner_of_group(&self, kind: u64, hash: u64) -> Option<NodeId> {
+    pub(in crate::grain) fn owner_of_group(&self, kind: KindId, hash: u64) -> Option<NodeId> {
         if let Some(me) = self.local.get(&kind) {
             return Some(*me);
         }
@@ -118,13 +119,13 @@ impl Layout {
 
     /// Returns the hosts in the order in which they would own a grain.
     #[cfg(feature = "admin")]
-    pub(in crate::grain) fn ranking(&self, kind: u64, key: &[u8]) -> Vec<NodeId> {
+    pub(in crate::grain) fn ranking(&self, kind: KindId, key: &[u8]) -> Vec<NodeId> {
         let hash = self.placements.group_hash(kind, hash_of(kind, key), || key);
         let candidates = self.candidates(kind, hash);
         candidates.map_or_else(Vec::new, |(placement, hash)| placement.ranking(hash))
     }
 
-    fn candidates(&self, kind: u64, hash: u64) -> Option<(&Placement, u64)> {
+    fn candidates(&self, kind: KindId, hash: u64) -> Option<(&Placement, u64)> {
         match &self.legacy {
             Some(placement) => Some((placement, hash)),
             None => self.placements.candidates(kind, hash),

@@ -8,6 +8,8 @@ use rkyv::rancor::Error;
 use rkyv::util::AlignedVec;
 use rkyv::{Archive, Deserialize, Serialize};
 
+use crate::wire::KindId;
+
 /// The state of a node's grain service. It only moves down this list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Archive, Serialize, Deserialize)]
 pub(in crate::grain) enum Status {
@@ -16,16 +18,16 @@ pub(in crate::grain) enum Status {
     /// The service has not started.
     Absent,
     /// The node hosts these kinds.
-    Ready(Vec<u64>),
+    Ready(Vec<KindId>),
     /// The node is handing these kinds off.
-    Draining(Vec<u64>),
+    Draining(Vec<KindId>),
     /// The node will never host a grain again.
     Gone,
 }
 
 impl Status {
     /// Returns the node's kinds if it takes part in handoffs.
-    pub(in crate::grain) fn kinds(&self) -> Option<&[u64]> {
+    pub(in crate::grain) fn kinds(&self) -> Option<&[KindId]> {
         match self {
             Self::Ready(kinds) | Self::Draining(kinds) => Some(kinds),
             Self::Legacy | Self::Absent | Self::Gone => None,
@@ -44,18 +46,22 @@ pub(in crate::grain) enum Request {
     /// Asks the receiver to confirm that it has no activation of a grain, and no messages for it.
     Claim {
         digest: u64,
-        kind: u64,
+        kind: KindId,
         key: Vec<u8>,
     },
     /// Gives a grain's state to its new owner.
     Transfer {
         digest: u64,
-        kind: u64,
+        kind: KindId,
         key: Vec<u8>,
         state: Vec<u8>,
     },
     /// Deactivates a grain. `how` is the code of a `StopKind`, or [`Request::DISCARD`].
-    Stop { kind: u64, key: Vec<u8>, how: u32 },
+    Stop {
+        kind: KindId,
+        key: Vec<u8>,
+        how: u32,
+    },
     /// Asks which store the node uses. `Done` means that it hosts no durable kind.
     Store,
 }
@@ -82,7 +88,7 @@ pub(in crate::grain) enum Response {
     /// The durable kinds that the node hosts, and the ID of their store.
     Store {
         is_serving: bool,
-        kinds: Vec<u64>,
+        kinds: Vec<KindId>,
         id: u64,
     },
 }

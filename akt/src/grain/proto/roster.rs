@@ -12,6 +12,7 @@ use crate::base::limits::CONTEST_INTERVAL;
 use crate::cluster::Exclusion;
 use crate::grain::proto::{Layout, Status};
 use crate::remote::NodeId;
+use crate::wire::KindId;
 
 /// How long a new member is expected to start its grain service at any moment.
 const STARTUP: Duration = Duration::from_secs(10);
@@ -78,7 +79,7 @@ pub(in crate::grain) enum Contest {
 }
 
 impl Roster {
-    pub(in crate::grain) fn new(me: NodeId, kinds: Vec<u64>, down_after: Duration) -> Self {
+    pub(in crate::grain) fn new(me: NodeId, kinds: Vec<KindId>, down_after: Duration) -> Self {
         Self {
             me,
             status: Status::Ready(kinds),
@@ -198,7 +199,7 @@ impl Roster {
     }
 
     /// Returns `true` if a withdrawn member hosts `kind`, or has not said what it hosts.
-    pub(in crate::grain) fn has_withdrawn_host(&self, kind: u64) -> bool {
+    pub(in crate::grain) fn has_withdrawn_host(&self, kind: KindId) -> bool {
         let mut withdrawn = self
             .exclusions
             .keys()

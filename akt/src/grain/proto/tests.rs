@@ -8,9 +8,9 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{Request, Response, Roster, Status};
 use crate::cluster::{Placement, group_marker, weight_marker};
 use crate::remote::{NodeId, hash_of};
-use crate::wire::KeyField;
+use crate::wire::{KeyField, KindId};
 
-const KIND: u64 = 7;
+const KIND: KindId = KindId(7);
 const NOW: Duration = Duration::ZERO;
 const DOWN_AFTER: Duration = Duration::from_secs(6);
 
@@ -46,7 +46,7 @@ fn only_ready_hosts_own_a_kind() {
     let mut roster = roster(1, &[1, 2, 3]);
     roster.handle_members(NOW, nodes(&[1, 2, 3, 4, 5, 6]));
     roster.handle_status(NOW, node(3), Status::Draining(vec![KIND]));
-    roster.handle_status(NOW, node(4), Status::Ready(vec![8]));
+    roster.handle_status(NOW, node(4), Status::Ready(vec![KindId(8)]));
     roster.handle_status(NOW, node(5), Status::Absent);
     assert_eq!(owners(&roster), [1, 2]);
     roster.handle_status(NOW, node(6), Status::Legacy);
@@ -73,7 +73,10 @@ fn markers_apply_only_without_an_older_host() {
         (0..=255).all(|key| layout.owner(KIND, &[0, key]) == expected(&[0, key]))
     };
     // The older host has another kind, and counts until it is gone.
-    for status in [Status::Ready(vec![8]), Status::Draining(vec![8])] {
+    for status in [
+        Status::Ready(vec![KindId(8)]),
+        Status::Draining(vec![KindId(8)]),
+    ] {
         roster.handle_status(NOW, node(3), status);
         assert!(is_unmarked(&roster));
     }

@@ -16,6 +16,7 @@ use crate::grain::host::AnyHost;
 use crate::grain::pace::Pace;
 use crate::grain::service::Service;
 use crate::remote::{NodeId, Remote, Request};
+use crate::wire::KindId;
 
 /// How long a request waits for this node to learn that it owns the grain.
 const VIEW_PATIENCE: Duration = Duration::from_secs(1);
@@ -26,7 +27,7 @@ const MAX_HOPS: u8 = 30;
 /// Activates a grain without calling it. Versions up to 0.1.1 refuse it.
 #[derive(Serialize, Deserialize)]
 struct Activate {
-    kind: u64,
+    kind: KindId,
     key: Bytes,
     hops: u8,
 }

@@ -237,7 +237,7 @@ impl<T, E> EncodedTransaction<T, E> {
             };
             // The first alias is the name that the handler had before it was renamed.
             let method = handler.aliases.first().unwrap_or(&handler.id);
-            let seed = identity.calls ^ call.kind ^ u64::from(method.0);
+            let seed = identity.calls ^ call.kind.0 ^ u64::from(method.0);
             identity.calls = xxh3_64_with_seed(&call.key, seed);
             identity.types = xxh3_64_with_seed(&handler.fingerprint.to_be_bytes(), identity.types);
             if let Some(canonical) = self

@@ -10,7 +10,7 @@ use crate::actor::StoreError;
 use crate::persistence::format::rejected;
 use crate::persistence::store::{EntityId, Record, Snapshot, Write};
 use crate::remote::{Request, cbor};
-use crate::wire::{AlignedBuffer, Wire};
+use crate::wire::{AlignedBuffer, KindId, Wire};
 
 /// What a grain must do after its handler has returned.
 #[derive(Serialize, Deserialize)]
@@ -33,7 +33,7 @@ pub(super) struct BallotId(pub(super) u64);
 /// A call in the named encoding.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct GrainCall {
-    pub(super) kind: u64,
+    pub(super) kind: KindId,
     pub(super) key: Bytes,
     pub(super) method: u32,
     pub(super) body: Bytes,

@@ -16,6 +16,7 @@ use crate::remote::proto::frame::{Header, Kind, frame, grain_lane};
 use crate::remote::proto::handshake::GRAIN_CONTROL;
 use crate::remote::refs::actor::within;
 use crate::remote::{NodeId, Remote};
+use crate::wire::KindId;
 
 /// Actor IDs start at 1.
 pub(super) const GRAIN_SERVICE: u64 = 0;
@@ -41,7 +42,7 @@ impl Remote {
     pub(crate) fn grain_control(
         &self,
         to: NodeId,
-        grain: Option<(u64, &[u8])>,
+        grain: Option<(KindId, &[u8])>,
         body: &[u8],
     ) -> impl Future<Output = Result<Bytes, ControlError>> + use<> {
         let peer = self.core.peer(to.addr);
@@ -80,7 +81,7 @@ impl Remote {
     }
 
     /// Waits until `to` has received everything queued so far, or only the calls to `grain`.
-    pub(crate) async fn flush(&self, to: SocketAddr, grain: Option<(u64, &[u8])>) -> bool {
+    pub(crate) async fn flush(&self, to: SocketAddr, grain: Option<(KindId, &[u8])>) -> bool {
         let peer = self.core.peer(to);
         match grain {
             Some((kind, key)) => peer.flush_lane(peer.lane_of(grain_lane(kind, key))).await,

@@ -25,6 +25,7 @@ use crate::remote::call::service::Request;
 use crate::remote::core::Core;
 use crate::remote::peer::Waiting;
 use crate::remote::proto::frame::grain_lane;
+use crate::wire::KindId;
 
 /// The longest interval between the probes of one ask, in sweeps.
 const MAX_INTERVAL: u32 = 16;
@@ -32,7 +33,7 @@ const MAX_INTERVAL: u32 = 16;
 #[derive(Clone, Serialize, Deserialize)]
 enum Callee {
     Actor(u64),
-    Grain(u64, Bytes),
+    Grain(KindId, Bytes),
 }
 
 /// Orders asks by the time they were sent, and then at random.

@@ -15,13 +15,13 @@ use crate::remote::call::outbound::{self, Target};
 use crate::remote::core::Core;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{grain_lane, set_timeout};
-use crate::wire::AlignedBuffer;
+use crate::wire::{AlignedBuffer, KindId};
 
 const DELAY: Duration = Duration::from_millis(100);
 
 /// Selects the member for a client's grain calls.
 pub(crate) trait Reroute: Send + Sync {
-    fn route(&self, kind: u64, key: &[u8]) -> Option<SocketAddr>;
+    fn route(&self, kind: KindId, key: &[u8]) -> Option<SocketAddr>;
 }
 
 impl Remote {
@@ -54,7 +54,7 @@ pub(super) struct Failover {
     pending: Box<dyn PendingReply>,
     reroute: Arc<dyn Reroute>,
     kept: RetryCopy,
-    kind: u64,
+    kind: KindId,
     key: Vec<u8>,
     deadline: Instant,
 }
@@ -74,7 +74,7 @@ impl Failover {
         pending: Box<dyn PendingReply>,
         reroute: &Arc<dyn Reroute>,
         peer: &Arc<Peer>,
-        (kind, key): (u64, &[u8]),
+        (kind, key): (KindId, &[u8]),
         frame: &AlignedBuffer,
     ) -> Box<dyn PendingReply> {
         let kept = RetryCopy(Arc::clone(peer), frame.as_slice().to_vec());

@@ -28,7 +28,7 @@ use crate::remote::proto::protocols;
 use crate::remote::proto::protocols::Found;
 use crate::remote::refs::grain::STOP;
 use crate::remote::streams::Readers;
-use crate::wire::{AlignedBuffer, MethodId, stable_id};
+use crate::wire::{AlignedBuffer, KindId, MethodId, stable_id};
 
 /// The size of the per-stream actor cache. Misses use the node's export table.
 const REMEMBERED_ACTORS: usize = 1024;
@@ -182,7 +182,7 @@ impl Inbound {
             let full = if header.kind == Kind::Call {
                 self.call(&header, call)
             } else {
-                self.grain_call(header.target, &grain_key, call)
+                self.grain_call(KindId(header.target), &grain_key, call)
             };
             let Some(full) = full else { return Ok(()) };
             call = full;
@@ -300,7 +300,7 @@ impl Inbound {
         }
     }
 
-    fn grain_call(&self, kind: u64, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn grain_call(&self, kind: KindId, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         if let Some(grains) = self.core.grain_handler() {
             return grains.call(self.from, kind, key, call);
         }

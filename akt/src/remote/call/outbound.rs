@@ -22,7 +22,7 @@ use crate::remote::call::retry::RetryOnce;
 use crate::remote::compat::method_map::{MethodMap, form_code};
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, grain_lane};
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, Method, MethodId};
 
 /// The shortest timeout that a header can encode.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(1);
@@ -53,7 +53,7 @@ pub(crate) enum Target<'a> {
     Actor { uid: u64, incarnation: u64 },
     /// A grain, by its kind and key.
     Grain {
-        kind: u64,
+        kind: KindId,
         key: &'a [u8],
         hops: u8,
         /// The message cannot be returned to its sender, so it is sent even to a paused grain.
@@ -72,7 +72,7 @@ impl Target<'_> {
             Self::Grain {
                 kind, key, hops, ..
             } => Header {
-                target: kind,
+                target: kind.0,
                 hops,
                 key_len: u16::try_from(key.len()).unwrap_or(u16::MAX),
                 ..Header::new(Kind::GrainCall)

@@ -14,6 +14,7 @@
 use bytes::{Buf, Bytes};
 
 use crate::base::limits;
+use crate::wire::KindId;
 
 /// Bytes of a header.
 pub(crate) const HEADER_BYTES: usize = 48;
@@ -317,7 +318,7 @@ impl Frame {
     /// Returns the key that selects the frame's lane. Frames with the same key stay in order.
     pub(crate) fn ordering_key(&self) -> u64 {
         match self.header.kind {
-            Kind::GrainCall => grain_lane(self.header.target, self.key()),
+            Kind::GrainCall => grain_lane(KindId(self.header.target), self.key()),
             Kind::Call if self.header.target == NODE_SERVICE => self.header.incarnation,
             _ => self.header.target,
         }
@@ -393,8 +394,8 @@ pub(crate) fn is_tell(frame: &[u8]) -> bool {
 pub(crate) const NODE_SERVICE: u64 = u64::MAX;
 
 /// Returns the ordering key of a grain's calls.
-pub(crate) fn grain_lane(kind: u64, key: &[u8]) -> u64 {
-    kind ^ xxhash_rust::xxh3::xxh3_64(key)
+pub(crate) fn grain_lane(kind: KindId, key: &[u8]) -> u64 {
+    kind.0 ^ xxhash_rust::xxh3::xxh3_64(key)
 }
 
 /// Returns the size of the context frame at the start of `frames`, or 0.

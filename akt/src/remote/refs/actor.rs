@@ -26,7 +26,7 @@ use crate::remote::refs::qualified::{QUALIFIED, globalize, localize, unqualify};
 use crate::remote::refs::target::RemoteActor;
 use crate::remote::{NodeId, Remote};
 use crate::system::ActorSystem;
-use crate::wire::{CodecError, MessageCodec};
+use crate::wire::{CodecError, KindId, MessageCodec};
 
 thread_local! {
     static NODE: RefCell<Weak<Core>> = const { RefCell::new(Weak::new()) };
@@ -156,7 +156,7 @@ impl<R: ContractRef> MessageCodec<R> for NarrowReference {
     }
 }
 
-fn is_named(kind: u64, key: &[u8]) -> bool {
+fn is_named(kind: KindId, key: &[u8]) -> bool {
     kind == NAMED || (kind == QUALIFIED && matches!(unqualify(key), Some((_, NAMED, _))))
 }
 

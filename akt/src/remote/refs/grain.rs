@@ -27,15 +27,15 @@ use crate::remote::core::Core;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::grain_lane;
 use crate::remote::refs::actor::within;
-use crate::wire::{Encoding, MethodId, stable_id};
+use crate::wire::{Encoding, KindId, MethodId};
 
 /// Bytes of a key that are shown when it cannot be read.
 const SHOWN_KEY_BYTES: usize = 32;
 
 /// The hash of a grain's kind and key bytes: equal on every node and in every version.
 #[must_use]
-pub(crate) fn hash_of(kind: u64, key: &[u8]) -> u64 {
-    xxh3_64_with_seed(key, kind)
+pub(crate) fn hash_of(kind: KindId, key: &[u8]) -> u64 {
+    xxh3_64_with_seed(key, kind.0)
 }
 
 /// Returns the display path for a grain whose key cannot be decoded. The key is untrusted input.
@@ -53,7 +53,7 @@ pub(crate) fn unread_path(kind: &dyn fmt::Display, key: &[u8]) -> ActorPath {
 /// A grain whose type this node may not have.
 pub(in crate::remote) struct UntypedGrain<P> {
     pub(in crate::remote) node: Weak<Core>,
-    pub(in crate::remote) kind: u64,
+    pub(in crate::remote) kind: KindId,
     pub(in crate::remote) key: Vec<u8>,
     pub(in crate::remote) timeouts: Timeouts,
     /// Shared with each call that has overflowed a mailbox on this node, until it is handled.
@@ -156,7 +156,7 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
     }
 
     fn path(&self) -> ActorPath {
-        unread_path(&format_args!("{:016x}", self.kind), &self.key)
+        unread_path(&format_args!("{:016x}", self.kind.0), &self.key)
     }
 
     fn identity(&self) -> u64 {
@@ -194,7 +194,7 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
 }
 
 /// The grain kind that stands for cluster-wide names. The key is the actor's path below `/user`.
-pub(crate) const NAMED: u64 = stable_id("akt.cluster.name");
+pub(crate) const NAMED: KindId = KindId::of("akt.cluster.name");
 
 /// A reserved method that stops a grain or named actor. It has no types to check, so its stop kind is
 /// sent in the fingerprint field. Only [`stop_call`] and [`requested_stop`] rely on that.
@@ -214,7 +214,7 @@ pub(crate) fn requested_stop(call: &InboundCall) -> Option<StopKind> {
 
 pub(crate) fn untyped_reference<P: WireProtocol>(
     remote: &Remote,
-    kind: u64,
+    kind: KindId,
     key: Vec<u8>,
 ) -> ActorRef<P> {
     ActorRef::from_target(Arc::new(UntypedGrain {

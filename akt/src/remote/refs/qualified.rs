@@ -8,24 +8,24 @@
 //! ```
 
 use crate::actor::refs::address::Address;
-use crate::wire::stable_id;
+use crate::wire::KindId;
 
-pub(crate) const QUALIFIED: u64 = stable_id("akt.datacenter.grain");
+pub(crate) const QUALIFIED: KindId = KindId::of("akt.datacenter.grain");
 
 /// Returns the key of kind [`QUALIFIED`] that stands for a grain in `datacenter`.
-pub(crate) fn qualify(datacenter: &str, kind: u64, key: &[u8]) -> Vec<u8> {
+pub(crate) fn qualify(datacenter: &str, kind: KindId, key: &[u8]) -> Vec<u8> {
     let length = u8::try_from(datacenter.len()).unwrap_or(u8::MAX);
-    [&[length], datacenter.as_bytes(), &kind.to_le_bytes(), key].concat()
+    [&[length], datacenter.as_bytes(), &kind.0.to_le_bytes(), key].concat()
 }
 
 /// Splits a key of kind [`QUALIFIED`] into the datacenter, the kind and the key.
-pub(crate) fn unqualify(key: &[u8]) -> Option<(&str, u64, &[u8])> {
+pub(crate) fn unqualify(key: &[u8]) -> Option<(&str, KindId, &[u8])> {
     let (length, rest) = key.split_first()?;
     let (datacenter, rest) = rest.split_at_checked(usize::from(*length))?;
     let (kind, key) = rest.split_first_chunk()?;
     Some((
         str::from_utf8(datacenter).ok()?,
-        u64::from_le_bytes(*kind),
+        KindId(u64::from_le_bytes(*kind)),
         key,
     ))
 }
@@ -67,7 +67,7 @@ mod tests {
     fn stored_reference_opens() {
         let stored = include_str!("qualified-v1.txt").trim();
         let local = || Address::Grain {
-            kind: 7,
+            kind: KindId(7),
             key: b"ada".to_vec(),
         };
         assert_eq!(globalize(local(), Some("eu")).to_string(), stored);
