@@ -8,6 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
 use crate::base::limits::GRAIN_GROUP_FIELD_BYTES;
 use crate::cluster::placement::{Placement, placement_key, strict_kind, weigh};
 use crate::remote::{NodeId, hash_of};
@@ -105,7 +107,7 @@ impl Placements {
         key: impl FnOnce() -> K,
     ) -> u64 {
         match self.groups.get(&kind) {
-            Some(field) => hash_of(KindId(GROUP_SEED), field.value(key().as_ref())),
+            Some(field) => xxh3_64_with_seed(field.value(key().as_ref()), GROUP_SEED),
             None => hash,
         }
     }

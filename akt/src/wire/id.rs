@@ -31,7 +31,7 @@ pub const fn stable_id(name: &str) -> u64 {
     rkyv::Deserialize,
 )]
 #[cfg_attr(
-    feature = "cluster",
+    feature = "remote",
     derive(serde::Serialize, serde::Deserialize),
     serde(transparent)
 )]

@@ -349,7 +349,7 @@ impl<A> Ctx<A> {
             let _open = open;
             reply.send(future.await);
         };
-        let task = self.spawn_owned(Box::pin(task));
+        let task = self.spawn_owned(task);
         let tasks = &mut self.extras().tasks;
         if tasks.len() == tasks.capacity() {
             tasks.retain(|task| !task.is_over());
@@ -361,10 +361,11 @@ impl<A> Ctx<A> {
 
     /// Spawns a task in the message's context. It starts once a durable step has committed, and
     /// ends with a strict grain's lease.
-    fn spawn_owned(&self, mut task: BoxFuture<'static, ()>) -> TaskHandle {
-        if let Some(context) = MessageContext::current() {
-            task = Box::pin(context.scope(task));
-        }
+    fn spawn_owned(&self, task: impl Future<Output = ()> + Send + 'static) -> TaskHandle {
+        let task: BoxFuture<'static, ()> = match MessageContext::current() {
+            Some(context) => Box::pin(context.scope(task)),
+            None => Box::pin(task),
+        };
         #[cfg(feature = "cluster")]
         let task = crate::actor::grant::while_valid(task);
         self.base().services().spawn_task(after_commit(task))

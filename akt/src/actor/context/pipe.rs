@@ -159,7 +159,7 @@ impl<A: Actor> Ctx<A> {
 
     /// Spawns the task that produces result `id`.
     fn start_task(&mut self, id: u64, task: impl Future<Output = ()> + Send + 'static) {
-        let task = self.spawn_owned(Box::pin(task));
+        let task = self.spawn_owned(task);
         if let Some(wait) = self.work().waits.get_mut(id) {
             wait.task = Some(task);
         }
