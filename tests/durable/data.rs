@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Barrier};
 use std::time::{Duration, SystemTime};
 
 use akt::grain::GrainKind;
@@ -571,4 +571,56 @@ async fn repair_stops_activations_on_other_nodes() {
         }
     }
     assert!(first.grains().count() > 0 && second.grains().count() > 0);
+}
+
+/// Its start hook blocks its thread until the test lets it continue.
+#[grain(key = u8, name = "SlowStart", durable)]
+#[derive(Default)]
+struct SlowStart {
+    count: u64,
+    #[transient]
+    pause: Option<Arc<Barrier>>,
+}
+
+#[handlers]
+impl SlowStart {
+    #[on(start)]
+    fn start(&mut self) {
+        if let Some(pause) = self.pause.as_ref().filter(|_| self.count > 0) {
+            pause.wait();
+            pause.wait();
+        }
+    }
+
+    #[handler]
+    pub fn add_and_stop(&mut self, ctx: &mut Ctx<Self>) {
+        self.count += 1;
+        ctx.stop();
+    }
+
+    #[handler]
+    pub fn count(&self) -> u64 {
+        self.count
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+async fn repair_during_a_turn_precedes_the_next_read() {
+    let pause = Arc::new(Barrier::new(2));
+    let shared = Arc::clone(&pause);
+    let kind = GrainKind::new(move |_| SlowStart {
+        count: 0,
+        pause: Some(Arc::clone(&shared)),
+    });
+    let node = builder(MemoryStore::new()).grain_kind(kind);
+    let node = node.start().await.unwrap();
+    let grain = node.grain::<SlowStart>(0);
+    grain.add_and_stop().await.unwrap();
+    // This call waits for the next activation, which loads the count and then blocks.
+    let read = grain.count().into_future();
+    tokio::task::block_in_place(|| pause.wait());
+    let stored = node.grains().stored::<SlowStart>().entity(&0).unwrap();
+    stored.purge().await.unwrap();
+    tokio::task::block_in_place(|| pause.wait());
+    assert_eq!(read.await, Ok(0));
 }

@@ -94,7 +94,9 @@ impl Turn {
         }
         #[cfg(feature = "persistence")]
         if self.vtable().is_durable()
-            && (self.withhold(message, origin) || self.defer_for_gate(message, origin))
+            && (self.leave_to_successor(message, origin)
+                || self.withhold(message, origin)
+                || self.defer_for_gate(message, origin))
         {
             return;
         }

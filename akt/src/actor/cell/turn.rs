@@ -255,6 +255,14 @@ impl Turn {
             if let Some(exit) = exit {
                 return exit;
             }
+            // A hook or a resumed handler has run. It used no budget, so `before_message` would
+            // take the next message for the first of the turn, and not check again.
+            if <A::Remoting as Remoting>::REMOTE
+                && self.pending().is_none()
+                && self.engine().phase == Phase::Running
+            {
+                self.kill_if_superseded();
+            }
         }
     }
 

@@ -224,6 +224,24 @@ impl Turn {
         true
     }
 
+    /// Keeps the message for the next activation if this one is superseded, and returns `true` if it
+    /// did.
+    ///
+    /// The check before the dequeue is not enough: in between, a repair can complete and its caller
+    /// can send a read, which no write would fence.
+    pub(super) fn leave_to_successor(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        origin: Origin,
+    ) -> bool {
+        if !self.base().is_superseded() {
+            return false;
+        }
+        self.put_back(message, origin);
+        self.stop_asked(StopKind::Kill);
+        true
+    }
+
     /// Makes a dequeued message the next one again.
     pub(super) fn put_back(&mut self, message: &mut dyn AnyMessage, mut origin: Origin) {
         if origin.place == 0 {
