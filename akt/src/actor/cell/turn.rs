@@ -293,7 +293,7 @@ impl Turn {
         match phase {
             Phase::Running => {}
             Phase::New => self.begin(),
-            Phase::Started => self.greet(),
+            Phase::Started => self.run_started_hook(),
             // These hooks are steps, so they must not see the changes of an undecided transaction.
             #[cfg(feature = "persistence")]
             Phase::Renewing | Phase::Leaving
@@ -302,7 +302,7 @@ impl Turn {
                 return self.wait();
             }
             Phase::Renewing => self.give_up(),
-            Phase::Leaving => self.take_leave(),
+            Phase::Leaving => self.run_passivate_hook(),
             Phase::Restarting | Phase::Stopping => return self.wait_for_children(),
             #[cfg(feature = "persistence")]
             Phase::Ended if self.vtable().is_durable() && self.awaits_flush() => {
@@ -343,7 +343,7 @@ impl Turn {
             if A::Protocol::MANNERS && self.wants_thread {
                 return Some(self.want_thread());
             }
-            self.mind_time();
+            self.check_time_slice();
         }
     }
 
@@ -379,7 +379,7 @@ impl Turn {
     /// Forfeits the remaining budget if the time slice has expired, or if a woken task would
     /// otherwise wait behind a possibly slow message.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(super) fn mind_time(&mut self) {
+    pub(super) fn check_time_slice(&mut self) {
         if let Some(until) = self.until
             && (dispatch::woke_task() || cpu_now() >= until)
         {
@@ -461,7 +461,7 @@ impl Turn {
                 self.special(&mut *message, permit);
             }
         }
-        self.mind_time();
+        self.check_time_slice();
         if self.pending().is_some() {
             Attend::Phase
         } else if self.wants_thread {
@@ -653,7 +653,7 @@ impl Turn {
             #[cfg(not(feature = "persistence"))]
             Activity::Recovery => unreachable!("invariant: only durable actors recover"),
             Activity::StartHook => self.started(outcome),
-            Activity::StartedHook => self.greeted(outcome),
+            Activity::StartedHook => self.after_started_hook(outcome),
             Activity::StopHook => self.stopped(&outcome),
             Activity::RestartHook => self.given_up(&outcome),
             Activity::PassivateHook => self.left(&outcome),

@@ -23,6 +23,7 @@
 //! This assumes that clocks drift by at most 1 % ([`lease`]), and that there is one log ([`recovery`]).
 //! A node can also be paused between a check and its effect. So the recipient of a remote call
 //! rejects an epoch below the highest that it has seen, and the store fences a durable grain's write.
+//! A recipient in another datacenter does not check the epoch.
 
 mod founding;
 mod ids;

@@ -25,19 +25,24 @@
 //!   its claim.
 //! - **This node has owned the grain in every layout since the last settled one.** When that layout
 //!   settled, no other node had an activation. To start one since, another node would have needed a
-//!   claim from this one, in a layout in which this one is not the owner.
+//!   claim from this one, in a layout in which this one is not the owner. This does not apply in a
+//!   provisional view, which could lack a host.
 //!
-//! Two nodes cannot grant each other's claims on one grain in the same layout, because a layout
-//! names one owner and only the owner claims. Stateless workers are exempt: each host runs its own.
+//! Layouts are compared by digest, and equal digests imply equal owners. Two nodes cannot grant each
+//! other's claims on one grain in the same layout, because it names one owner and only the owner
+//! claims. Stateless workers are exempt: each host runs its own.
 //!
 //! # Limits
 //!
 //! The argument holds only between nodes that count each other as participants:
 //!
 //! - No claim is sent to a node that was declared down. If it was only paused, its [`Fence`] kills
-//!   its activations before their next message, but a handler that was running can finish.
+//!   its activations before their next message, but a handler that was running can finish. The same
+//!   holds for a node that has withdrawn, and for one that kills its grains and leaves because its
+//!   drain timed out.
 //! - Both sides of a partition activate grains. When they meet, one side discards its activations.
-//! - No claims are made while a node of version 0.1.0 is a member.
+//! - No claims are made while a node of version 0.1.0 is a member, or by a node that has left or
+//!   closed its grain service.
 //!
 //! In these cases, the store still lets only one activation of a durable grain commit (see
 //! `persistence::entity`). A [`strict`] grain relies on a lease instead of this argument.

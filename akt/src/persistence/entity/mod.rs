@@ -23,9 +23,12 @@
 //! The store does not know which node is the rightful owner: it fences all but the latest load. If a
 //! previous owner loads late, the new owner's write conflicts instead, and no commit is lost.
 //!
-//! Two cases raise the epoch after the load: the first write of an entity that had no row
-//! (`create_row`), and a lease holder that takes it back (`write_as_owner`). Both continue only if
-//! the sequence is unchanged, so neither overwrites a commit that it has not read.
+//! Three cases raise the epoch after the load, and none overwrites a commit that it has not read:
+//!
+//! - The first write of an entity that had no row (`create_row`), and a lease holder that takes the
+//!   epoch back (`write_as_owner`). Both continue only if the sequence is unchanged.
+//! - A transaction whose outcome is unknown (`find_outcome`). It continues only if the row holds its
+//!   own write, identified by a random ID, and nothing else has loaded or written it since.
 //!
 //! A step that writes nothing does not reach the store, so a stale activation can still serve reads.
 //! It checks the store when the node learns of a possible second owner ([`Status::Contested`]).

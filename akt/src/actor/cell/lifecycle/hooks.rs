@@ -46,7 +46,7 @@ impl Turn {
     }
 
     /// Runs the passivation hook.
-    pub(in crate::actor::cell) fn take_leave(&mut self) {
+    pub(in crate::actor::cell) fn run_passivate_hook(&mut self) {
         if let Some(outcome) = self.hook(Activity::PassivateHook) {
             self.left(&outcome);
         }

@@ -90,13 +90,13 @@ impl Turn {
     }
 
     /// Runs the `started` hook, once the actor is visible to lookups.
-    pub(super) fn greet(&mut self) {
+    pub(super) fn run_started_hook(&mut self) {
         if self.stop_is_due() {
             self.enter(Phase::Stopping);
             return;
         }
         if let Some(outcome) = self.hook(Activity::StartedHook) {
-            self.greeted(outcome);
+            self.after_started_hook(outcome);
         }
     }
 
@@ -206,7 +206,7 @@ impl Turn {
     }
 
     /// Handles the outcome of the `started` hook.
-    pub(super) fn greeted(&mut self, outcome: Outcome) {
+    pub(super) fn after_started_hook(&mut self, outcome: Outcome) {
         match outcome {
             Ok(()) => {
                 self.engine().phase = Phase::Running;
