@@ -20,7 +20,10 @@ pub(crate) mod call;
 pub(crate) mod cell;
 mod context;
 pub(crate) mod dead_letter;
-#[cfg_attr(not(feature = "persistence"), path = "without_persistence.rs")]
+#[cfg(feature = "persistence")]
+pub(crate) mod durable;
+#[cfg(not(feature = "persistence"))]
+#[path = "without_persistence.rs"]
 pub(crate) mod durable;
 mod error;
 mod error_chain;
