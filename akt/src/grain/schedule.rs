@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 use futures_util::future::{BoxFuture, try_join_all};
 
 use crate::actor::refs::address::Address;
-use crate::actor::remoting::loopback::Way;
+use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{Call, WireProtocol};
 use crate::base::catch_up::next_tick_millis;
 use crate::base::{limits, time};
@@ -222,7 +222,7 @@ impl ClusterSchedule {
         call: Call<'_, P, T, E>,
     ) -> Result<(), OperationError> {
         let (target, message) = call.into_parts();
-        let mut way = Way::new(Encoding::Named);
+        let mut loopback = Loopback::new(Encoding::Named);
         let service = &self.grains.service;
         let Some(Address::Grain { kind, key }) = target.address() else {
             return Err(invalid(
@@ -231,9 +231,9 @@ impl ClusterSchedule {
         };
         service
             .directory
-            .within(|| message.encode(&mut way))
+            .within(|| message.encode(&mut loopback))
             .map_err(|unsent| invalid(unsent.fault))?;
-        let call = way.into_call();
+        let call = loopback.into_call();
         let now = now(service);
         let job = Job {
             kind,

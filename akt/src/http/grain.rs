@@ -12,7 +12,7 @@ use super::operation::{
 };
 use super::problem::Problem;
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::remoting::loopback::Way;
+use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{AskFault, Outbound, PendingReply, Protocol, ReplySink, TypedRef, WireProtocol};
 use crate::base::time;
 use crate::grain::{Grain, GrainExt};
@@ -129,9 +129,9 @@ fn bad_input(method: &Method, fault: AskFault) -> Problem {
 /// The loopback transport passes a stream in the reply by reference, so it needs no remoting.
 fn reply_channel(read: ReadReply) -> (Option<Box<dyn ReplySink>>, oneshot::Receiver<Outcome>) {
     let (sender, outcome) = oneshot::channel();
-    let mut way = Way::new(Encoding::Named);
-    way.commit(Some(Box::new(Waiter { sender, read })));
-    (way.into_call().sink.take(), outcome)
+    let mut loopback = Loopback::new(Encoding::Named);
+    loopback.commit(Some(Box::new(Waiter { sender, read })));
+    (loopback.into_call().sink.take(), outcome)
 }
 
 struct Waiter {

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::format::{Envelope, check_name};
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::target::{Activations, OptionsSource};
-use crate::actor::remoting::loopback::Way;
+use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, Ask, AskError, Call, RefTarget, Remoting, Reply, SendFault,
     StopKind, TellError, TimedAsk, Unsent, Waiting, WireProtocol,
@@ -122,13 +122,13 @@ impl<P: WireProtocol> Keyed<P> {
         if let Some(fault) = fault {
             return Err(Unsent { fault, message });
         }
-        let mut way = Way::new(Encoding::Named);
+        let mut loopback = Loopback::new(Encoding::Named);
         let home = self.actor.home();
         match home.and_then(|home| ActorSystem::of_services(HomeServices::of(&home).as_any())) {
-            Some(system) => system.enter(|| message.encode(&mut way))?,
-            None => message.encode(&mut way)?,
+            Some(system) => system.enter(|| message.encode(&mut loopback))?,
+            None => message.encode(&mut loopback)?,
         }
-        let mut call = way.into_call();
+        let mut call = loopback.into_call();
         let envelope = Envelope::Keyed {
             method: call.method,
             key: self.key.clone(),

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::StoreError;
 use super::format::{self, rejected};
 use super::store::EntityId;
-use crate::actor::remoting::loopback::Way;
+use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{SendFault, WireProtocol};
 use crate::base::limits::DURABLE_RECORD_BYTES;
 use crate::wire::inspect::{Composite, Field};
@@ -125,16 +125,16 @@ impl StoredCall {
 
     pub(crate) fn of(message: impl WireProtocol) -> Result<Self, StoreError> {
         let method = message.method();
-        let mut way = Way::named(Purpose::Storage);
+        let mut loopback = Loopback::named(Purpose::Storage);
         message
-            .encode(&mut way)
+            .encode(&mut loopback)
             .map_err(|unsent| match unsent.fault {
                 SendFault::LocalOnly => rejected(format!(
                     "the handler `{method}` must be `pub` and not `local`"
                 )),
                 fault => rejected(fault),
             })?;
-        let call = way.into_call();
+        let call = loopback.into_call();
         if call.body.len() > DURABLE_RECORD_BYTES {
             return Err(rejected(format!(
                 "the call of `{method}` is too large ({} bytes, limit {DURABLE_RECORD_BYTES})",

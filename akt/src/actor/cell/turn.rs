@@ -83,7 +83,7 @@ pub(super) enum Exit {
 }
 
 /// The next step after the checks that precede a message.
-pub(super) enum Attend {
+pub(super) enum Next {
     /// The next message of the mailbox.
     Message,
     /// Repeat the checks.
@@ -321,10 +321,10 @@ impl Turn {
         let queue = unsafe { &(*cell).head.lane };
         loop {
             match self.before_message::<A>() {
-                Attend::Message => {}
-                Attend::Again => continue,
-                Attend::Phase => return None,
-                Attend::Exit(exit) => return Some(exit),
+                Next::Message => {}
+                Next::Again => continue,
+                Next::Phase => return None,
+                Next::Exit(exit) => return Some(exit),
             }
             // SAFETY: this turn owns the actor.
             let Some(message) = (unsafe { queue.pop() }) else {
@@ -349,7 +349,7 @@ impl Turn {
 
     /// Runs the checks that precede a message.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn before_message<A: Actor>(&mut self) -> Attend {
+    fn before_message<A: Actor>(&mut self) -> Next {
         // The process may have been paused during the previous message.
         if <A::Remoting as Remoting>::REMOTE && self.budget != self.whole {
             self.kill_if_superseded();
@@ -357,23 +357,23 @@ impl Turn {
         #[cfg(feature = "persistence")]
         if const { A::DURABILITY.is_some() } && self.engine().phase == Phase::Running {
             match self.check_gate() {
-                Attend::Message => {}
+                Next::Message => {}
                 other => return other,
             }
         }
         // SAFETY: no future is parked here, and no handler runs: nothing else borrows the context.
         let asked = unsafe { &mut (*self.body()).ctx }.take_request();
         if asked || self.engine().attention {
-            match self.attend() {
-                Attend::Message => {}
+            match self.check_signals() {
+                Next::Message => {}
                 other => return other,
             }
         }
         if self.budget == 0 {
             self.give_back();
-            return Attend::Exit(self.spent());
+            return Next::Exit(self.spent());
         }
-        Attend::Message
+        Next::Message
     }
 
     /// Forfeits the remaining budget if the time slice has expired, or if a woken task would
@@ -389,40 +389,40 @@ impl Turn {
 
     /// Handles failures, stops, suspension and other work that precedes the next message.
     #[inline(never)]
-    fn attend(&mut self) -> Attend {
+    fn check_signals(&mut self) -> Next {
         if let Some(failure) = self.take_failure() {
             self.failed(failure);
             if self.vtable().is_durable() {
                 // Even a resumed actor must reload its state before the next message.
                 self.engine().attention = true;
-                return Attend::Phase;
+                return Next::Phase;
             }
         }
         if self.engine().phase != Phase::Running {
-            return Attend::Phase;
+            return Next::Phase;
         }
         if self.stop_is_due() {
             self.enter(Phase::Stopping);
-            return Attend::Phase;
+            return Next::Phase;
         }
         if self.take_restart() {
             self.restart_after(Duration::ZERO);
-            return Attend::Phase;
+            return Next::Phase;
         }
         if self.engine().held {
             return match self.wait() {
-                Some(exit) => Attend::Exit(exit),
-                None => Attend::Phase,
+                Some(exit) => Next::Exit(exit),
+                None => Next::Phase,
             };
         }
         if self.vtable().has_state_change
-            && let Some(attend) = self.tell_state()
+            && let Some(next) = self.tell_state()
         {
-            return attend;
+            return next;
         }
         if self.is_urgent() {
             self.engine().attention = true;
-            return self.attend_work();
+            return self.run_pending_work();
         }
         if self.drains_past() {
             self.engine().attention = true;
@@ -430,24 +430,24 @@ impl Turn {
         }
         let engine = self.engine();
         engine.attention = engine.stop.is_some() || engine.side;
-        Attend::Message
+        Next::Message
     }
 
     /// Runs one item of pending work ahead of the mailbox.
-    fn attend_work(&mut self) -> Attend {
+    fn run_pending_work(&mut self) -> Next {
         if self.budget == 0 {
             self.give_back();
-            return Attend::Exit(Exit::Again);
+            return Next::Exit(Exit::Again);
         }
         self.budget -= 1;
         if self.hand_answer() {
-            return Attend::Again;
+            return Next::Again;
         }
         if !self.vtable().has_options && self.is_exclusive() {
             return self.wait_for_answer();
         }
         if self.go_on() {
-            return Attend::Again;
+            return Next::Again;
         }
         let kept = self.work_if_any().and_then(|work| work.next_inside());
         if let Some(kept) = kept.or_else(|| self.next_later()) {
@@ -463,19 +463,19 @@ impl Turn {
         }
         self.check_time_slice();
         if self.pending().is_some() {
-            Attend::Phase
+            Next::Phase
         } else if self.wants_thread {
-            Attend::Exit(self.want_thread())
+            Next::Exit(self.want_thread())
         } else {
-            Attend::Again
+            Next::Again
         }
     }
 
     /// Waits for the reply to an exclusive request, or for a message that may bypass it.
-    fn wait_for_answer(&mut self) -> Attend {
+    fn wait_for_answer(&mut self) -> Next {
         match self.wait() {
-            Some(exit) => Attend::Exit(exit),
-            None => Attend::Phase,
+            Some(exit) => Next::Exit(exit),
+            None => Next::Phase,
         }
     }
 

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use crate::actor::macro_support::debug_probe::shown;
 use crate::actor::protocol::facet::remote_protocols;
 use crate::actor::remoting::codec::{MethodInfo, WireProtocol};
-use crate::actor::remoting::loopback::Way;
+use crate::actor::remoting::loopback::Loopback;
 use crate::actor::remoting::transport::InboundCall;
 use crate::wire::{CodedOrder, Encoding, MethodId, Purpose};
 
@@ -15,7 +15,7 @@ pub(crate) struct MethodTable {
     /// The actor's own methods, and then those of its remote protocols.
     methods: fn() -> Vec<MethodInfo>,
     /// Decodes a call with the current types and encodes it again. Returns `false` on failure.
-    reencode: fn(InboundCall, &mut Way) -> bool,
+    reencode: fn(InboundCall, &mut Loopback) -> bool,
     show: fn(InboundCall) -> Option<String>,
 }
 
@@ -47,7 +47,9 @@ impl MethodTable {
     pub(crate) const fn of<P: WireProtocol>() -> Self {
         Self {
             methods: all_methods::<P>,
-            reencode: |call, way| P::decode(call).is_ok_and(|message| message.encode(way).is_ok()),
+            reencode: |call, loopback| {
+                P::decode(call).is_ok_and(|message| message.encode(loopback).is_ok())
+            },
             show: |call| Some(shown(&P::decode(call).ok()?).to_string()),
         }
     }
@@ -84,10 +86,12 @@ impl MethodTable {
     /// Decodes arguments with the handler's current types, and encodes them for comparison. This
     /// runs the user's codecs and conversions.
     pub(crate) fn canonical(&self, method: MethodId, body: &Bytes) -> Option<Canonical> {
-        let way = self.compared(method, body, CodedOrder::Ignored)?;
-        let ordered = way.has_coded_order().then(|| self.ordered(method, body));
+        let loopback = self.compared(method, body, CodedOrder::Ignored)?;
+        let ordered = loopback
+            .has_coded_order()
+            .then(|| self.ordered(method, body));
         Some(Canonical {
-            unordered: way.into_call().body.clone(),
+            unordered: loopback.into_call().body.clone(),
             ordered: ordered.flatten(),
         })
     }
@@ -102,13 +106,13 @@ impl MethodTable {
     }
 
     fn ordered(&self, method: MethodId, body: &Bytes) -> Option<Bytes> {
-        let way = self.compared(method, body, CodedOrder::Kept)?;
-        Some(way.into_call().body.clone())
+        let loopback = self.compared(method, body, CodedOrder::Kept)?;
+        Some(loopback.into_call().body.clone())
     }
 
-    fn compared(&self, method: MethodId, body: &Bytes, order: CodedOrder) -> Option<Way> {
-        let mut way = Way::named(Purpose::Comparison(order));
-        (self.reencode)(named_call(method, body), &mut way).then_some(way)
+    fn compared(&self, method: MethodId, body: &Bytes, order: CodedOrder) -> Option<Loopback> {
+        let mut loopback = Loopback::named(Purpose::Comparison(order));
+        (self.reencode)(named_call(method, body), &mut loopback).then_some(loopback)
     }
 }
 
@@ -125,7 +129,7 @@ impl Handler {
 }
 
 fn named_call(method: MethodId, body: &Bytes) -> InboundCall {
-    let mut call = Way::new(Encoding::Named).into_call();
+    let mut call = Loopback::new(Encoding::Named).into_call();
     call.method = method;
     call.body = body.clone();
     call

@@ -95,15 +95,15 @@ fn round_trip_typed<P: WireProtocol>(message: P) -> RoundTripResult<P> {
         None => message,
     };
     let method = message.method();
-    let mut way = Way::new(Encoding::Archived);
-    if let Err(Unsent { fault, message }) = message.encode(&mut way) {
+    let mut loopback = Loopback::new(Encoding::Archived);
+    if let Err(Unsent { fault, message }) = message.encode(&mut loopback) {
         let message = around(message);
         return match fault {
             SendFault::LocalOnly => RoundTripResult::Here(message),
             fault => RoundTripResult::NotSent(Unsent { fault, message }),
         };
     }
-    match P::decode(way.into_call()) {
+    match P::decode(loopback.into_call()) {
         Ok(message) => RoundTripResult::Here(around(message)),
         Err(rejected) => {
             rejected.reject();
@@ -113,7 +113,7 @@ fn round_trip_typed<P: WireProtocol>(message: P) -> RoundTripResult<P> {
 }
 
 /// The loopback transport.
-pub(crate) struct Way {
+pub(crate) struct Loopback {
     form: Encoding,
     method: MethodId,
     fingerprint: u32,
@@ -121,7 +121,7 @@ pub(crate) struct Way {
     sink: Option<Box<dyn ReplySink>>,
 }
 
-impl Way {
+impl Loopback {
     pub(crate) fn new(form: Encoding) -> Self {
         Self {
             form,
@@ -164,7 +164,7 @@ impl Way {
     }
 }
 
-impl Outbound for Way {
+impl Outbound for Loopback {
     fn body(
         &mut self,
         method: &Method,

@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use super::routing::Location;
 use super::{Directory, root};
 use crate::actor::refs::address::Address;
-use crate::actor::remoting::loopback::Way;
+use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, AskFault, InboundCall, MessageContext, RefTarget, RemoteFacet,
     ReplySink, SendFault, StopKind, StopReason, Terminated, Unsent, Waiting, WireProtocol,
@@ -43,7 +43,7 @@ pub(in crate::grain) async fn raw_ask(
     body: Bytes,
     send: impl FnOnce(InboundCall),
 ) -> Result<(), AskFault> {
-    let mut call = Way::new(Encoding::Named).into_call();
+    let mut call = Loopback::new(Encoding::Named).into_call();
     let (sender, outcome) = oneshot::channel();
     call.method = method;
     call.body = body;
@@ -157,9 +157,9 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
                 message,
             }),
             None => {
-                let mut way = Way::new(Encoding::Named);
-                directory.within(|| message.encode(&mut way))?;
-                self.send_serialized(way.into_call());
+                let mut loopback = Loopback::new(Encoding::Named);
+                directory.within(|| message.encode(&mut loopback))?;
+                self.send_serialized(loopback.into_call());
                 Ok(())
             }
         }

@@ -12,7 +12,7 @@ use super::proto::{GrainCall, Identity, Outcome, Response, Role};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
-use crate::actor::remoting::loopback::Way;
+use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{ActorPath, ActorRef, AskFault, InboundCall, SendFault, WireProtocol};
 use crate::base::limits::TRANSACTION_CALLS;
 use crate::persistence::format::{Envelope, TransactionCall};
@@ -115,10 +115,10 @@ impl CallList {
             return Err(unsupported("is in another datacenter"));
         }
         let handler = message.method();
-        let mut way = Way::new(Encoding::Named);
-        let encoded = message.encode(&mut way);
+        let mut loopback = Loopback::new(Encoding::Named);
+        let encoded = message.encode(&mut loopback);
         encoded.map_err(|unsent| Refusal::NotSent(index, unsent.fault))?;
-        let call = way.into_call();
+        let call = loopback.into_call();
         Ok(ListedCall {
             index,
             target: Box::new(target.clone()),

@@ -10,12 +10,12 @@ pub(crate) enum MethodMap {
     /// All methods use their local IDs and the same encoding.
     All(Encoding),
     /// Methods use their local IDs and rkyv, except for those listed.
-    Except(Arc<[Way]>),
+    Except(Arc<[Mapping]>),
 }
 
 /// The mapping for a method that differs between the nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Way {
+pub(crate) struct Mapping {
     pub(crate) ours: MethodId,
     /// The peer's ID for the method.
     pub(crate) theirs: MethodId,
@@ -33,8 +33,10 @@ impl MethodMap {
             Self::All(form) => (method, *form),
             Self::Except(method_map) => method_map
                 .iter()
-                .find(|way| way.ours == method)
-                .map_or((method, Encoding::Archived), |way| (way.theirs, way.form)),
+                .find(|mapping| mapping.ours == method)
+                .map_or((method, Encoding::Archived), |mapping| {
+                    (mapping.theirs, mapping.form)
+                }),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::actor::protocol::facet::ProtocolInfo;
 use crate::actor::{AnyRef, MethodInfo, WireProtocol};
 use crate::remote::LookupError;
-use crate::remote::compat::method_map::{MethodMap, Way};
+use crate::remote::compat::method_map::{Mapping, MethodMap};
 use crate::remote::compat::registry::fingerprint_of;
 use crate::remote::core::Core;
 use crate::remote::peer::Peer;
@@ -88,9 +88,10 @@ impl Core {
         let mut method_map = Vec::new();
         let mut missing = Vec::new();
         for method in &methods {
-            match way(method, found) {
-                Some(way) if way.theirs == way.ours && way.form == Encoding::Archived => {}
-                Some(way) => method_map.push(way),
+            match mapping(method, found) {
+                Some(mapping)
+                    if mapping.theirs == mapping.ours && mapping.form == Encoding::Archived => {}
+                Some(mapping) => method_map.push(mapping),
                 None => missing.push(method.name),
             }
         }
@@ -137,7 +138,7 @@ impl Core {
 }
 
 /// Finds the peer's method by its current name or a former one.
-fn way(method: &MethodInfo, found: &Found) -> Option<Way> {
+fn mapping(method: &MethodInfo, found: &Found) -> Option<Mapping> {
     let names = iter::once(&method.id).chain(method.aliases);
     let known = names.filter_map(|id| {
         let there = found.methods.iter().find(|(there, _)| *there == id.0)?;
@@ -146,7 +147,7 @@ fn way(method: &MethodInfo, found: &Found) -> Option<Way> {
         } else {
             Encoding::Named
         };
-        Some(Way {
+        Some(Mapping {
             ours: method.id,
             theirs: *id,
             form,

@@ -16,7 +16,7 @@ use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::OptionsSource;
-use crate::actor::remoting::loopback::Way;
+use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, InboundCall, MessageContext, RefTarget, SendFault, StopKind, Unsent,
     WhenFull, WireProtocol,
@@ -99,9 +99,9 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         let mut call = match message.into_inbound() {
             Ok(call) => *call,
             Err(message) => {
-                let mut way = Way::new(Encoding::Named);
-                within(&self.node, || message.encode(&mut way))?;
-                way.into_call()
+                let mut loopback = Loopback::new(Encoding::Named);
+                within(&self.node, || message.encode(&mut loopback))?;
+                loopback.into_call()
             }
         };
         if let Some(context) = MessageContext::current() {
@@ -201,7 +201,7 @@ pub(crate) const NAMED: KindId = KindId::of("akt.cluster.name");
 pub(in crate::remote) const STOP: MethodId = MethodId::of("akt.remote.stop");
 
 pub(crate) fn stop_call(how: StopKind) -> InboundCall {
-    let mut call = Way::new(Encoding::Named).into_call();
+    let mut call = Loopback::new(Encoding::Named).into_call();
     call.method = STOP;
     call.fingerprint = how.code();
     call

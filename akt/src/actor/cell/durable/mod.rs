@@ -14,7 +14,7 @@ use super::future::Outcome;
 use super::message::AnyMessage;
 use super::observation::Running;
 use super::pending::deferred::Origin;
-use super::turn::{Attend, Turn};
+use super::turn::{Next, Turn};
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, Ticket};
@@ -65,18 +65,18 @@ impl<A> Ctx<A> {
     /// Returns what to stash for `message`. A reminder or durable send is deleted when its step
     /// ends, so a message that continues it must be stored too.
     pub(crate) fn store_stashed<P: crate::actor::WireProtocol + Send>(&mut self, message: P) -> P {
-        use crate::actor::remoting::loopback::Way;
+        use crate::actor::remoting::loopback::Loopback;
 
         let Some(gate) = self.gate().filter(|gate| gate.handles_stored_call()) else {
             return message;
         };
-        let mut way = Way::named(crate::wire::Purpose::Storage);
-        if let Err(unsent) = message.encode(&mut way) {
+        let mut loopback = Loopback::named(crate::wire::Purpose::Storage);
+        if let Err(unsent) = message.encode(&mut loopback) {
             gate.note_unstored_stash();
             return unsent.message;
         }
         let mut slot = None::<P>;
-        slot.set_inbound(Box::new(gate.stash(way.into_call())));
+        slot.set_inbound(Box::new(gate.stash(loopback.into_call())));
         super::message::take(&mut slot)
     }
 }
@@ -472,7 +472,7 @@ impl Turn {
     }
 
     /// Checks that the state is valid and the store is keeping up, before the next message.
-    pub(super) fn check_gate(&mut self) -> Attend {
+    pub(super) fn check_gate(&mut self) -> Next {
         // Supervision decides first, and a kill does not wait for the store.
         if self.engine().held || self.has_failure() || self.engine().stop == Some(StopKind::Kill) {
             if let Some(session) = self.session() {
@@ -480,31 +480,31 @@ impl Turn {
                 // The next message has waited for this actor, not for the node.
                 session.was_idle = false;
             }
-            return Attend::Message;
+            return Next::Message;
         }
         let is_stopping = self.engine().stop.is_some();
         let Some(session) = self.session() else {
-            return Attend::Message;
+            return Next::Message;
         };
         if session.outage.is_some() {
             if !self.is_due() {
-                return Attend::Message;
+                return Next::Message;
             }
             self.enter(Phase::New);
-            return Attend::Phase;
+            return Next::Phase;
         }
         match session.gate.status() {
             Status::Ready => {
                 self.park_session();
-                return Attend::Message;
+                return Next::Message;
             }
             // A handoff waits for a grain that is stopping.
             Status::Queued if is_stopping => {
                 session.gate.leave_queue();
-                return Attend::Message;
+                return Next::Message;
             }
             Status::Busy | Status::InTransaction | Status::Queued => {
-                return self.wait().map_or(Attend::Phase, Attend::Exit);
+                return self.wait().map_or(Next::Phase, Next::Exit);
             }
             Status::Contested => Arc::clone(&session.gate).verify(),
             Status::RolledBack => self.restart_after(Duration::ZERO),
@@ -518,7 +518,7 @@ impl Turn {
                 None => self.restart_after(STORE_RETRY),
             },
         }
-        Attend::Phase
+        Next::Phase
     }
 
     /// Returns `true` if the state contains changes that may never be committed.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::actor::cell::future::Outcome;
 use crate::actor::cell::log;
-use crate::actor::cell::turn::{Attend, Turn};
+use crate::actor::cell::turn::{Next, Turn};
 use crate::actor::cell::{Activity, Phase, Start};
 use crate::base::time;
 use crate::supervision::Failure;
@@ -64,7 +64,7 @@ impl Turn {
     }
 
     /// Runs the state-change hook if the last message changed the behavior state.
-    pub(in crate::actor::cell) fn tell_state(&mut self) -> Option<Attend> {
+    pub(in crate::actor::cell) fn tell_state(&mut self) -> Option<Next> {
         let before = self.work_if_any()?.left.take()?;
         let now = self.engine().state;
         if before == now {
@@ -74,9 +74,9 @@ impl Turn {
         Some(match outcome {
             Some(outcome) => {
                 self.state_told(outcome);
-                Attend::Again
+                Next::Again
             }
-            None => Attend::Phase,
+            None => Next::Phase,
         })
     }
 

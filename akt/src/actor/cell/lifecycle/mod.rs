@@ -40,7 +40,7 @@ use crate::actor::cell::future::{HookSlot, Outcome};
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::services::TimerEvent;
-use crate::actor::cell::turn::{Attend, Exit, Turn};
+use crate::actor::cell::turn::{Exit, Next, Turn};
 use crate::actor::cell::waker::waker;
 #[cfg(feature = "persistence")]
 use crate::actor::durable::Access;
@@ -376,24 +376,24 @@ impl Turn {
 
     /// Waits for a draining actor's outstanding replies. Of the later messages, only `reentrant`
     /// ones are handled, because the replies may depend on them.
-    pub(super) fn wait_to_drain(&mut self) -> Attend {
+    pub(super) fn wait_to_drain(&mut self) -> Next {
         if !self.vtable().has_options {
             return match self.wait() {
-                Some(exit) => Attend::Exit(exit),
-                None => Attend::Phase,
+                Some(exit) => Next::Exit(exit),
+                None => Next::Phase,
             };
         }
         if self.budget == 0 {
             self.give_back();
-            return Attend::Exit(Exit::Again);
+            return Next::Exit(Exit::Again);
         }
         // SAFETY: this turn owns the actor.
         let queue = unsafe { Base::queue(self.base_ptr()) };
         // SAFETY: as above.
         let Some(mut message) = (unsafe { queue.pop() }) else {
             return match self.empty(queue) {
-                Some(exit) => Attend::Exit(exit),
-                None => Attend::Again,
+                Some(exit) => Next::Exit(exit),
+                None => Next::Again,
             };
         };
         self.budget -= 1;
@@ -408,9 +408,9 @@ impl Turn {
             self.publish_waiting();
         }
         if self.pending().is_some() {
-            Attend::Phase
+            Next::Phase
         } else {
-            Attend::Again
+            Next::Again
         }
     }
 
