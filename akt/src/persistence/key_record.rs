@@ -54,7 +54,7 @@ impl KeyRecord {
     pub(super) fn encode(&self) -> Bytes {
         let time = format::note(&self.time);
         let arguments = format::note(&self.arguments.as_ref().map(Digest::to_bytes));
-        let retention = format::note(&self.retention.map(|kept| (kept.window, kept.ttl)));
+        let retention = format::note(&self.retention.map(Retention::to_stored));
         let codecs = self.arguments.as_ref().and_then(Digest::coded_to_bytes);
         let codecs = codecs.map(|bytes| format::note(&bytes));
         let mut notes = vec![
@@ -95,7 +95,7 @@ impl KeyRecord {
         let codecs: Option<Bytes> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, CODECS));
-        let retention: Option<(u64, u64)> = noted
+        let retention: Option<StoredRetention> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, RETENTION));
         let has_reply = noted.is_none_or(|noted| noted.variant != Some(NO_REPLY_VARIANT));
@@ -103,7 +103,7 @@ impl KeyRecord {
             number,
             time,
             arguments: arguments.and_then(|bytes| Digest::from_bytes(&bytes, codecs.as_deref())),
-            retention: retention.map(|(window, ttl)| Retention { window, ttl }),
+            retention: retention.map(Retention::from_stored),
             reply: reply.filter(|_| has_reply),
         })
     }
@@ -118,7 +118,18 @@ pub(super) struct Retention {
     pub(super) ttl: u64,
 }
 
+/// A [`Retention`] as it is stored: the window, then the age.
+type StoredRetention = (u64, u64);
+
 impl Retention {
+    fn to_stored(self) -> StoredRetention {
+        (self.window, self.ttl)
+    }
+
+    fn from_stored((window, ttl): StoredRetention) -> Self {
+        Self { window, ttl }
+    }
+
     pub(super) fn of(options: &DurableOptions) -> Self {
         let default = (!options.has_idempotency_window).then_some(IDEMPOTENCY_TTL);
         Self {

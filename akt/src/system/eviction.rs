@@ -202,15 +202,22 @@ impl Ledger {
         self.marks.retain(|_, mark| mark.seen == sweep);
     }
 
-    /// Returns an actor's sort key. The lowest is evicted first.
-    fn rank(&self, order: Order, uid: u64) -> (u64, u64) {
-        let rank = self.marks.get(&uid).map_or(0, |mark| match order {
+    fn rank(&self, order: Order, uid: u64) -> Rank {
+        let score = self.marks.get(&uid).map_or(0, |mark| match order {
             Order::LeastRecent => mark.used,
             Order::MostRecent => u64::MAX - mark.used,
             Order::LeastFrequent => mark.frequency,
         });
-        (rank, uid)
+        Rank { score, uid }
     }
+}
+
+/// An actor's sort key. The lowest is evicted first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    score: u64,
+    /// Breaks ties.
+    uid: u64,
 }
 
 /// Runs the eviction sweeps of one system.
@@ -244,8 +251,7 @@ impl Sweeper {
     }
 
     async fn sweep(mut self) {
-        // Eviction candidates and their ranks.
-        let mut free: Vec<((u64, u64), AnyRef)> = Vec::new();
+        let mut candidates: Vec<(Rank, AnyRef)> = Vec::new();
         let mut actors = 0;
         self.ledger.begin();
         let mut walker = Walker::new(Walk::ALL);
@@ -265,25 +271,25 @@ impl Sweeper {
                 let uid = actor.uid();
                 self.ledger.note(uid, actor.processed());
                 if actor.child_count() == 0 && !actor.is_suspended() {
-                    free.push((self.ledger.rank(self.eviction.order, uid), actor));
+                    candidates.push((self.ledger.rank(self.eviction.order, uid), actor));
                 }
             }
             drop(core);
             task::yield_now().await;
         }
         self.ledger.end();
-        let excess = self.eviction.excess(actors).min(free.len());
-        if excess > 0 && excess < free.len() {
-            free.select_nth_unstable_by_key(excess, |(rank, _)| *rank);
+        let excess = self.eviction.excess(actors).min(candidates.len());
+        if excess > 0 && excess < candidates.len() {
+            candidates.select_nth_unstable_by_key(excess, |(rank, _)| *rank);
         }
-        for (number, (_, actor)) in free.iter().take(excess).enumerate() {
+        for (number, (_, actor)) in candidates.iter().take(excess).enumerate() {
             if number % SLICE == SLICE - 1 {
                 task::yield_now().await;
             }
             actor.evict();
         }
         // This may drop the last reference to an actor.
-        drop(free);
+        drop(candidates);
         if let Some(core) = self.core.upgrade() {
             self.arm(&core);
         }

@@ -13,7 +13,7 @@ use super::leader::{Answer, Query};
 use super::shards::Shards;
 use super::state::{Command, Op, Outcome, Rejection};
 use super::{Control, LeaseLength, LogId, NoQuorum};
-use crate::actor::grant::{Epoch, Grant, Lease};
+use crate::actor::grant::{Epoch, Grant, Lease, Stamp};
 use crate::actor::meter::Measure;
 use crate::base::{limits, time};
 
@@ -211,7 +211,7 @@ impl Session {
 
     pub(crate) fn grant(&self, scope: u64, epoch: Epoch) -> Arc<Grant> {
         if let Some(remote) = &self.control.remote {
-            remote.observe_epoch(scope, epoch.0);
+            remote.observe_epoch(Stamp { scope, epoch });
         }
         Arc::new(Grant {
             lease: Arc::clone(&self.lease),

@@ -9,6 +9,8 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+#[cfg(feature = "cluster")]
+use crate::actor::grant::Stamp;
 use crate::base::time;
 use crate::remote::Remote;
 
@@ -32,23 +34,44 @@ impl From<Epoch> for (u64, u64) {
     }
 }
 
+#[cfg(feature = "cluster")]
+impl From<Stamp> for Epoch {
+    fn from(stamp: Stamp) -> Self {
+        Self {
+            scope: stamp.scope,
+            epoch: stamp.epoch.0,
+        }
+    }
+}
+
 /// Far longer than a connection survives a paused sender.
 const MEMORY: Duration = Duration::from_secs(600);
 
+/// The highest epoch of each scope.
 #[derive(Default)]
-pub(in crate::remote) struct Epochs(DashMap<u64, (u64, Instant)>);
+pub(in crate::remote) struct Epochs(DashMap<u64, Seen>);
+
+/// Ordered by epoch first, so the maximum keeps the last time at which the highest one was seen.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Seen {
+    epoch: u64,
+    at: Instant,
+}
 
 impl Epochs {
     /// Returns `false` if a higher epoch has been seen.
     pub(super) fn observe(&self, Epoch { scope, epoch }: Epoch) -> bool {
-        let seen = (epoch, time::now());
+        let seen = Seen {
+            epoch,
+            at: time::now(),
+        };
         let mut highest = self.0.entry(scope).or_insert(seen);
         *highest = seen.max(*highest);
-        highest.0 == epoch
+        highest.epoch == epoch
     }
 
     pub(in crate::remote) fn expire(&self) {
-        self.0.retain(|_, (_, seen)| seen.elapsed() < MEMORY);
+        self.0.retain(|_, seen| seen.at.elapsed() < MEMORY);
     }
 }
 
@@ -56,19 +79,16 @@ impl Epochs {
 pub(super) fn current() -> Option<Epoch> {
     #[cfg(feature = "cluster")]
     if let Some(grant) = crate::actor::grant::current() {
-        let stamp = grant.stamp();
-        return Some(Epoch {
-            scope: stamp.scope,
-            epoch: stamp.epoch.0,
-        });
+        return Some(grant.stamp().into());
     }
     None
 }
 
 impl Remote {
     /// Records an epoch that this node has been granted.
-    pub(crate) fn observe_epoch(&self, scope: u64, epoch: u64) {
-        self.core.epochs.observe(Epoch { scope, epoch });
+    #[cfg(feature = "cluster")]
+    pub(crate) fn observe_epoch(&self, stamp: Stamp) {
+        self.core.epochs.observe(stamp.into());
     }
 
     /// Waits until the connected peers in this datacenter have received everything queued so far.

@@ -8,19 +8,32 @@ const RANGES_MAX: usize = 64;
 
 /// A set of numbers, as inclusive ranges in ascending order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Ranges(Vec<(u64, u64)>);
+pub(crate) struct Ranges(Vec<Span>);
+
+/// The numbers from `first` to `last`, inclusive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Span {
+    first: u64,
+    last: u64,
+}
+
+impl Span {
+    fn new(first: u64, last: u64) -> Self {
+        Self { first, last }
+    }
+}
 
 impl Ranges {
     /// The first [`RANGES_MAX`] ranges of ascending numbers.
     pub(crate) fn ascending(numbers: impl IntoIterator<Item = u64>) -> Self {
-        let mut ranges: Vec<(u64, u64)> = Vec::new();
+        let mut ranges: Vec<Span> = Vec::new();
         for number in numbers {
-            if let Some((_, last)) = ranges.last_mut()
+            if let Some(Span { last, .. }) = ranges.last_mut()
                 && last.checked_add(1) == Some(number)
             {
                 *last = number;
             } else if ranges.len() < RANGES_MAX {
-                ranges.push((number, number));
+                ranges.push(Span::new(number, number));
             } else {
                 break;
             }
@@ -30,36 +43,37 @@ impl Ranges {
 
     /// The greatest number.
     pub(crate) fn last(&self) -> Option<u64> {
-        self.0.last().map(|&(_, last)| last)
+        self.0.last().map(|span| span.last)
     }
 
     /// The numbers from `low` to `high`, without walking over what lies outside.
     pub(crate) fn within(&self, low: u64, high: u64) -> impl Iterator<Item = u64> {
         let parts = self.0.iter();
-        parts.flat_map(move |&(first, last)| first.max(low)..=last.min(high))
+        parts.flat_map(move |span| span.first.max(low)..=span.last.min(high))
     }
 
     /// The numbers that are not in `known`.
     pub(crate) fn beyond(&self, known: &Self) -> Self {
         let mut known = known.0.iter().peekable();
         let mut new = Vec::new();
-        for &(first, last) in &self.0 {
+        for &Span { first, last } in &self.0 {
             let mut from = Some(first);
-            while let (Some(start), Some(&&(low, high))) = (from, known.peek())
-                && low <= last
+            while let Some(start) = from
+                && let Some(skipped) = known.peek()
+                && skipped.first <= last
             {
-                if low > start {
-                    new.push((start, low - 1));
+                if skipped.first > start {
+                    new.push(Span::new(start, skipped.first - 1));
                 }
-                from = high.checked_add(1).map(|behind| behind.max(start));
-                if high > last {
+                from = skipped.last.checked_add(1).map(|behind| behind.max(start));
+                if skipped.last > last {
                     // This known range may also overlap the next range.
                     break;
                 }
                 known.next();
             }
             if let Some(start) = from.filter(|start| *start <= last) {
-                new.push((start, last));
+                new.push(Span::new(start, last));
             }
         }
         Self(new)
@@ -73,19 +87,20 @@ pub(super) struct RangeSet(BTreeMap<u64, u64>);
 impl RangeSet {
     pub(super) fn insert(&mut self, number: u64) {
         let before = self.holder(number);
-        if before.is_some_and(|(_, last)| last >= number) {
+        if before.is_some_and(|span| span.last >= number) {
             return;
         }
         let after = number.checked_add(1).and_then(|next| self.0.remove(&next));
         let first = match before {
-            Some((first, last)) if last.checked_add(1) == Some(number) => first,
+            Some(span) if span.last.checked_add(1) == Some(number) => span.first,
             _ => number,
         };
         self.0.insert(first, after.unwrap_or(number));
     }
 
     pub(super) fn remove(&mut self, number: u64) {
-        let Some((first, last)) = self.holder(number).filter(|&(_, last)| last >= number) else {
+        let Some(Span { first, last }) = self.holder(number).filter(|span| span.last >= number)
+        else {
             return;
         };
         self.0.remove(&first);
@@ -100,13 +115,19 @@ impl RangeSet {
     /// The first [`RANGES_MAX`] ranges.
     pub(super) fn ranges(&self) -> Ranges {
         let ranges = self.0.iter().take(RANGES_MAX);
-        Ranges(ranges.map(|(&first, &last)| (first, last)).collect())
+        Ranges(
+            ranges
+                .map(|(&first, &last)| Span::new(first, last))
+                .collect(),
+        )
     }
 
     /// The last range that begins at or before a number.
-    fn holder(&self, number: u64) -> Option<(u64, u64)> {
+    fn holder(&self, number: u64) -> Option<Span> {
         let mut before = self.0.range(..=number);
-        before.next_back().map(|(&first, &last)| (first, last))
+        before
+            .next_back()
+            .map(|(&first, &last)| Span::new(first, last))
     }
 }
 
@@ -114,7 +135,7 @@ impl RangeSet {
 mod tests {
     use std::collections::BTreeSet;
 
-    use super::{RangeSet, Ranges};
+    use super::{RangeSet, Ranges, Span};
     use crate::base::rng::Rng;
 
     fn numbers(rng: &mut Rng) -> BTreeSet<u64> {
@@ -133,11 +154,11 @@ mod tests {
             let expected = ranges(&new.difference(&old).copied().collect());
             assert_eq!(ranges(&new).beyond(&ranges(&old)), expected);
         }
-        let all = Ranges(vec![(0, u64::MAX)]);
+        let all = Ranges(vec![Span::new(0, u64::MAX)]);
         assert_eq!(all.beyond(&all), Ranges::default());
         assert_eq!(
-            all.beyond(&Ranges(vec![(5, 6)])),
-            Ranges(vec![(0, 4), (7, u64::MAX)])
+            all.beyond(&Ranges(vec![Span::new(5, 6)])),
+            Ranges(vec![Span::new(0, 4), Span::new(7, u64::MAX)])
         );
     }
 
