@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use akt::actor::SendFault;
 use akt::pattern::router::Router;
 use akt::prelude::*;
-use akt_tests::support::{in_virtual_time, soon};
+use akt_tests::support::{Warnings, in_virtual_time, soon};
 
 use super::{Shop, Worker, events, hold_all, next, pool, routed};
 
@@ -120,12 +120,14 @@ fn same_key_keeps_order_and_waits_for_routee() {
 #[test]
 fn messages_without_key_use_round_robin() {
     in_virtual_time(|system| async move {
+        let logs = Warnings::capture();
         let shop = Shop::default();
         let builder = pool(&system, 3).consistent_hash();
         let workers = builder.spawn_with(shop.factory()).await.unwrap();
         for me in [0, 1, 2, 0, 1, 2] {
             assert_eq!(workers.count().await.unwrap(), me);
         }
+        assert_eq!(logs.take().matches("without a key").count(), 1);
     });
 }
 

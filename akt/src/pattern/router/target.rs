@@ -5,8 +5,8 @@ use std::any::Any;
 use std::cell::Cell;
 use std::fmt;
 use std::num::NonZeroU64;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Once};
 
 use smallvec::SmallVec;
 use tokio::sync::{Semaphore, watch};
@@ -46,6 +46,7 @@ pub(super) struct Core<P> {
     is_pool: bool,
     /// How many routees without a name have been added.
     unnamed: AtomicU64,
+    missing_key_warning: Once,
 }
 
 impl<P: Protocol> Core<P> {
@@ -70,6 +71,7 @@ impl<P: Protocol> Core<P> {
             ended: watch::Sender::new(false),
             is_pool,
             unnamed: AtomicU64::new(0),
+            missing_key_warning: Once::new(),
             system: system.clone(),
         }
     }
@@ -233,6 +235,16 @@ impl<P: Protocol + Send> Target<P> {
             }
             (Routing::BoundedHash { factor }, Some(hash)) => {
                 return self.bounded(table, factor, hash, message);
+            }
+            (Routing::ConsistentHash | Routing::BoundedHash { .. }, None) => {
+                self.core.missing_key_warning.call_once(|| {
+                    tracing::warn!(
+                        router = %self.core.path,
+                        "a hashing router got a message without a key, and routes such messages \
+                         round-robin; send through `Router::keyed`"
+                    );
+                });
+                turns.in_turn(count)
             }
             (Routing::Random, _) => turns.random_index(count),
             (Routing::LeastMailbox, _) => {
