@@ -53,6 +53,9 @@ enum Refusal {
     Closed { since: u64 },
 }
 
+/// An alias that the macro cannot recognize as a `Result`.
+type Received = Result<u64, Refusal>;
+
 #[grain(key = String, name = "Wallet", durable)]
 #[derive(Default)]
 struct Wallet {
@@ -74,6 +77,16 @@ impl Wallet {
             true => Ok(pin.len() as u64),
             false => Err(Refusal::Closed { since: 7 }),
         }
+    }
+
+    #[handler]
+    pub fn pay_aliased(&mut self, to: WalletRef, amount: u64, ctx: &mut Ctx<Self>) {
+        ctx.send_durable_or(to.receive_aliased(amount), |me| me.refund(amount));
+    }
+
+    #[handler]
+    pub fn receive_aliased(&mut self, amount: u64) -> Received {
+        self.receive(amount, String::new())
     }
 
     #[handler]
@@ -327,6 +340,23 @@ async fn errors_are_logged_counted_and_kept_for_a_week() {
     assert_eq!(failed(&node, secs(0)).await, []);
     let stored = store.activate(vec![entity("Wallet", "b")]).await.unwrap();
     assert_eq!(stored[0].records, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn error_behind_an_alias_is_a_failure() {
+    let node = start_all(MemoryStore::new(), 0).await;
+    let wallet = |key: &str| node.grain::<Wallet>(key.into());
+    wallet("a").pay_aliased(wallet("b"), 2).await.unwrap();
+    wallet("a").pay_aliased(wallet("b"), 5).await.unwrap();
+    pass(2).await;
+    let refunds = vec!["5 Some(Closed { since: 7 })".to_owned()];
+    assert_eq!(wallet("a").read().await, Ok((0, refunds)));
+    assert_eq!(metric(&node, "akt_durable_call_errors_total"), 1);
+    let failed = node.grains().failed_calls::<Wallet>(UNIX_EPOCH, 9).await;
+    assert_eq!(
+        failed.unwrap()[0].to_string(),
+        "/grain/Wallet/b.receive_aliased(amount: 5) failed: Closed(since: 7)"
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -127,6 +127,13 @@ pub trait Wire: Sized + Send + 'static {
     fn decode_stored(bytes: &[u8]) -> Result<Self, NamedError> {
         Self::decode_named(bytes, None).map_err(NamedError::new)
     }
+
+    /// Returns `true` if `reply` is the `Err` of a handler that returns an alias of `Result`.
+    /// The macro takes such a handler for an infallible one.
+    #[doc(hidden)]
+    fn is_aliased_error(_reply: &Self) -> bool {
+        false
+    }
 }
 
 /// Rejects input that exceeds the maximum message size.
@@ -230,6 +237,10 @@ fn version<T>(error: &NamedError) -> DecodeError {
 impl<T: Schema> Wire for Result<T, Infallible> {
     fn describe_wire(schema: &mut SchemaWriter) {
         schema.infallible::<T>();
+    }
+
+    fn is_aliased_error(reply: &Self) -> bool {
+        reply.as_ref().is_ok_and(T::holds_error)
     }
 
     fn encode(&self, out: &mut AlignedBuffer) -> Result<(), EncodeError> {

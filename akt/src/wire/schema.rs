@@ -48,6 +48,12 @@ pub trait Schema:
     #[doc(hidden)]
     const VERSION: u32 = 1;
 
+    /// Returns `true` if `value` is the `Err` of a `Result`.
+    #[doc(hidden)]
+    fn holds_error(_value: &Self) -> bool {
+        false
+    }
+
     /// Describes the type.
     fn describe(schema: &mut SchemaWriter);
 

@@ -162,6 +162,10 @@ impl<T: Send + Sync + 'static + ?Sized> Schema for PhantomData<T> {
 impl<T: Schema> Schema for Box<T> {
     const IS_RESULT: bool = T::IS_RESULT;
 
+    fn holds_error(value: &Self) -> bool {
+        T::holds_error(value)
+    }
+
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("box");
         schema.visit::<T>();
@@ -213,6 +217,10 @@ const ARGUMENTS: u32 = 1;
 /// A bare value is read as `Ok`, so an infallible handler can become fallible in a later version.
 impl<T: Schema, E: Schema> Schema for Result<T, E> {
     const IS_RESULT: bool = true;
+
+    fn holds_error(value: &Self) -> bool {
+        value.is_err()
+    }
 
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("result");

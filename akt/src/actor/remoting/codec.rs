@@ -83,6 +83,12 @@ pub trait Codec<T>: Remoting {
 
     /// Returns the type's schema fingerprint, or 0 if the actor is not remote.
     fn fingerprint() -> u64;
+
+    /// Returns `true` if `reply` is the `Err` of a handler that returns an alias of `Result`.
+    #[doc(hidden)]
+    fn is_aliased_error(_reply: &T) -> bool {
+        false
+    }
 }
 
 impl<T: Wire> Codec<T> for RemoteYes {
@@ -114,6 +120,10 @@ impl<T: Wire> Codec<T> for RemoteYes {
 
     fn fingerprint() -> u64 {
         wire::fingerprint::<T>()
+    }
+
+    fn is_aliased_error(reply: &T) -> bool {
+        T::is_aliased_error(reply)
     }
 }
 
@@ -413,6 +423,7 @@ struct Sink<T, E> {
     sink: Box<dyn ReplySink>,
     form: Encoding,
     encode: EncodeReply<T, E>,
+    is_aliased_error: fn(&Result<T, E>) -> bool,
 }
 
 type EncodeReply<T, E> = fn(
@@ -432,15 +443,22 @@ impl<T, E> ReplyPort<T, E> for Sink<T, E> {
     }
 
     fn complete(self: Box<Self>, outcome: Result<T, AskError<E>>) {
-        let Self { sink, form, encode } = *self;
+        let Self {
+            sink,
+            form,
+            encode,
+            is_aliased_error,
+        } = *self;
         let result = match outcome {
-            Ok(_) if sink.wants_only_errors() => return,
             Ok(value) => Ok(value),
             Err(error) => match error.into_handler() {
                 Ok(error) => Err(error),
                 Err(fault) => return sink.fault(fault),
             },
         };
+        if sink.wants_only_errors() && result.is_ok() && !is_aliased_error(&result) {
+            return;
+        }
         sink.reply(&mut |buffer| encode(&result, form, None, buffer));
     }
 }
@@ -517,6 +535,7 @@ impl InboundCall {
                         sink,
                         form,
                         encode: <R as Codec<Result<T, E>>>::encode,
+                        is_aliased_error: <R as Codec<Result<T, E>>>::is_aliased_error,
                     }))
                 });
                 Ok((arguments, reply))
