@@ -409,13 +409,11 @@ fn build_info(scrape: &Scrape<'_>) -> Rows {
     let app_version = scrape
         .system
         .exposed::<ClusterStats>()
-        .and_then(|stats| stats.app_version);
+        .and_then(|stats| stats.app_version)
+        .unwrap_or_default();
     #[cfg(not(feature = "cluster"))]
-    let app_version = None::<String>;
-    let labels = [
-        env!("CARGO_PKG_VERSION").into(),
-        app_version.unwrap_or_default().into(),
-    ];
+    let app_version = String::new();
+    let labels = [env!("CARGO_PKG_VERSION").into(), app_version.into()];
     vec![(labels, Value::Number(1.0))]
 }
 
