@@ -368,7 +368,7 @@ async fn parse(addr: &str) -> Result<SocketAddr, RemoteError> {
 /// A node's limits and timeouts.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Options {
-    transport: Transport,
+    pub(super) transport: Transport,
     pub(crate) lanes: usize,
     pub(crate) message_bytes: usize,
     pub(crate) queue_bytes: usize,

@@ -591,6 +591,10 @@ impl Peer {
         self.message_limit.load(Ordering::Relaxed)
     }
 
+    pub(super) fn has_concurrent_asks(&self) -> bool {
+        self.association.lock().has_concurrent_asks()
+    }
+
     /// Returns `true` if a connection is open.
     pub(super) fn is_linked(&self) -> bool {
         self.association.lock().open().is_some()

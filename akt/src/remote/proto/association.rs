@@ -142,6 +142,11 @@ impl<R> Association<R> {
         self.queued_frames == 0 && self.pending.is_empty()
     }
 
+    /// Returns `true` if more than one ask is waiting for its reply.
+    pub(crate) fn has_concurrent_asks(&self) -> bool {
+        self.pending.len() > 1
+    }
+
     /// Returns `true` if there is no current or scheduled activity.
     pub(crate) fn is_dormant(&self) -> bool {
         self.is_idle() && self.events.is_empty() && self.link.is_dormant()

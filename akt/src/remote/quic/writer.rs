@@ -12,6 +12,7 @@ use quinn::SendStream;
 
 use crate::base::limits;
 use crate::dispatch::task;
+use crate::remote::Transport;
 use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::compression::Compression;
 use crate::remote::proto::frame::{Frame, Header, Kind, frame, without_extensions};
@@ -37,6 +38,8 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
     let mut closed = pin!(connection.closed());
     let mut transfers = Vec::new();
     let mut written = 0;
+    // Over TCP, concurrent asks are otherwise written one by one, so the lane never looks busy.
+    let batches_asks = lane != CONTROL_LANE && core.options.transport.outgoing() == Transport::Tcp;
     loop {
         if let Some(mut transmit) = peer.transmit(*ticket, lane) {
             peer.tells.written(transmit.tells);
@@ -59,7 +62,7 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
             }
         } else if let Either::Right(_) = select(pin!(peer.woken(lane)), &mut closed).await {
             break;
-        } else if std::mem::take(&mut written) > 1 {
+        } else if std::mem::take(&mut written) > 1 || (batches_asks && peer.has_concurrent_asks()) {
             // The lane is busy, so other ready tasks are likely to add to this batch.
             tokio::task::yield_now().await;
         }
