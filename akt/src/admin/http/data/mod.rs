@@ -26,10 +26,10 @@ use crate::wire::json::unhex;
 
 pub(super) fn routes(state: &Arc<State>) -> Router<Arc<State>> {
     let reader = middleware::from_fn_with_state(Arc::clone(state), auth::guard_data_read);
-    let writer = middleware::from_fn_with_state(Arc::clone(state), auth::guard_data_write);
+    let writer = || middleware::from_fn_with_state(Arc::clone(state), auth::guard_data_write);
     let repair = post(repair::apply)
         .route_layer(DefaultBodyLimit::max(ADMIN_REPAIR_BYTES))
-        .route_layer(writer.clone());
+        .route_layer(writer());
     let routes = Router::new();
     #[cfg(feature = "saga")]
     let routes = routes.route("/saga", get(saga::history));
@@ -42,7 +42,7 @@ pub(super) fn routes(state: &Arc<State>) -> Router<Arc<State>> {
         .route("/check", get(read::check))
         .route_layer(reader);
     #[cfg(feature = "saga")]
-    let routes = routes.route("/signal", post(saga::signal).route_layer(writer));
+    let routes = routes.route("/signal", post(saga::signal).route_layer(writer()));
     routes.route("/repair", repair)
 }
 
