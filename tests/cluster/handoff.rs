@@ -11,6 +11,9 @@ use akt_tests::support::{soon, task, until};
 
 const KEYS: u64 = 32;
 
+/// Enough consecutive calls to one grain for the receiving lane to cache it.
+const BURST: u32 = 20;
+
 /// Records numbers per sender. When it stops, it calls the next journal.
 #[grain(key = u64)]
 #[derive(Default)]
@@ -100,13 +103,45 @@ async fn append_until(node: Node, sender: u8, stop: Arc<AtomicBool>) {
     }
 }
 
+/// Like [`append_until`], but keeps its references and tells in bursts, so that routes are cached.
+async fn append_bursts_until(node: Node, sender: u8, stop: Arc<AtomicBool>) {
+    let journals: Vec<_> = (0..KEYS).map(|key| node.grain::<Journal>(key)).collect();
+    let mut count = 0;
+    while !stop.load(Ordering::Relaxed) {
+        for journal in &journals {
+            for number in count..count + BURST {
+                journal.append(sender, number).send().await.unwrap();
+            }
+            journal.read(u8::MAX).await.unwrap();
+        }
+        count += BURST;
+    }
+    for journal in &journals {
+        let numbers = journal.read(sender).await.unwrap();
+        assert_eq!(numbers, Vec::from_iter(0..count), "sender {sender}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn tells_keep_their_order_across_handoffs() {
+    hand_off_during(append_until).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bursts_from_kept_references_keep_their_order_across_handoffs() {
+    hand_off_during(append_bursts_until).await;
+}
+
+/// Moves the journals back and forth while a host and a frontend run `append`.
+async fn hand_off_during<F>(append: fn(Node, u8, Arc<AtomicBool>) -> F)
+where
+    F: Future<Output = ()> + Send + 'static,
+{
     let first = host(None).await;
     let caller = frontend(Some(&first)).start().await.unwrap();
     let stop = Arc::new(AtomicBool::new(false));
     let senders = [(&first, 0), (&caller, 1)]
-        .map(|(node, sender)| task(append_until(node.clone(), sender, Arc::clone(&stop))));
+        .map(|(node, sender)| task(append(node.clone(), sender, Arc::clone(&stop))));
     for _ in 0..3 {
         let second = host(Some(&first)).await;
         until("grains have moved", || {
@@ -174,6 +209,21 @@ async fn stop_deactivates_a_grain_on_another_node() {
         journal.append(0, 1).await.unwrap();
         stop(&journal);
         assert_eq!(journal.read(0).await, Ok(vec![]));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn burst_continues_in_a_new_activation_after_a_stop() {
+    let owner = host(None).await;
+    let caller = frontend(Some(&owner)).start().await.unwrap();
+    let journal = caller.grain::<Journal>(1);
+    for _ in 0..3 {
+        for number in 0..BURST {
+            journal.append(0, number).tell().unwrap();
+        }
+        assert_eq!(journal.read(0).await, Ok(Vec::from_iter(0..BURST)));
+        ActorRef::stop(&journal);
+        until("the grain has stopped", || owner.grains().count() == 0).await;
     }
 }
 

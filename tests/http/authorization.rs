@@ -270,6 +270,21 @@ async fn policy_checks_clients_and_not_members() {
     }
 }
 
+#[tokio::test]
+async fn policy_checks_each_call_of_a_burst() {
+    let node = member(host(), None).remote(with_policy);
+    let node = node.start().await.unwrap();
+    let client = client("web", &node).await;
+    let open = client.grain::<Account>("open".into());
+    for balance in 1..=32 {
+        assert_eq!(open.deposit(1).await, Ok(balance));
+    }
+    assert!(matches!(
+        open.withdraw(1).await,
+        Err(AskError::NotSent(SendFault::Unauthorized))
+    ));
+}
+
 /// The member that the client can reach has no policy, and does not know the kinds.
 #[tokio::test]
 async fn forwarded_call_keeps_its_origin() {

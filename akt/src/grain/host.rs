@@ -5,7 +5,7 @@
 
 use std::any::Any;
 use std::pin::pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -31,6 +31,7 @@ use crate::grain::backlog::{feed_marker, migration_failed};
 use crate::grain::entry::Entry;
 use crate::grain::eviction::{Rules, Tracker};
 use crate::grain::handoff::{AnyEntry, ViewEpoch, resolve};
+use crate::grain::inbound::CachedEntry;
 use crate::grain::keep_alive::KeptKeys;
 use crate::grain::kind::GrainKind;
 use crate::grain::router::Router;
@@ -39,7 +40,7 @@ use crate::grain::spec::{Grain, Shown, kind_of};
 use crate::grain::subscription::Subscriptions;
 #[cfg(feature = "persistence")]
 use crate::persistence::data::KindTypes;
-use crate::remote::hash_of;
+use crate::remote::{LocalGrain, ReturnedCall, hash_of};
 use crate::supervision::Failure;
 use crate::wire::{KeyBytes, KeyError, KindId};
 
@@ -107,6 +108,9 @@ pub(super) trait AnyHost: Any + Send + Sync {
     /// Accepts a serialized call, or returns it if the mailbox reports backpressure.
     fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall>;
 
+    /// Returns the grain's entry, unless the kind is stateless, and so has one chosen for each call.
+    fn local_grain(self: Arc<Self>, key: &[u8]) -> Option<Box<dyn LocalGrain>>;
+
     /// Accepts a migrating grain's state, and activates the grain once it is claimed.
     fn receive_state(self: Arc<Self>, key: &[u8], state: Bytes);
 }
@@ -121,6 +125,7 @@ pub(super) struct Host<G: Grain> {
     /// Set for a durable kind that this node hosts.
     pub(super) admission: Option<Arc<Admission>>,
     entries: DashMap<KeyBytes, Arc<Entry<G>>>,
+    insertions: AtomicU64,
     pub(super) subscriptions: Subscriptions,
     active: AtomicUsize,
     changed: Box<[Notify]>,
@@ -190,6 +195,7 @@ impl<G: Grain> Host<G> {
             workers: Vec::new(),
             turn: AtomicUsize::new(0),
             entries: DashMap::new(),
+            insertions: AtomicU64::new(0),
             subscriptions: Subscriptions::default(),
             active: AtomicUsize::new(0),
             changed: (0..=u8::MAX).map(|_| Notify::new()).collect(),
@@ -209,6 +215,11 @@ impl<G: Grain> Host<G> {
         self.entries.get(bytes).map(|entry| Arc::clone(&entry))
     }
 
+    /// Counts the entries that were ever added. A missing key stays missing until this changes.
+    pub(super) fn insertions(&self) -> u64 {
+        self.insertions.load(Ordering::Acquire)
+    }
+
     pub(super) fn insert(self: &Arc<Self>, bytes: &KeyBytes, key: &G::Key) -> Arc<Entry<G>> {
         let hash = hash_of(kind_of::<G>().kind_id(), bytes.as_slice());
         let entry = Arc::new(Entry::new(self, key.clone(), hash));
@@ -217,7 +228,11 @@ impl<G: Grain> Host<G> {
         {
             tracker.add(&entry);
         }
-        Arc::clone(&self.entries.entry(bytes.clone()).or_insert(entry))
+        let locked = self.entries.entry(bytes.clone()).or_insert(entry);
+        // Counted under the directory's lock: a caller that finds the entry sees the new count, and
+        // one that sees the new count finds the entry.
+        self.insertions.fetch_add(1, Ordering::Release);
+        Arc::clone(&locked)
     }
 
     pub(super) fn forget(&self, entry: &Entry<G>) {
@@ -473,6 +488,10 @@ impl<G: Grain> Host<G> {
 
     /// Finds or creates the entry for a key that another node sent.
     fn entry_for(self: &Arc<Self>, key: &[u8]) -> Result<Arc<Entry<G>>, KeyError> {
+        // Bytes that equal an entry's key are valid, so only a new key is decoded.
+        if let Some(entry) = self.find(&KeyBytes::unchecked(key)) {
+            return Ok(entry);
+        }
         let key = KeyBytes::decode::<G::Key>(key)?;
         let bytes = KeyBytes::of(&key)?;
         Ok(self
@@ -683,29 +702,36 @@ impl<G: Grain> AnyHost for Host<G> {
         remote.is_none_or(|remote| remote.permits(call, describe))
     }
 
-    fn receive(self: Arc<Self>, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn receive(self: Arc<Self>, key: &[u8], mut call: InboundCall) -> Option<InboundCall> {
         if !self.permits(key, &call) {
-            let parcel = Parcel::Call(call);
-            self.router
-                .refuse::<G>(key, SendFault::Unauthorized, parcel);
+            self.refuse_call(key, SendFault::Unauthorized, call);
             return None;
         }
         let decoded = (!self.workers.is_empty())
             .then(|| KeyBytes::of(&KeyBytes::decode::<G::Key>(key).ok()?).ok());
         let host = decoded.flatten().map_or(&self, |key| self.select(&key));
-        let mut next = Some(Parcel::Call(call));
-        while let Some(parcel) = next.take() {
-            let offered = match host.entry_for(key) {
-                Ok(entry) => host.offer(&entry, parcel),
-                Err(error) => Err((SendFault::GrainKey(error), parcel)),
+        loop {
+            let entry = match host.entry_for(key) {
+                Ok(entry) => entry,
+                Err(error) => {
+                    self.refuse_call(key, SendFault::GrainKey(error), call);
+                    return None;
+                }
             };
-            match offered {
-                Ok(returned) => next = returned,
-                Err((SendFault::Backpressure, Parcel::Call(call))) => return Some(call),
-                Err((fault, parcel)) => self.router.refuse::<G>(key, fault, parcel),
+            match host.offer_call(&entry, key, call) {
+                Ok(()) => return None,
+                Err(ReturnedCall::Full(call)) => return Some(call),
+                Err(ReturnedCall::Removed(returned)) => call = returned,
             }
         }
-        None
+    }
+
+    fn local_grain(self: Arc<Self>, key: &[u8]) -> Option<Box<dyn LocalGrain>> {
+        if self.is_stateless() {
+            return None;
+        }
+        let entry = self.find(&KeyBytes::unchecked(key))?;
+        Some(Box::new(CachedEntry { host: self, entry }))
     }
 
     fn receive_state(self: Arc<Self>, key: &[u8], state: Bytes) {

@@ -34,6 +34,7 @@ mod explain;
 mod handle;
 mod handoff;
 mod host;
+mod inbound;
 #[cfg(feature = "admin")]
 pub(crate) mod inspect;
 mod keep_alive;
@@ -44,6 +45,7 @@ mod pace;
 mod proto;
 mod readiness;
 mod reference;
+mod route_cache;
 mod router;
 mod schedule;
 mod service;

@@ -22,7 +22,7 @@ use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, reject_unknown_kind};
 use crate::grain::spec::{Grain, kind_of};
 use crate::grain::{handoff, keep_alive, named};
-use crate::remote::{InboundGrain, NAMED, NodeId, requested_stop};
+use crate::remote::{InboundGrain, LocalGrain, NAMED, NodeId, requested_stop};
 use crate::system::{ActorSystem, Phase};
 use crate::wire::KindId;
 use std::net::SocketAddr;
@@ -300,18 +300,18 @@ impl Service {
         if kind == NAMED {
             return self.directory.call(key, call);
         }
-        let host = self.any_host(kind);
+        let host = self.hosts.get(&kind);
         if host.is_none() && self.is_foreign(from) {
             // Only the host knows whether the grain's home is a third datacenter.
             call.hops = call.hops.max(FOREIGN_HOPS - 1);
         } else if let Some(how) = requested_stop(&call) {
-            match &host {
+            match host {
                 Some(host) => host.stop(key, how),
                 None => self.router.stop(kind, key, how),
             }
             return None;
         }
-        if let Some(host) = &host
+        if let Some(host) = host
             && from != coordinator.me
         {
             return Arc::clone(host).receive(key, call);
@@ -321,7 +321,7 @@ impl Service {
         let known = view.layout.owner(kind, key).filter(|_| view.is_joined);
         let is_elsewhere = known.is_some_and(|owner| owner != coordinator.me);
         if let Some(host) = host.filter(|host| !is_elsewhere || host.entry(key).is_some()) {
-            return host.receive(key, call);
+            return Arc::clone(host).receive(key, call);
         }
         let owner = known.unwrap_or_else(|| coordinator.cluster.owner(kind.0, key));
         let sent = if owner == coordinator.me {
@@ -352,6 +352,15 @@ impl InboundGrain for Inbound {
             .upgrade()
             .and_then(|service| service.any_host(kind));
         host.is_some_and(|host| host.is_durable())
+    }
+
+    fn local_grain(&self, kind: KindId, key: &[u8]) -> Option<Box<dyn LocalGrain>> {
+        let service = self.service.upgrade()?;
+        // In a datacenter, each call is first routed by the grain's home.
+        if service.router.links().is_some() {
+            return None;
+        }
+        service.any_host(kind)?.local_grain(key)
     }
 
     fn next_hop(&self, kind: KindId, key: &[u8]) -> Option<SocketAddr> {

@@ -19,6 +19,7 @@ use crate::grain::client::{ClientTarget, Gateway, Members};
 use crate::grain::entry::Entry;
 use crate::grain::handoff::AnyEntry;
 use crate::grain::host::{AnyHost, Host};
+use crate::grain::route_cache::RouteCache;
 use crate::grain::router::grain;
 use crate::grain::service::host_of;
 use crate::grain::spec::{Grain, kind_of, path_of_key};
@@ -46,6 +47,7 @@ pub(super) struct GrainTarget<G: Grain> {
     host: OnceLock<Arc<Host<G>>>,
     /// The first entry that this reference used. It saves the directory lookup until it is removed.
     entry: OnceLock<Arc<Entry<G>>>,
+    cache: RouteCache,
     /// The activation whose `ctx.this()` created this reference.
     origin: Option<AnyRef>,
 }
@@ -54,16 +56,18 @@ impl<G: Grain> GrainTarget<G> {
     pub(super) fn new(system: &ActorSystem, key: G::Key) -> Self {
         let host = host_of::<G>(system);
         let bytes = KeyBytes::of(&key);
+        let cache = RouteCache::default();
         let entry = host
             .as_ref()
             .filter(|host| !host.is_stateless())
-            .and_then(|host| host.find(bytes.as_ref().ok()?));
+            .and_then(|host| cache.entry(host, bytes.as_ref().ok()?));
         Self {
             system: host.is_none().then(|| system.clone()),
             key,
             bytes,
             host: host.map_or_else(OnceLock::new, OnceLock::from),
             entry: entry.map_or_else(OnceLock::new, OnceLock::from),
+            cache,
             origin: None,
         }
     }
@@ -75,6 +79,7 @@ impl<G: Grain> GrainTarget<G> {
             bytes: Ok(entry.bytes()),
             host: host.into(),
             entry: entry.into(),
+            cache: RouteCache::default(),
             origin: Some(origin),
         }
     }
@@ -154,25 +159,26 @@ impl<G: Grain> GrainTarget<G> {
         let coordinator = &host.router.coordinator;
         let kind = kind_of::<G>().kind_id();
         loop {
-            let entry = if let Some(entry) = host.find(bytes) {
+            let entry = if let Some(entry) = self.cache.entry(host, bytes) {
                 entry
             } else {
                 coordinator.sync();
                 let view = coordinator.view();
-                match view.layout.owner(kind, bytes.as_slice()) {
-                    Some(owner) if view.is_joined && owner != coordinator.me => {
-                        return host.router.send(owner, grain(kind, bytes), message);
-                    }
-                    None if view.is_joined && !view.is_provisional => {
-                        let fault = coordinator.no_host(kind);
-                        return Err(Unsent { fault, message });
-                    }
-                    _ if host.refuses_activation() => {
-                        let fault = SendFault::Overloaded;
-                        return Err(Unsent { fault, message });
-                    }
-                    _ => host.insert(bytes, &self.key),
+                if view.is_joined
+                    && let Some(owner) = self.cache.remote_owner(&view, kind, bytes)
+                {
+                    return owner.send(grain(kind, bytes), message);
                 }
+                let knows_all_hosts = view.is_joined && !view.is_provisional;
+                if knows_all_hosts && view.layout.owner(kind, bytes.as_slice()).is_none() {
+                    let fault = coordinator.no_host(kind);
+                    return Err(Unsent { fault, message });
+                }
+                if host.refuses_activation() {
+                    let fault = SendFault::Overloaded;
+                    return Err(Unsent { fault, message });
+                }
+                host.insert(bytes, &self.key)
             };
             let Some(returned) = Self::offer(host, &entry, message)? else {
                 if !host.is_stateless() {
@@ -317,15 +323,10 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
             return host.pace(Some(entry));
         }
         let kind = kind_of::<G>().kind_id();
-        match host
-            .router
-            .remote()
-            .zip(host.router.owner(kind, bytes.as_slice()))
-        {
-            Some((remote, owner)) if owner != remote.node() => {
-                remote.pace(owner.addr, grain(kind, bytes))
-            }
-            _ => host.pace(None),
+        let view = host.router.coordinator.view();
+        match self.cache.remote_owner(&view, kind, bytes) {
+            Some(owner) => owner.pace(grain(kind, bytes)),
+            None => host.pace(None),
         }
     }
 

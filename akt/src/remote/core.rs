@@ -20,6 +20,7 @@ use crate::remote::call::dedup::Sessions;
 use crate::remote::call::epochs::Epochs;
 use crate::wire::KindId;
 
+use crate::remote::call::recent_grain::LocalGrain;
 use crate::remote::call::service::Services;
 use crate::remote::call::watch::Watches;
 use crate::remote::compat::registry::Protocols;
@@ -61,6 +62,11 @@ pub(crate) trait InboundGrain: Send + Sync + 'static {
         key: &[u8],
         call: InboundCall,
     ) -> Option<InboundCall>;
+
+    /// Returns the grain's entry on this node, if every call from another node would go to it.
+    fn local_grain(&self, _kind: KindId, _key: &[u8]) -> Option<Box<dyn LocalGrain>> {
+        None
+    }
 
     /// Returns the other node that a call would be sent to now.
     fn next_hop(&self, _kind: KindId, _key: &[u8]) -> Option<SocketAddr> {

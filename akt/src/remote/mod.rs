@@ -51,6 +51,9 @@ pub(crate) use call::control::ControlError;
 pub(crate) use call::error_code::{decode_fault, encode_fault};
 pub(crate) use call::failover::Reroute;
 pub(crate) use call::outbound::Target;
+pub(crate) use call::recent_grain::{LocalGrain, ReturnedCall};
+#[cfg(feature = "cluster")]
+pub(crate) use call::sender::NodeSender;
 pub(crate) use call::service::Request;
 pub use config::RemoteBuilder;
 pub use error::ResolveError;

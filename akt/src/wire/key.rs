@@ -112,6 +112,12 @@ impl KeyBytes {
         Ok(Self(out.out))
     }
 
+    /// Copies bytes that may not be a valid key, in order to look them up.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn unchecked(bytes: &[u8]) -> Self {
+        Self(SmallVec::from_slice(bytes))
+    }
+
     /// Decodes a key from a byte slice.
     ///
     /// # Errors

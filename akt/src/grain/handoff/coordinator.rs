@@ -16,7 +16,7 @@ use crate::cluster::{Cluster, Member, Placements, group_marker, weight_marker};
 use crate::grain::handoff::resolve::Resolving;
 use crate::grain::handoff::{AnyEntry, Fence};
 use crate::grain::proto::{Layout, Request, Response, Roster, Status};
-use crate::remote::{ControlError, NodeId};
+use crate::remote::{ControlError, NodeId, NodeSender};
 use crate::wire::{KeyField, KindId};
 
 /// The number of unsettled layouts that are remembered. Beyond it, every activation needs a claim.
@@ -36,6 +36,8 @@ pub(in crate::grain) struct View {
     pub(in crate::grain) epoch: ViewEpoch,
     pub(in crate::grain) generation: u32,
     pub(in crate::grain) layout: Arc<Layout>,
+    /// The layout's nodes except this one, sorted. Like the layout, they change only with the epoch.
+    pub(in crate::grain) other_hosts: Arc<[OtherHost]>,
     /// Until this is set, the node does not know the other hosts and holds all calls.
     pub(in crate::grain) is_joined: bool,
     /// See [`Roster::is_provisional`].
@@ -49,6 +51,13 @@ pub(in crate::grain) struct View {
     pub(super) contacts: Arc<[NodeId]>,
     /// The earlier layouts back to the last settled one, or `None` if they are unknown.
     history: Option<Vec<Arc<Layout>>>,
+}
+
+/// Another node that can own grains.
+#[derive(Debug)]
+pub(in crate::grain) struct OtherHost {
+    pub(in crate::grain) node: NodeId,
+    pub(in crate::grain) sender: NodeSender,
 }
 
 /// The latest epoch or round to reach each stage.
@@ -293,11 +302,24 @@ impl Coordinator {
             ..old.clone()
         };
         if layout.digest != old.layout.digest {
+            view.other_hosts = self.other_hosts(&layout);
             view.layout = Arc::new(layout);
             view.remember(&old.layout);
             self.report_hosts(roster, &view.layout);
         }
         view
+    }
+
+    fn other_hosts(&self, layout: &Layout) -> Arc<[OtherHost]> {
+        let Some(remote) = self.cluster.remote() else {
+            return Arc::default();
+        };
+        let others = layout.nodes().into_iter().filter(|node| *node != self.me);
+        let hosts = others.map(|node| OtherHost {
+            node,
+            sender: NodeSender::new(remote, node.addr),
+        });
+        hosts.collect()
     }
 
     /// Passes a new layout to the cluster.

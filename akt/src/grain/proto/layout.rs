@@ -1,6 +1,6 @@
 //! The assignment of grains to nodes, kind by kind.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
@@ -79,6 +79,14 @@ impl Layout {
     /// Lists the hosts of each kind.
     pub(in crate::grain) fn hosts(&self) -> Hosts {
         self.placements.hosts()
+    }
+
+    /// Returns every node that can own a grain.
+    pub(in crate::grain) fn nodes(&self) -> BTreeSet<NodeId> {
+        match &self.legacy {
+            Some(placement) => placement.nodes().collect(),
+            None => self.hosts().into_values().flatten().collect(),
+        }
     }
 
     pub(in crate::grain) fn hosts_of(&self, kind: KindId) -> impl Iterator<Item = NodeId> {

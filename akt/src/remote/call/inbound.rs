@@ -18,6 +18,7 @@ use crate::remote::authorize::Permissions;
 use crate::remote::call::caller::Caller;
 use crate::remote::call::control::GRAIN_SERVICE;
 use crate::remote::call::error_code::{fault_frame, fault_of};
+use crate::remote::call::recent_grain::RecentGrain;
 use crate::remote::compat::method_map::form_of;
 use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::Core;
@@ -49,6 +50,7 @@ pub(crate) struct Inbound {
     actors: HashMap<u64, AnyRef>,
     /// The most recent target, since messages tend to arrive in bursts.
     last: Option<(u64, AnyRef)>,
+    recent_grain: RecentGrain,
     /// Streams of this node whose readers pull over this lane.
     readers: Readers,
 }
@@ -63,6 +65,7 @@ impl Inbound {
             unsampled: (0, SAMPLE_BYTES),
             actors: HashMap::new(),
             last: None,
+            recent_grain: RecentGrain::default(),
             readers: Readers::default(),
         }
     }
@@ -300,9 +303,11 @@ impl Inbound {
         }
     }
 
-    fn grain_call(&self, kind: KindId, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn grain_call(&mut self, kind: KindId, key: &[u8], call: InboundCall) -> Option<InboundCall> {
         if let Some(grains) = self.core.grain_handler() {
-            return grains.call(self.from, kind, key, call);
+            return self
+                .recent_grain
+                .call(&**grains, self.from, kind, key, call);
         }
         // A caller that tracks hosts is out of date, as just after a restart at the same address.
         self.undelivered(

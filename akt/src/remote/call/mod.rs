@@ -11,6 +11,9 @@ pub(super) mod failover;
 pub(super) mod inbound;
 pub(super) mod outbound;
 pub(super) mod policy;
+pub(super) mod recent_grain;
 pub(super) mod retry;
+#[cfg(feature = "cluster")]
+pub(super) mod sender;
 pub(super) mod service;
 pub(super) mod watch;
