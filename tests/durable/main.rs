@@ -13,6 +13,7 @@ mod fixtures;
 mod gate;
 mod keys;
 mod locks;
+mod mailboxes;
 mod model;
 mod overload;
 mod postgres;

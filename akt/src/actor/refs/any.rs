@@ -208,6 +208,12 @@ impl AnyRef {
         unsafe { Base::stats(self.0.0) }
     }
 
+    /// Returns `true` if the mailbox is the plain unbounded queue.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn has_default_mailbox(&self) -> bool {
+        self.base().bound.is_none()
+    }
+
     /// How many messages wait in the mailbox: see [`ActorStats::mailbox`].
     pub(crate) fn mailbox_len(&self) -> usize {
         // SAFETY: our count keeps the cell alive.

@@ -3,8 +3,12 @@
 //! The sender inserts a record in its own transaction. The recipient reads it when woken, and
 //! deletes or reschedules it in the transaction of the step that handles it. Both writes are
 //! fenced, so the call takes effect exactly once however often the recipient is woken.
+//!
+//! Each record that is read puts one envelope in the mailbox. A mailbox may drop or reorder them, so
+//! an envelope gets its record only when it leaves: the oldest if it is dequeued, and the newest if
+//! it is dropped. A dropped record is read again, and no later one can have overtaken it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -23,7 +27,11 @@ use crate::wire::stable_id;
 pub(super) struct Inbox {
     /// Tells this activation's envelopes from those of earlier ones.
     pub(super) activation: u64,
-    /// The records that have an envelope in the mailbox, by token.
+    /// The tokens of the envelopes that have no record yet.
+    unassigned: BTreeSet<u64>,
+    /// One record for each of `unassigned`, oldest first. A canceled one is `None`.
+    waiting: VecDeque<Option<Record>>,
+    /// The records whose envelopes the actor has dequeued but not opened, by token.
     queued: BTreeMap<u64, Queued>,
     /// Numbers tokens, durable sends and failed calls.
     counter: u64,
@@ -42,7 +50,6 @@ struct Queued {
 /// Where the envelope of a record is.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kept {
-    InMailbox,
     /// It was dequeued, but its handler cannot run in the actor's current state.
     Deferred,
     /// A handler has stashed it.
@@ -70,7 +77,9 @@ impl Inbox {
     pub(super) fn counters_if_empty(&self) -> Option<InboxCounters> {
         let Self {
             activation,
-            queued,
+            unassigned: _,
+            waiting: _,
+            queued: _,
             counter,
             wake: None,
             has_more: false,
@@ -79,10 +88,14 @@ impl Inbox {
         else {
             return None;
         };
-        queued.is_empty().then_some(InboxCounters {
+        self.is_empty().then_some(InboxCounters {
             activation: *activation,
             counter: *counter,
         })
+    }
+
+    fn is_empty(&self) -> bool {
+        self.waiting.is_empty() && self.queued.is_empty()
     }
 
     pub(super) fn wake(&mut self, now: u64) {
@@ -100,7 +113,7 @@ impl Inbox {
     /// limit, and then a larger page would only delay other calls.
     fn page_size(&self) -> usize {
         match self.full_page {
-            Some(last) if self.queued.is_empty() => (2 * last).min(STORE_BACKLOG_PAGE),
+            Some(last) if self.is_empty() => (2 * last).min(STORE_BACKLOG_PAGE),
             // Stashed records are read again, and must not hide the call that unstashes them.
             _ => STORE_PAGE + self.count(Kept::Stashed),
         }
@@ -111,11 +124,39 @@ impl Inbox {
         queued.filter(|queued| queued.kept == kept).count()
     }
 
-    /// Adds a record that gets an envelope, and returns the envelope's token.
-    pub(super) fn queue(&mut self, record: Record, kept: Kept) -> u64 {
+    /// Adds a record that was read, and returns the token of one more envelope.
+    fn push(&mut self, record: Record) -> u64 {
         let token = self.next();
+        self.unassigned.insert(token);
+        self.waiting.push_back(Some(record));
+        token
+    }
+
+    /// Adds a record that a handler has stashed, and returns the token of its envelope.
+    pub(super) fn stash(&mut self, record: Record) -> u64 {
+        let token = self.next();
+        let kept = Kept::Stashed;
         self.queued.insert(token, Queued { record, kept });
         token
+    }
+
+    /// Gives a dequeued envelope the oldest record, unless it was dequeued before.
+    fn assign(&mut self, token: u64) {
+        if self.unassigned.remove(&token)
+            && let Some(record) = self.waiting.pop_front().flatten()
+        {
+            let kept = Kept::Deferred;
+            self.queued.insert(token, Queued { record, kept });
+        }
+    }
+
+    /// Handles the drop of an envelope. If it was not opened, a record must be read again.
+    fn release(&mut self, token: u64) {
+        self.has_more |= if self.unassigned.remove(&token) {
+            self.waiting.pop_back().flatten().is_some()
+        } else {
+            self.queued.remove(&token).is_some()
+        };
     }
 
     pub(super) fn written(&mut self) {
@@ -129,22 +170,30 @@ impl Inbox {
         self.counter
     }
 
+    fn records(&self) -> impl Iterator<Item = &Record> {
+        let queued = self.queued.values().map(|queued| &queued.record);
+        queued.chain(self.waiting.iter().flatten())
+    }
+
     pub(super) fn queued_record(&self, name: &Bytes) -> Option<&Record> {
-        let mut records = self.queued.values().map(|queued| &queued.record);
-        records.find(|record| record.name == name)
+        self.records().find(|record| record.name == name)
     }
 
     /// Replaces the queued record with the same name, if there is one.
     pub(super) fn update(&mut self, record: &Record) {
-        let mut queued = self.queued.values_mut();
-        if let Some(queued) = queued.find(|queued| queued.record.name == record.name) {
-            queued.record = record.clone();
+        let queued = self.queued.values_mut().map(|queued| &mut queued.record);
+        let mut records = queued.chain(self.waiting.iter_mut().flatten());
+        if let Some(old) = records.find(|old| old.name == record.name) {
+            *old = record.clone();
         }
     }
 
     /// Makes the envelope of a record do nothing.
     pub(super) fn forget(&mut self, name: &Bytes) {
         self.queued.retain(|_, queued| queued.record.name != name);
+        for waiting in &mut self.waiting {
+            waiting.take_if(|record| record.name == name);
+        }
     }
 }
 
@@ -200,10 +249,10 @@ impl State {
     /// their tokens.
     fn queue_due(&mut self, mut page: Page) -> Vec<u64> {
         self.inbox.has_more = page.has_more;
-        let queued = self.inbox.queued.values();
+        let queued = self.inbox.records();
         // A full page of deferred calls may be waiting for one that is not in order yet.
         let is_stalled = self.inbox.count(Kept::Deferred) >= STORE_PAGE;
-        let names: BTreeSet<_> = queued.map(|queued| queued.record.name.clone()).collect();
+        let names: BTreeSet<_> = queued.map(|record| record.name.clone()).collect();
         if !is_stalled {
             page.records.truncate(page.in_order);
         }
@@ -212,7 +261,7 @@ impl State {
             if !names.contains(&record.name)
                 && let Some(record) = self.still_due(record)
             {
-                tokens.push(self.inbox.queue(record, Kept::InMailbox));
+                tokens.push(self.inbox.push(record));
             }
         }
         tokens
@@ -262,7 +311,9 @@ impl Entity {
         let bytes: usize = records.iter().map(|record| record.data.len()).sum();
         let page = Page::merge(records, limit);
         let mut state = self.state.lock();
-        let can_grow = page.has_more && 2 * bytes <= DURABLE_PENDING_BYTES;
+        // In a bounded mailbox, a larger page would take the place of other calls.
+        let can_grow =
+            page.has_more && 2 * bytes <= DURABLE_PENDING_BYTES && self.actor.has_default_mailbox();
         state.inbox.full_page = can_grow.then_some(limit);
         let activation = state.inbox.activation;
         let tokens = state.queue_due(page);
@@ -270,21 +321,17 @@ impl Entity {
         let mut is_full = false;
         for token in tokens {
             let envelope = self.due_envelope(activation, token);
-            // Once one envelope does not fit, the later ones must not overtake it.
+            // An envelope that is not delivered is dropped here, which releases a record.
             is_full = is_full || self.actor.deliver_inbound(envelope).is_err();
-        }
-        if is_full {
-            self.state.lock().inbox.full_page = None;
         }
     }
 
-    /// Returns the envelope of a queued record. If it is dropped unopened, the record is read again.
+    /// Returns the envelope with a token. If it is dropped unopened, a record is read again.
     pub(super) fn due_envelope(self: &Arc<Self>, activation: u64, token: u64) -> InboundCall {
         let entity = Arc::downgrade(self);
         let forget = OnDone(move || {
             if let Some(entity) = entity.upgrade() {
-                let inbox = &mut entity.state.lock().inbox;
-                inbox.has_more |= inbox.queued.remove(&token).is_some();
+                entity.state.lock().inbox.release(token);
             }
         });
         Envelope::Due { activation, token }.into_call(Some(Box::new(forget)))
@@ -292,8 +339,11 @@ impl Entity {
 
     pub(super) fn peek_due(&self, activation: u64, token: u64) -> Option<InboundCall> {
         let inbox = &mut self.state.lock().inbox;
-        let is_own = inbox.activation == activation;
-        let queued = inbox.queued.get_mut(&token).filter(|_| is_own)?;
+        if inbox.activation != activation {
+            return None;
+        }
+        inbox.assign(token);
+        let queued = inbox.queued.get_mut(&token)?;
         // Unless the call is deferred, it is admitted next.
         queued.kept = Kept::Deferred;
         let call = StoredCall::decode(&queued.record.data).ok()?;
@@ -312,6 +362,7 @@ impl Entity {
             // now would retry a failing store without a pause.
             return;
         }
+        state.inbox.assign(token);
         let Some(Queued { record, .. }) = state.inbox.queued.remove(&token) else {
             return;
         };
@@ -382,7 +433,7 @@ mod tests {
             data: Bytes::new(),
             due: Some(0),
         };
-        inbox.queue(record, Kept::InMailbox);
+        inbox.push(record);
         assert_eq!(inbox.page_size(), STORE_PAGE);
     }
 }

@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use super::inbox::Kept;
 use super::{Entity, State};
 use crate::actor::durable::Gate;
 use crate::actor::reply::Handover;
@@ -85,7 +84,7 @@ impl Entity {
         if has_reply {
             state.open.reply = ReplyUse::Stashed;
         }
-        let token = state.inbox.queue(record, Kept::Stashed);
+        let token = state.inbox.stash(record);
         let activation = state.inbox.activation;
         drop(state);
         // This runs user destructors and the sink, so the state must be unlocked.
