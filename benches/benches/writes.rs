@@ -26,13 +26,16 @@ const LARGE_BYTES: usize = 64_000;
 const PERIOD: Duration = Duration::from_secs(1);
 
 const STORES: [&str; 2] = ["sqlite", "postgres"];
-const WORKLOADS: [&str; 6] = [
+const WORKLOADS: [&str; 9] = [
     "state",
     "events",
     "keyed-events",
+    "ordered-keys",
     "sends",
+    "one-commit",
     "large-text",
     "large-random",
+    "large-events",
 ];
 
 static SENT: AtomicU64 = AtomicU64::new(0);
@@ -101,6 +104,35 @@ impl Document {
     }
 }
 
+/// A [`Document`] that stores only its changes.
+#[grain(key = u64, durable(events = Option<String>))]
+#[derive(Default)]
+struct JournaledDocument {
+    body: String,
+    views: u64,
+}
+
+#[handlers]
+impl JournaledDocument {
+    #[handler]
+    pub fn fill(&self, body: String, ctx: &mut Ctx<Self>) {
+        ctx.emit(Some(body));
+    }
+
+    #[handler]
+    pub fn view(&self, ctx: &mut Ctx<Self>) {
+        ctx.emit(None);
+    }
+
+    #[on(event)]
+    fn apply(&mut self, body: Option<String>) {
+        match body {
+            Some(body) => self.body = body,
+            None => self.views += 1,
+        }
+    }
+}
+
 fn next() -> u64 {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     NEXT.fetch_add(1, Ordering::Relaxed)
@@ -138,6 +170,23 @@ async fn call(node: &Node, workload: &str) {
         "keyed-events" => {
             let key = format!("{:032x}", scramble(number));
             journaled().write(DATA.into()).idempotency_key(key).await
+        }
+        "ordered-keys" => {
+            let key = format!("{number:032x}");
+            journaled().write(DATA.into()).idempotency_key(key).await
+        }
+        // The two writes of a send, without its record.
+        "one-commit" => {
+            let distance = 1 + (scramble(number) >> 32) % (GRAINS - 1);
+            let sender = register();
+            let recipient = node.grain::<Register>((number + distance) % GRAINS);
+            let writes = (sender.write(DATA.into()), recipient.write(DATA.into()));
+            node.transaction(writes).await.unwrap();
+            Ok(())
+        }
+        "large-events" => {
+            let key = number % LARGE_GRAINS;
+            node.grain::<JournaledDocument>(key).view().await
         }
         "sends" => {
             let to = (scramble(number) >> 32) % GRAINS;
@@ -185,13 +234,18 @@ async fn compare(store: &str, url: String) {
         .store(url)
         .grain::<Register>()
         .grain::<Journaled>()
-        .grain::<Document>();
+        .grain::<Document>()
+        .grain::<JournaledDocument>();
     let node = &*Box::leak(Box::new(builder.start().await.unwrap()));
     let workloads = selected(&WORKLOADS);
     if workloads.iter().any(|name| name.starts_with("large")) {
         for key in 0..2 * LARGE_GRAINS {
             let body = large_body(key >= LARGE_GRAINS);
             node.grain::<Document>(key).fill(body).await.unwrap();
+        }
+        for key in 0..LARGE_GRAINS {
+            let document = node.grain::<JournaledDocument>(key);
+            document.fill(large_body(true)).await.unwrap();
         }
     }
     let mut rounds = vec![Vec::new(); workloads.len()];

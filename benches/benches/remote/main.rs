@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 const ROUNDS: usize = 11;
-const COLUMNS: [&str; 8] = [
-    "akt", "tcp", "grain", "strict", "quinn", "ractor", "kameo", "goakt",
+const COLUMNS: [&str; 9] = [
+    "akt", "tcp", "grain", "keys", "strict", "quinn", "ractor", "kameo", "goakt",
 ];
 const ROWS: [&str; 5] = [
     "Tell, 64 B",

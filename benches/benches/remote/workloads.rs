@@ -10,6 +10,10 @@ pub trait Caller: Clone + Send + Sync + 'static {
     fn tell(&self, count: u64, size: usize) -> impl Future<Output = ()> + Send;
     /// Returns the number of tells that the actor has handled.
     fn ask(&self) -> impl Future<Output = u64> + Send;
+    /// Like `ask`, but covers all actors if the calls go to several.
+    fn handled(&self) -> impl Future<Output = u64> + Send {
+        self.ask()
+    }
 }
 
 /// Prints the rate of each workload.
@@ -25,14 +29,14 @@ pub async fn measure(caller: impl Caller) {
 
 /// Sends growing batches of up to 16 MiB, and waits for each one to be handled.
 async fn tells(caller: &impl Caller, size: usize) -> f64 {
-    let before = caller.ask().await;
+    let before = caller.handled().await;
     let began = Instant::now();
     let mut sent = 0;
     while began.elapsed() < DURATION {
         let count = u64::clamp(sent, 64, (16 << 20) / size as u64);
         caller.tell(count, size).await;
         sent += count;
-        assert_eq!(caller.ask().await, before + sent);
+        assert_eq!(caller.handled().await, before + sent);
     }
     sent as f64 / began.elapsed().as_secs_f64()
 }
