@@ -9,7 +9,7 @@ use bytes::{Buf, Bytes};
 
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
-use crate::actor::remoting::transport::{ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION};
+use crate::actor::remoting::transport::{DUE, ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION};
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::inspect::Composite;
@@ -398,7 +398,7 @@ impl Envelope {
             }
             Self::Wake { now } => [&[1][..], &now.to_be_bytes()].concat(),
             Self::Due { activation, token } => {
-                [&[2][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
+                [&[DUE][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
             }
             Self::Probe => vec![3],
             Self::Transaction(call) => call.encode(),
@@ -428,7 +428,7 @@ impl Envelope {
             1 => Self::Wake {
                 now: body.try_get_u64().ok()?,
             },
-            2 => Self::Due {
+            DUE => Self::Due {
                 activation: body.try_get_u64().ok()?,
                 token: body.try_get_u64().ok()?,
             },

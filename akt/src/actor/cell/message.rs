@@ -172,6 +172,17 @@ impl dyn AnyMessage {
         result
     }
 
+    /// Returns `true` for the envelope of a reminder or durable send.
+    pub(super) fn is_stored_call(&mut self) -> bool {
+        self.without_context(|message| {
+            message.take_inbound().is_some_and(|call| {
+                let is_due = call.is_due();
+                message.set_inbound(call);
+                is_due
+            })
+        })
+    }
+
     /// Attaches the thread's context, unless the message already has one.
     pub(super) fn inherit_context(&mut self) {
         if is_set()

@@ -27,6 +27,7 @@ pub(crate) struct LockedMailbox {
     /// How many messages wait, readable without the lock.
     length: AtomicUsize,
     is_custom: bool,
+    drops_oldest: bool,
 }
 
 struct Inner {
@@ -86,6 +87,7 @@ impl LockedMailbox {
             MailboxKind::Fair { capacity } => (Order::Fair(Fair::new()), capacity),
             MailboxKind::Custom(factory) => (Order::Custom(CustomOrder::new(factory)), None),
         };
+        let drops_oldest = matches!(order, Order::DropOldest { .. });
         let inner = Inner {
             messages: Slab::new(),
             order,
@@ -99,7 +101,12 @@ impl LockedMailbox {
             inner: Mutex::new(inner),
             length: AtomicUsize::new(0),
             is_custom: matches!(kind, MailboxKind::Custom(_)),
+            drops_oldest,
         })
+    }
+
+    pub(crate) fn drops_oldest(&self) -> bool {
+        self.drops_oldest
     }
 
     /// How many messages wait, with signals.

@@ -20,6 +20,8 @@ pub(crate) const KEYED: u8 = 0;
 pub(crate) const KEYED_AND_CHECKED: u8 = 4;
 /// The first byte of an envelope whose call is part of a transaction. The method follows here too.
 pub(crate) const TRANSACTION: u8 = 5;
+/// The first byte of the envelope of a reminder or durable send.
+pub(crate) const DUE: u8 = 2;
 
 /// Serializes all or part of a message in the receiver's encoding.
 pub(crate) type Encode<'a> =
@@ -179,6 +181,10 @@ impl InboundCall {
 
     pub(crate) fn is_envelope(&self) -> bool {
         self.method == ENVELOPE
+    }
+
+    pub(crate) fn is_due(&self) -> bool {
+        self.is_envelope() && self.body.first() == Some(&DUE)
     }
 
     pub(crate) fn is_transaction(&self) -> bool {

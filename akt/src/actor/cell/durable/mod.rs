@@ -13,7 +13,7 @@ use super::authorize::Authorization;
 use super::future::Outcome;
 use super::message::AnyMessage;
 use super::observation::Running;
-use super::pending::deferred::Origin;
+use super::pending::deferred::{Deferred, Origin};
 use super::turn::{Next, Turn};
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
@@ -222,6 +222,24 @@ impl Turn {
         }
         gate.prepare();
         true
+    }
+
+    /// Keeps a reminder or durable send outside the stash until the behavior state changes.
+    pub(super) fn defer_stored_call(&mut self, call: Deferred) {
+        let Some(gate) = self.gate() else {
+            return;
+        };
+        let stored = &mut self.extras().work.get_or_insert_default().stored;
+        stored.push(call);
+        // Each reminder that is canceled or replaced while it waits leaves an empty envelope.
+        if stored.len().is_multiple_of(STORE_PAGE) {
+            for mut kept in std::mem::take(stored).take_all() {
+                let call = with_envelope(&mut *kept.message, |envelope| gate.peek(envelope));
+                if call.flatten().is_some() {
+                    stored.push(kept);
+                }
+            }
+        }
     }
 
     /// Keeps the message for the next activation if this one is superseded, and returns `true` if it

@@ -113,8 +113,9 @@ impl<M> DeferredQueue<M> {
     }
 
     /// Returns the messages in order.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
-    pub(in crate::actor::cell) fn messages_mut(&mut self) -> impl Iterator<Item = &mut M> {
+    pub(in crate::actor::cell) fn messages_mut(
+        &mut self,
+    ) -> impl DoubleEndedIterator<Item = &mut M> + ExactSizeIterator {
         self.0.iter_mut().map(|entry| &mut entry.message)
     }
 

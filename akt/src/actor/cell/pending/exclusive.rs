@@ -61,12 +61,21 @@ impl Turn {
         let Some(work) = self.work_if_any() else {
             return;
         };
-        let deferred = std::mem::take(&mut work.deferred);
+        let mut deferred = std::mem::take(&mut work.deferred);
         let Some(side) = bound.as_ref().and_then(|bound| bound.side()) else {
             return work.front.merge(deferred);
         };
+        // A stored call must not return to a mailbox that could drop it. That mailbox is FIFO, so the
+        // order is the same if the messages before the call stay out too.
+        let last_stored = deferred
+            .messages_mut()
+            .rposition(|message| side.drops_oldest() && message.is_stored_call());
         let mut taken = Vec::with_capacity(deferred.len());
-        for kept in deferred.take_all() {
+        for (index, kept) in deferred.take_all().enumerate() {
+            if last_stored.is_some_and(|last| index <= last) {
+                work.front.push(kept);
+                continue;
+            }
             // Unstashed messages and timer ticks hold no permit and precede the mailbox.
             match kept.origin.permit {
                 Some(permit) => taken.push((kept.message, permit)),

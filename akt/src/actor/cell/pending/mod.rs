@@ -15,6 +15,9 @@
 //! Stashed and postponed messages share the stash limit. Other deferred messages keep their mailbox
 //! permits, so the mailbox's capacity, if any, bounds them.
 //!
+//! A deferred reminder or durable send is never dropped while the actor runs: it would be read from
+//! the store again, after later ones. Only the oldest are read, which bounds their number.
+//!
 //! # Soundness
 //!
 //! This data is stored in `extras`, which both the turn and a handler's context access.
@@ -82,6 +85,9 @@ pub(crate) struct Work {
     pub(super) late: DeferredQueue,
     /// Deferred until the behavior state changes.
     pub(super) postponed: DeferredQueue,
+    /// Stored calls that wait for a state change outside the stash, because it is full or their
+    /// handlers do not use it. They remain in the store, so they do not prevent passivation.
+    pub(super) stored: DeferredQueue,
     /// Deferred by `ctx.stash(…)`.
     pub(super) stash: DeferredQueue,
     /// The states under the current one.
@@ -166,6 +172,7 @@ impl Work {
     /// Requeues postponed messages after a state change.
     pub(crate) fn state_changed(&mut self) {
         self.front.merge(std::mem::take(&mut self.postponed));
+        self.front.merge(std::mem::take(&mut self.stored));
     }
 
     /// Removes a wait. If it was the last exclusive one, deferred messages resume at the next
@@ -190,6 +197,7 @@ impl Work {
         all.merge(std::mem::take(&mut self.deferred));
         all.merge(std::mem::take(&mut self.later));
         all.merge(std::mem::take(&mut self.postponed));
+        all.merge(std::mem::take(&mut self.stored));
         all.merge(std::mem::take(&mut self.stash));
         let messages = all.without_ticks();
         all.take_all().for_each(|mut tick| tick.message.discard());
@@ -421,6 +429,10 @@ impl Turn {
             }
             WrongStatePolicy::Reject | WrongStatePolicy::DeadLetter => DeadLetterReason::WrongState,
         };
+        #[cfg(feature = "persistence")]
+        if kept.message.is_stored_call() {
+            return self.defer_stored_call(kept);
+        }
         let name = (self.vtable().state_name)(state);
         let message = kept.message;
         let method = message.method();
