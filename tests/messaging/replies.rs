@@ -354,6 +354,19 @@ fn tell_is_never_abandoned_but_expired_ask_is() {
     });
 }
 
+/// Blocks the thread until `future` completes.
+fn spin_on<F: IntoFuture>(future: F) -> F::Output {
+    let mut future = std::pin::pin!(future.into_future());
+    let start = tokio::time::Instant::now();
+    loop {
+        if let Some(output) = futures_util::FutureExt::now_or_never(&mut future) {
+            return output;
+        }
+        assert!(start.elapsed().as_secs() < 30, "blocked for too long");
+        std::thread::yield_now();
+    }
+}
+
 #[actor]
 struct Blocker;
 
@@ -366,13 +379,30 @@ impl Blocker {
 
     #[handler]
     pub fn block_on_ask(&self, caller: BlockerRef) -> String {
-        let mut ask = caller.ping().into_future();
-        loop {
-            match futures_util::FutureExt::now_or_never(&mut ask) {
-                Some(reply) => return format!("{reply:?}"),
-                None => std::thread::yield_now(),
-            }
+        format!("{:?}", spin_on(caller.ping()))
+    }
+
+    #[handler]
+    pub async fn start_cycle(&self, second: BlockerRef, third: BlockerRef, ctx: &Ctx<Self>) {
+        // Only a handler that has resumed postpones deadlock detection for its next ask.
+        for _ in 0..10 {
+            second.ping().await.unwrap();
         }
+        // Either this ask or the third actor's fails, whichever closes the cycle.
+        let reply = second.block_on_stop(ctx.this(), third).await;
+        assert!(matches!(reply, Ok(()) | Err(AskError::Deadlock(_))));
+    }
+
+    #[handler]
+    pub fn block_on_stop(&self, first: BlockerRef, third: BlockerRef) {
+        third.ping_then_stop(first).tell().unwrap();
+        spin_on(third.stopped());
+    }
+
+    #[handler]
+    pub async fn ping_then_stop(&self, first: BlockerRef, ctx: &Ctx<Self>) {
+        let _ = first.ping().await;
+        ctx.this().stop();
     }
 
     #[handler]
@@ -389,5 +419,20 @@ async fn sync_handler_that_blocks_on_its_caller_is_a_deadlock() {
         let told = soon(caller.start(callee.clone())).await.unwrap();
         assert!(told.contains("Deadlock"), "{told}");
         soon(callee.ping()).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cycle_through_a_sync_handler_that_blocks_on_a_stop_is_broken() {
+    let system = ActorSystem::new("blocking").unwrap();
+    let first = system.spawn(Blocker).await.unwrap();
+    let second = system.spawn(Blocker).await.unwrap();
+    // In some rounds, the worker yields between the last ask and the callee's turn.
+    for _ in 0..100 {
+        let third = system.spawn(Blocker).await.unwrap();
+        soon(first.start_cycle(second.clone(), third))
+            .await
+            .unwrap();
+        soon(second.ping()).await.unwrap();
     }
 }

@@ -555,7 +555,8 @@ impl<T, E> Ask<T, E> {
 
     /// Skips deadlock detection for one turn of a callee that is about to reply, because adding an
     /// edge costs more than the rest of the ask. If there is no reply after that turn, the caller is
-    /// polled again and adds the edge then. That also happens if the callee blocks on a local ask.
+    /// polled again and adds the edge then. That also happens if the callee blocks on an ask, or on
+    /// another actor's start or stop.
     #[inline]
     fn postpone_edge(&mut self, cx: &Context<'_>) -> bool {
         std::mem::take(&mut self.runs_next)

@@ -206,9 +206,9 @@ pub(crate) fn leave_next() {
     }
 }
 
-/// Wakes the current actor after this worker's next turn, or earlier if the worker may block.
-/// `waker` must be the actor's own. Returns `false` if another actor is waiting for that already, or
-/// outside a worker.
+/// Wakes the current actor after this worker's next turn, or earlier if the worker yields or may
+/// block. `waker` must be the actor's own. Returns `false` if another actor is waiting for that
+/// already, or outside a worker.
 #[inline]
 #[allow(unsafe_code)]
 pub(crate) fn wake_after_next_turn(waker: &Waker) -> bool {
@@ -537,6 +537,9 @@ impl Worker {
     /// Wakes a parked worker if more than `own` actors are queued, and returns whether it did.
     /// Called before yielding, since local pushes during a slice do not wake workers.
     pub(super) fn call_for_help(&self, own: usize) -> bool {
+        // No other thread can take over a postponed wakeup, and this worker may not resume until
+        // the callee stops blocking its thread.
+        self.wake_postponed();
         if let Some(next) = self.worker_slot.take() {
             // Make the actor stealable in case this worker does not resume soon.
             self.queues.ready.push(next);

@@ -4,12 +4,13 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
-use crate::actor::cell::current;
+use crate::actor::cell::current::{self, Poller};
 use crate::actor::cell::deadlock::{self, Callee, Cycle, Edge};
 use crate::actor::error::AskError;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::reply::{Handover, Holder, Receiver};
 use crate::base::sync::Mutex;
+use crate::dispatch;
 
 /// The waker of a reply that an actor waits for.
 ///
@@ -127,6 +128,11 @@ impl LifecycleWait {
             && polled.is_pending()
             && let Some(target) = target()
         {
+            if current::poller(cx.waker()) == Poller::Other {
+                // The handler may block on this future. Its caller may have postponed its own edge
+                // until this turn ends, and a cycle through it would then never be found.
+                dispatch::leave_next();
+            }
             let mut state = waiter.0.lock();
             if !state.is_answered {
                 state.edge = Some(deadlock::wait_for_lifecycle(caller.clone(), target.clone()));
