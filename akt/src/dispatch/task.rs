@@ -1,10 +1,14 @@
 //! Spawns all of the crate's tokio tasks and threads, so that each has a name.
+//!
+//! Futures and closures are boxed, because tokio compiles its task machinery up to four times for
+//! each type that it is given.
 
 use std::future::Future;
 use std::io;
 #[cfg(not(akt_shuttle))]
 use std::thread::{Builder, JoinHandle as ThreadHandle};
 
+use futures_core::future::BoxFuture;
 #[cfg(akt_shuttle)]
 use shuttle::thread::{Builder, JoinHandle as ThreadHandle};
 use tokio::runtime::RuntimeFlavor;
@@ -16,6 +20,8 @@ pub(crate) use tokio::runtime::Handle;
 pub(crate) use tokio::task::{AbortHandle, JoinHandle, yield_now};
 
 pub(super) use tokio::task::Id as TaskId;
+
+type BoxedBody<T> = Box<dyn FnOnce() -> T + Send>;
 
 /// The task that is polled on this thread; `None` outside of tasks.
 pub(super) fn current() -> Option<TaskId> {
@@ -91,11 +97,7 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    #[cfg(all(feature = "testkit", feature = "cluster"))]
-    if crate::base::is_simulated() {
-        return tokio::spawn(crate::base::sim::Ordered::new(Box::pin(future)));
-    }
-    tokio::spawn(future)
+    tokio::spawn(ordered_if_simulated(Box::pin(future)))
 }
 
 /// Starts a tokio task on a runtime that need not be the current one.
@@ -108,11 +110,15 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
+    runtime.spawn(ordered_if_simulated(Box::pin(future)))
+}
+
+fn ordered_if_simulated<T: 'static>(future: BoxFuture<'static, T>) -> BoxFuture<'static, T> {
     #[cfg(all(feature = "testkit", feature = "cluster"))]
     if crate::base::is_simulated() {
-        return runtime.spawn(crate::base::sim::Ordered::new(Box::pin(future)));
+        return Box::pin(crate::base::sim::Ordered::new(future));
     }
-    runtime.spawn(future)
+    future
 }
 
 /// Runs `body` on a thread of the current runtime that may block.
@@ -122,7 +128,7 @@ where
 pub(crate) fn spawn_blocking<T: Send + 'static>(
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    tokio::task::spawn_blocking(body)
+    tokio::task::spawn_blocking(Box::new(body) as BoxedBody<T>)
 }
 
 /// Runs `body` on a thread that may block, of a runtime that need not be the current one.
@@ -130,7 +136,7 @@ pub(crate) fn spawn_blocking_on<T: Send + 'static>(
     runtime: &Handle,
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    runtime.spawn_blocking(body)
+    runtime.spawn_blocking(Box::new(body) as BoxedBody<T>)
 }
 
 /// Starts an operating-system thread.
@@ -138,5 +144,7 @@ pub(crate) fn spawn_thread<T: Send + 'static>(
     name: &str,
     body: impl FnOnce() -> T + Send + 'static,
 ) -> io::Result<ThreadHandle<T>> {
-    Builder::new().name(name.to_owned()).spawn(body)
+    Builder::new()
+        .name(name.to_owned())
+        .spawn(Box::new(body) as BoxedBody<T>)
 }
