@@ -157,23 +157,15 @@ impl<T: Schema> Wire for T {
         write(self, out, start)?;
         let bytes = out.as_slice().get(start..).unwrap_or_default();
         if bytes.len() > SHALLOW_BYTES && is_deep::<T>() {
-            check::<T>(bytes).inspect_err(|_| out.rewind(start))?;
+            let checked = check::<T>(bytes);
+            return out.rewind_on_error(start, checked);
         }
         Ok(())
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        check_size(bytes)?;
-        if bytes.is_empty() {
-            return decode_aligned(EMPTY.as_slice());
-        }
-        if bytes.as_ptr().addr().is_multiple_of(WIRE_ALIGN) {
-            decode_aligned(bytes)
-        } else {
-            let mut copy = AlignedVec::<WIRE_ALIGN>::with_capacity(bytes.len());
-            copy.extend_from_slice(bytes);
-            decode_aligned(&copy)
-        }
+        let mut copy = None;
+        decode_aligned(aligned(bytes, &mut copy)?)
     }
 
     fn decode_shared(bytes: &Bytes) -> Result<Self, DecodeError> {
@@ -189,13 +181,7 @@ impl<T: Schema> Wire for T {
         arguments: Option<&'static Arguments>,
         out: &mut AlignedBuffer,
     ) -> Result<(), EncodeError> {
-        out.align();
-        let start = out.len();
-        let mut writer = NamedWriter::new(out, arguments);
-        self.put(&mut writer);
-        writer.check_budget(start);
-        writer.finish().inspect_err(|_| out.rewind(start))?;
-        out.finish(start)
+        write_named(out, arguments, &|writer| self.put(writer))
     }
 
     fn decode_named(
@@ -203,12 +189,44 @@ impl<T: Schema> Wire for T {
         arguments: Option<&'static Arguments>,
     ) -> Result<Self, DecodeError> {
         check_size(bytes)?;
-        NamedReader::read(bytes, arguments).map_err(|error| version::<T>(&error))
+        NamedReader::read(bytes, arguments).map_err(|error| version(type_name::<T>(), &error))
     }
 
     fn decode_stored(bytes: &[u8]) -> Result<Self, NamedError> {
         NamedReader::read(bytes, None)
     }
+}
+
+fn write_named(
+    out: &mut AlignedBuffer,
+    arguments: Option<&'static Arguments>,
+    put: &dyn Fn(&mut NamedWriter<'_>),
+) -> Result<(), EncodeError> {
+    out.align();
+    let start = out.len();
+    let mut writer = NamedWriter::new(out, arguments);
+    put(&mut writer);
+    writer.check_budget(start);
+    writer.finish().inspect_err(|_| out.rewind(start))?;
+    out.finish(start)
+}
+
+/// Checks the size of an input, and moves it to `copy` unless it is aligned.
+#[inline]
+fn aligned<'a>(
+    bytes: &'a [u8],
+    copy: &'a mut Option<AlignedVec<WIRE_ALIGN>>,
+) -> Result<&'a [u8], DecodeError> {
+    check_size(bytes)?;
+    if bytes.is_empty() {
+        return Ok(EMPTY.as_slice());
+    }
+    if bytes.as_ptr().addr().is_multiple_of(WIRE_ALIGN) {
+        return Ok(bytes);
+    }
+    let copy = copy.insert(AlignedVec::with_capacity(bytes.len()));
+    copy.extend_from_slice(bytes);
+    Ok(copy)
 }
 
 /// Fails if a custom codec cannot read back its part of `value`. Types without one cost nothing.
@@ -226,9 +244,9 @@ pub(crate) fn check_codecs<T: Wire>(value: &T) -> Result<(), EncodeError> {
 }
 
 #[cold]
-fn version<T>(error: &NamedError) -> DecodeError {
+fn version(type_name: &'static str, error: &NamedError) -> DecodeError {
     DecodeError::Version {
-        type_name: type_name::<T>(),
+        type_name,
         reason: error.to_string().into(),
     }
 }
@@ -291,7 +309,9 @@ impl<T: Schema> Wire for Result<T, Infallible> {
             }
         };
         check_size(bytes)?;
-        read().map(Ok).map_err(|error| version::<T>(&error))
+        read()
+            .map(Ok)
+            .map_err(|error| version(type_name::<T>(), &error))
     }
 }
 
@@ -307,9 +327,22 @@ pub(super) fn write<T: Schema>(
     out: &mut AlignedBuffer,
     start: usize,
 ) -> Result<(), EncodeError> {
+    write_with(out, start, &|serializer| {
+        serialize_using::<_, WireFailure>(value, serializer)
+    })
+}
+
+type RootSerializer<'a> = Serializer<AlignedBuffer, ArenaHandle<'a>, Share>;
+
+#[inline]
+fn write_with(
+    out: &mut AlignedBuffer,
+    start: usize,
+    serialize: &dyn Fn(&mut RootSerializer<'_>) -> Result<usize, WireFailure>,
+) -> Result<(), EncodeError> {
     let result = with_arena(|arena| {
         let mut serializer = Serializer::new(core::mem::take(out), arena.acquire(), Share::new());
-        let result = serialize_using::<_, WireFailure>(value, &mut serializer);
+        let result = serialize(&mut serializer);
         *out = serializer.into_writer();
         result
     });
@@ -329,15 +362,21 @@ const DEPTH_EXCEEDED: &str = "maximum subtree depth";
 /// Validates `bytes` as the receiver will.
 pub(super) fn check<T: Schema>(bytes: &[u8]) -> Result<(), EncodeError> {
     let looked = access_with_context::<T::Archived, _, WireFailure>(bytes, &mut validator(bytes));
-    looked.map(drop).map_err(|failure| {
-        let text = failure.to_string();
-        if text.contains(DEPTH_EXCEEDED) {
-            let limit = limits::WIRE_DEPTH;
-            EncodeError::TooDeep { limit }
-        } else {
-            EncodeError::Failed(text.into())
-        }
-    })
+    match looked {
+        Ok(_) => Ok(()),
+        Err(failure) => Err(unreadable(&failure)),
+    }
+}
+
+#[cold]
+fn unreadable(failure: &WireFailure) -> EncodeError {
+    let text = failure.to_string();
+    if text.contains(DEPTH_EXCEEDED) {
+        let limit = limits::WIRE_DEPTH;
+        EncodeError::TooDeep { limit }
+    } else {
+        EncodeError::Failed(text.into())
+    }
 }
 
 pub(super) fn validator(bytes: &[u8]) -> Validator<ArchiveValidator<'_>, SharedValidator> {
@@ -535,6 +574,14 @@ impl AlignedBuffer {
         } else {
             Bytes::from_owner(self.bytes)
         }
+    }
+
+    fn rewind_on_error(
+        &mut self,
+        start: usize,
+        result: Result<(), EncodeError>,
+    ) -> Result<(), EncodeError> {
+        result.inspect_err(|_| self.rewind(start))
     }
 
     /// Ends an encoding that began at `start`.

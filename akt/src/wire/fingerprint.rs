@@ -41,14 +41,18 @@ struct Known {
 }
 
 fn known<T: Wire>() -> Known {
+    cached(TypeId::of::<T>(), SchemaWriter::visit::<T>)
+}
+
+#[inline]
+fn cached(id: TypeId, visit: fn(&mut SchemaWriter)) -> Known {
     thread_local! {
         static KNOWN: RefCell<HashMap<TypeId, Known, BuildHasherDefault<TypeIdHasher>>> = RefCell::default();
     }
-    let id = TypeId::of::<T>();
     if let Some(known) = KNOWN.with_borrow(|known| known.get(&id).copied()) {
         return known;
     }
-    let computed = compute::<T>();
+    let computed = compute(visit);
     KNOWN.with_borrow_mut(|known| known.insert(id, computed));
     computed
 }
@@ -61,9 +65,9 @@ pub const fn fold_fingerprint(fingerprint: u64) -> u32 {
 }
 
 #[cold]
-fn compute<T: Wire>() -> Known {
+fn compute(visit: fn(&mut SchemaWriter)) -> Known {
     let mut schema = SchemaWriter::default();
-    schema.visit::<T>();
+    visit(&mut schema);
     Known {
         deep: schema.is_deep(),
         has_codec: schema.has_codec(),

@@ -306,7 +306,10 @@ impl SchemaWriter {
         if let Some(outline) = &mut self.outline {
             return outline.parts.push(WireType::of::<T>());
         }
-        let id = TypeId::of::<T>();
+        self.visit_erased(TypeId::of::<T>(), T::describe_wire);
+    }
+
+    fn visit_erased(&mut self, id: TypeId, describe: fn(&mut Self)) {
         if let Some(first) = self.seen.iter().position(|seen| *seen == id) {
             self.tag(Tag::Back);
             self.number(first as u64);
@@ -316,7 +319,7 @@ impl SchemaWriter {
         self.current = Some(id);
         self.open.push(id);
         self.deep |= self.open.len() > WIRE_DEPTH;
-        T::describe_wire(self);
+        describe(self);
         self.open.pop();
         self.current = None;
     }
