@@ -44,9 +44,13 @@ impl ActorSystem {
 
     /// Makes this the current system while `work` runs outside of an actor.
     pub(crate) fn enter<R>(&self, work: impl FnOnce() -> R) -> R {
-        let before = ENTERED.try_with(|entered| entered.replace(Some(self.clone())));
-        let _restore = Restore(before.ok().flatten());
+        let _restore = self.make_current();
         work()
+    }
+
+    fn make_current(&self) -> Restore {
+        let before = ENTERED.try_with(|entered| entered.replace(Some(self.clone())));
+        Restore(before.ok().flatten())
     }
 
     /// Returns the wall-clock time, which follows virtual time in tests.

@@ -12,23 +12,17 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use crate::actor::call::ask_state::AskState;
 use crate::actor::call::deadline::Deadline;
-use crate::actor::call::deferred_send::DeferredSend;
-use crate::actor::call::message_context::is_gated;
-use crate::actor::call::message_context::{MessageContext, is_set};
-use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::call::message_context::is_set;
 use crate::actor::cell::current::{self, Poller};
-use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::waiter::Waiter;
-use crate::actor::durable::ticket::{Ticket, ungated};
-use crate::actor::error::{AskError, AskFault, TellError, Unsent};
+use crate::actor::error::{AskError, TellError};
 use crate::actor::refs::actor_ref::ActorRef;
-use crate::actor::refs::any::AnyRef;
-use crate::actor::refs::target::Activations;
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
 use crate::base::time::{self, Instant};
-use crate::dispatch::{self, InlineTicket, NextActor};
+use crate::dispatch::{self, InlineTicket};
 
 /// A message that is ready to be sent. Await it to ask, or [`tell`](Call::tell) it.
 ///
@@ -153,7 +147,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             let target = self.target;
             let (mut ask, ticket) = dispatch::send_with_ticket(|| self.ask_within(None));
             match ticket {
-                Some(ticket) if target.is_taken_by(ticket) => ask.ticket = Some(ticket),
+                Some(ticket) if target.is_taken_by(ticket) => ask.state.ticket = Some(ticket),
                 // The caller must not run any other actor that the delivery scheduled.
                 Some(ticket) => dispatch::release_ticket(ticket),
                 None => {}
@@ -172,71 +166,11 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         }
         let mut ask = Ask {
             receiver,
-            ticket: None,
-            target: None,
-            waiter: None,
-            extras: None,
-            runs_next: false,
+            state: AskState::default(),
         };
-        let inside = current::is_inside();
-        let mut reentrant = false;
-        if const { P::MANNERS || P::DECLARED } {
-            let (message, options) = self.target.options_of(self.message);
-            self.message = message;
-            reentrant = inside && options.reentrant;
-            if options.timeout_ms > 0 && own_deadline.is_none() {
-                ask.ends_after(Duration::from_millis(options.timeout_ms.into()));
-            }
-        }
-        if cfg!(feature = "persistence")
-            && (inside || own_deadline.is_some() || ask.extras.is_some())
-            && self.target.has_admission_control()
-        {
-            ask.set_budget(own_deadline);
-        }
-        if cfg!(feature = "persistence") && inside && is_gated() {
-            ask.gate(DeferredSend::new(self.target, self.message), reentrant);
-            return ask;
-        }
-        let before = (inside && self.message.is_immediate())
-            .then(NextActor::check)
-            .flatten();
-        let sent = match ask.extras.as_ref().and_then(|extras| extras.budget) {
-            Some(budget) => deliver_within(budget, self.target, self.message),
-            None => self.target.deliver(self.message),
-        };
-        if let Err(unsent) = sent {
-            ask.extras().sending = Sending::failed(self.target, unsent);
-        }
-        if inside {
-            let scheduled = before.and_then(NextActor::replacement);
-            ask.runs_next = scheduled.is_some_and(|actor| self.target.is_taken_by(actor));
-            ask.made_inside(self.target, reentrant);
-        }
+        ask.state.send(self.target, self.message, own_deadline);
         ask
     }
-}
-
-#[inline(never)]
-fn deliver_within<P: Protocol + Send>(
-    budget: TimeBudget,
-    target: &ActorRef<P>,
-    message: P,
-) -> Result<(), Unsent<P>> {
-    TimeBudget::scope(Some(budget), || target.deliver(message))
-}
-
-/// Rarely used fields of an ask.
-struct AskExtras {
-    sending: Sending,
-    /// Whether an actor handles the message also while it waits for an exclusive request.
-    reentrant: bool,
-    /// Fires at the context's deadline or the method's timeout.
-    limit: Option<Deadline>,
-    /// Set for an ask to a durable grain that has a deadline of any kind.
-    budget: Option<TimeBudget>,
-    /// Replaces `Ask::target` for an actor that can be reactivated.
-    slot: Option<Arc<dyn Activations>>,
 }
 
 impl<P: Protocol, T, E> fmt::Debug for Call<'_, P, T, E> {
@@ -255,41 +189,6 @@ impl<P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture for Ca
     #[inline]
     fn into_future(self) -> Ask<T, E> {
         self.ask()
-    }
-}
-
-enum Sending {
-    /// The message was sent.
-    Done,
-    /// Waiting for capacity in a mailbox or send queue.
-    Waiting(Delivery),
-    /// Waits for the earlier steps of a durable caller to commit. The callee is not known yet.
-    Gated(Delivery),
-    Failed(AskFault),
-}
-
-type Delivery = Pin<Box<dyn Future<Output = Result<Option<Callee>, AskFault>> + Send>>;
-
-fn deliver_after(step: Option<Ticket>, send: DeferredSend) -> Delivery {
-    let barrier = step.map(Ticket::barrier);
-    Box::pin(async move {
-        Ticket::check_wait()?;
-        if let Some(barrier) = barrier {
-            barrier.await?;
-        }
-        Ok(ungated(send.sending).await?)
-    })
-}
-
-impl Sending {
-    /// Returns the state for a rejected message.
-    #[cold]
-    fn failed<P: Protocol + Send>(target: &ActorRef<P>, unsent: Unsent<P>) -> Self {
-        let Unsent { fault, message } = unsent;
-        if !fault.is_full() {
-            return Self::Failed(fault.into());
-        }
-        Self::Waiting(deliver_after(None, DeferredSend::new(target, message)))
     }
 }
 
@@ -320,15 +219,7 @@ impl Sending {
 #[must_use = "a reply must be awaited; use `.tell()` to send without waiting for one"]
 pub struct Ask<T, E = Infallible> {
     receiver: Receiver<T, E>,
-    /// The actor that the first poll may run inline.
-    ticket: Option<InlineTicket>,
-    /// The target of an actor's ask, kept until the ask has to wait.
-    target: Option<AnyRef>,
-    /// Set once an actor's ask has to wait.
-    waiter: Option<Arc<Waiter>>,
-    extras: Option<Box<AskExtras>>,
-    /// The callee was idle, runs next on this worker, and has a handler that cannot wait.
-    runs_next: bool,
+    state: AskState,
 }
 
 /// Runs the ticket's actor on this stack, or else hands it to the workers.
@@ -348,21 +239,21 @@ impl<T, E> Future for Ask<T, E> {
     #[inline]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         // An actor that has replied may already be reserved for inline execution by another caller.
-        if let Some(ticket) = self.ticket.take()
+        if let Some(ticket) = self.state.ticket.take()
             && !self.receiver.is_done()
         {
             run_inline(ticket, cx);
         }
-        if self.extras.is_some() || self.waiter.is_some() {
+        if self.state.extras.is_some() || self.state.waiter.is_some() {
             return self.poll_extras(cx);
         }
         let polled = Pin::new(&mut self.receiver).poll(cx);
-        if self.target.is_some() {
+        if self.state.target.is_some() {
             if polled.is_pending() {
                 return self.waits(cx);
             }
             // A retained future must not retain the actor.
-            self.target = None;
+            self.state.target = None;
         }
         polled
     }
@@ -392,101 +283,26 @@ impl<T, E> Ask<T, E> {
     /// # Cancellation
     /// This method is cancel safe. Sending resumes when it or the reply is awaited again.
     pub async fn sent(&mut self) {
-        poll_fn(|cx| self.poll_sending(cx).map(drop)).await;
-    }
-
-    fn extras(&mut self) -> &mut AskExtras {
-        self.extras.get_or_insert_with(|| {
-            Box::new(AskExtras {
-                sending: Sending::Done,
-                reentrant: false,
-                limit: None,
-                budget: None,
-                slot: None,
-            })
-        })
-    }
-
-    /// Sets the timeout, unless an earlier one is set.
-    fn ends_after(&mut self, left: Duration) {
-        let end = time::later(time::now(), left);
-        let extras = self.extras();
-        if extras.limit.as_ref().is_none_or(|before| end < before.at()) {
-            extras.limit = Some(Deadline::new(end));
-        }
-    }
-
-    /// Gives the ask a budget that ends at the earliest of its deadlines.
-    #[inline(never)]
-    fn set_budget(&mut self, own_deadline: Option<Instant>) {
-        let limit = self
-            .extras
-            .as_ref()
-            .and_then(|extras| extras.limit.as_ref());
-        let inherited = MessageContext::current().and_then(|context| context.deadline());
-        let deadlines = [own_deadline, limit.map(Deadline::at), inherited];
-        if let Some(deadline) = deadlines.into_iter().flatten().min() {
-            self.extras().budget = Some(TimeBudget::until(deadline));
-        }
-    }
-
-    #[cold]
-    fn inherit_deadline(&mut self) {
-        if let Some(deadline) = MessageContext::current().and_then(|context| context.deadline()) {
-            self.ends_after(deadline.saturating_duration_since(time::now()));
-        }
-    }
-
-    /// Defers an ask from a durable step until it is polled and the earlier steps are committed. If
-    /// the handler pipes it, it is not polled until the running step is committed too.
-    #[cold]
-    fn gate(&mut self, send: DeferredSend, reentrant: bool) {
-        self.inherit_deadline();
-        let extras = self.extras();
-        extras.sending = Sending::Gated(deliver_after(Ticket::previous(), send));
-        extras.reentrant = reentrant;
-    }
-
-    /// The ask was made in a handler, or in the scope of a context.
-    fn made_inside<P: Protocol>(&mut self, target: &ActorRef<P>, reentrant: bool) {
-        if is_set() {
-            self.inherit_deadline();
-        }
-        // Only actors can wait for each other.
-        if current::uid() != 0 {
-            if let Some(slot) = target.activations() {
-                return self.sent_to_slot(slot, reentrant);
-            }
-            self.target = target.local_recipient();
-            if reentrant && self.target.is_some() {
-                self.extras().reentrant = true;
-            }
-        }
+        poll_fn(|cx| self.state.poll_sending(cx).map(drop)).await;
     }
 
     #[inline(never)]
     fn poll_extras(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
-        if let Poll::Ready(Err(fault)) = self.poll_sending(cx) {
+        if let Poll::Ready(Err(fault)) = self.state.poll_sending(cx) {
             return Poll::Ready(Err(fault.widen()));
         }
         let polled = self.poll_receiver(cx);
         if polled.is_pending() {
             return self.waits(cx);
         }
-        #[cfg(not(akt_shuttle))]
-        if let Some(AskExtras {
-            limit: Some(limit), ..
-        }) = self.extras.as_deref_mut()
-        {
-            limit.recycle();
-        }
-        self.forget();
+        self.state.recycle_timer();
+        self.state.forget();
         polled
     }
 
     fn poll_receiver(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
         let receiver = Pin::new(&mut self.receiver);
-        match &self.waiter {
+        match &self.state.waiter {
             None => receiver.poll(cx),
             Some(waiter) => {
                 let waker = waiter.wrap(cx.waker());
@@ -498,27 +314,24 @@ impl<T, E> Ask<T, E> {
     /// Handles a poll that found no reply.
     #[inline(never)]
     fn waits(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
-        if let Some(cycle) = self.waiter.as_ref().and_then(|waiter| waiter.take_cycle()) {
+        if let Some(cycle) = self.state.waiter.as_deref().and_then(Waiter::take_cycle) {
             self.receiver.refuse();
             cycle.drop_message();
-            self.forget();
+            self.state.forget();
             return Poll::Ready(Err(AskError::Deadlock(cycle.told)));
         }
-        if !self.postpone_edge(cx)
-            && let Some(target) = self.take_callee()
+        if !self.state.postpone_edge(cx)
+            && let Some(target) = self.state.take_callee()
         {
             if current::poller(cx.waker()) == Poller::Other {
                 // If the handler blocks on this future, the target would be stuck behind it on this
                 // worker.
                 dispatch::leave_next();
             }
-            // A message that waits for capacity is not queued yet, whatever its handler's options.
-            let (is_there, reentrant) = self.extras.as_ref().map_or((true, false), |extras| {
-                let is_there = !matches!(extras.sending, Sending::Waiting(_));
-                (is_there, is_there && extras.reentrant)
-            });
+            let is_there = self.state.is_queued();
+            let reentrant = is_there && self.state.is_reentrant();
             let waiter = Waiter::new(cx.waker());
-            self.waiter = Some(Arc::clone(&waiter));
+            self.state.waiter = Some(Arc::clone(&waiter));
             let mut polled = self.poll_receiver(cx);
             if polled.is_pending()
                 && let Err(cycle) =
@@ -535,91 +348,20 @@ impl<T, E> Ask<T, E> {
                 }
             }
             if polled.is_ready() {
-                self.forget();
+                self.state.forget();
                 return polled;
             }
         }
-        match self
-            .extras
-            .as_mut()
-            .and_then(|extras| extras.limit.as_mut())
-        {
-            Some(limit) => {
-                ready!(limit.poll(cx));
-                self.give_up();
-                Poll::Ready(Err(AskError::Timeout))
-            }
-            None => Poll::Pending,
-        }
-    }
-
-    /// Skips deadlock detection for one turn of a callee that is about to reply, because adding an
-    /// edge costs more than the rest of the ask. If there is no reply after that turn, the caller is
-    /// polled again and adds the edge then. That also happens if the callee blocks on an ask, or on
-    /// another actor's start or stop.
-    #[inline]
-    fn postpone_edge(&mut self, cx: &Context<'_>) -> bool {
-        std::mem::take(&mut self.runs_next)
-            && current::poller(cx.waker()) == Poller::Actor
-            && dispatch::wake_after_next_turn(cx.waker())
+        ready!(self.state.poll_timeout(cx));
+        self.give_up();
+        Poll::Ready(Err(AskError::Timeout))
     }
 
     /// Abandons the ask after a timeout, even if the future is retained.
     pub(in crate::actor) fn give_up(&mut self) {
         self.receiver.close();
-        self.target = None;
-        self.forget();
-    }
-
-    /// Removes the wait-for edge on completion, because the future may be retained.
-    fn forget(&mut self) {
-        self.waiter = None;
-        self.extras = None;
-    }
-
-    #[inline(never)]
-    fn sent_to_slot(&mut self, slot: Arc<dyn Activations>, reentrant: bool) {
-        let extras = self.extras();
-        extras.slot = Some(slot);
-        extras.reentrant = reentrant;
-    }
-
-    fn take_callee(&mut self) -> Option<Callee> {
-        match self.target.take() {
-            Some(actor) => Some(Callee::Actor(actor)),
-            None => Some(Callee::Slot(self.extras.as_mut()?.slot.take()?)),
-        }
-    }
-
-    fn poll_sending(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), AskFault>> {
-        let Some(AskExtras {
-            sending,
-            slot,
-            budget,
-            ..
-        }) = self.extras.as_deref_mut()
-        else {
-            return Poll::Ready(Ok(()));
-        };
-        let was_gated = matches!(sending, Sending::Gated(_));
-        if let Sending::Waiting(waiting) | Sending::Gated(waiting) = sending {
-            let sent = TimeBudget::scope(*budget, || waiting.as_mut().poll(cx));
-            *sending = match ready!(sent) {
-                Ok(callee) => {
-                    match callee.filter(|_| was_gated && current::uid() != 0) {
-                        Some(Callee::Actor(actor)) => self.target = Some(actor),
-                        Some(Callee::Slot(callee)) => *slot = Some(callee),
-                        None => {}
-                    }
-                    Sending::Done
-                }
-                Err(fault) => Sending::Failed(fault),
-            };
-        }
-        Poll::Ready(match sending {
-            Sending::Done | Sending::Waiting(_) | Sending::Gated(_) => Ok(()),
-            Sending::Failed(fault) => Err(fault.clone()),
-        })
+        self.state.target = None;
+        self.state.forget();
     }
 }
 

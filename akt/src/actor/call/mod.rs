@@ -1,6 +1,7 @@
 //! The caller's side of a message: asks, tells, timeouts and context propagation.
 
 pub(super) mod ask;
+mod ask_state;
 pub(crate) mod caller;
 mod deadline;
 pub(crate) mod deferred_send;

@@ -380,18 +380,16 @@ struct Awaited<T, E> {
     method: &'static Method,
 }
 
-impl<T, E> Awaited<T, E> {
-    /// Replaces the method ID in a fault with its name, which a peer without the method cannot
-    /// know.
-    #[cold]
-    fn named(&self, fault: AskFault) -> AskFault {
-        match fault {
-            AskFault::Refused(why) => {
-                let id = format!("{:?}", self.method.id);
-                AskFault::Refused(why.replace(&id, self.method.name).into())
-            }
-            other => other,
+/// Replaces the method ID in a fault with its name, which a peer without the method cannot
+/// know.
+#[cold]
+fn with_method_name(method: &Method, fault: AskFault) -> AskFault {
+    match fault {
+        AskFault::Refused(why) => {
+            let id = format!("{:?}", method.id);
+            AskFault::Refused(why.replace(&id, method.name).into())
         }
+        other => other,
     }
 }
 
@@ -412,7 +410,7 @@ impl<T: Send, E: Send> PendingReply for Awaited<T, E> {
         let outcome = match outcome.map(|bytes| (self.decode)(bytes, self.form)) {
             Ok(Ok(result)) => result.map_err(AskError::Handler),
             Ok(Err(error)) => Err(AskError::Decode(error.to_string().into())),
-            Err(fault) => Err(self.named(fault).widen()),
+            Err(fault) => Err(with_method_name(self.method, fault).widen()),
         };
         self.reply.relay(outcome);
     }
@@ -515,40 +513,52 @@ impl InboundCall {
         E: Send + 'static,
     {
         let ours = method_fingerprint::<R, A, T, E>(method);
-        let theirs = self.fingerprint;
         let form = self.form;
+        if form == Encoding::Archived && ours != self.fingerprint {
+            return Err(self.undecodable(method, ours, None));
+        }
+        match <R as Codec<A>>::open(&self.body, form, &method.arguments) {
+            Ok(arguments) => Ok((arguments, self.take_reply::<R, T, E>())),
+            Err(error) => Err(self.undecodable(method, ours, Some(error))),
+        }
+    }
+
+    #[inline]
+    fn take_reply<R: Codec<Result<T, E>>, T: 'static, E: 'static>(&mut self) -> Reply<T, E> {
+        let Some(sink) = self.sink.take() else {
+            return Reply::none();
+        };
+        Reply::to_port(Box::new(Sink {
+            sink,
+            form: self.form,
+            encode: R::encode,
+            is_aliased_error: R::is_aliased_error,
+        }))
+    }
+
+    /// Rejects a call with invalid arguments or, if there is no `error`, with another fingerprint.
+    #[cold]
+    fn undecodable(
+        &mut self,
+        method: &Method,
+        ours: u32,
+        error: Option<DecodeError>,
+    ) -> RejectedCall {
         let incompatible = |method: Arc<str>| AskFault::Incompatible {
             method,
             ours,
-            theirs,
+            theirs: self.fingerprint,
         };
-        if form == Encoding::Archived && ours != theirs {
-            return Err(RejectedCall {
-                sink: self.sink.take(),
-                fault: incompatible(method.name.into()),
-            });
-        }
-        match <R as Codec<A>>::open(&self.body, form, &method.arguments) {
-            Ok(arguments) => {
-                let reply = self.sink.take().map_or_else(Reply::none, |sink| {
-                    Reply::to_port(Box::new(Sink {
-                        sink,
-                        form,
-                        encode: <R as Codec<Result<T, E>>>::encode,
-                        is_aliased_error: <R as Codec<Result<T, E>>>::is_aliased_error,
-                    }))
-                });
-                Ok((arguments, reply))
+        let fault = match error {
+            None => incompatible(method.name.into()),
+            Some(DecodeError::Version { reason, .. }) => {
+                incompatible(format!("{} ({reason})", method.name).into())
             }
-            Err(error) => Err(RejectedCall {
-                sink: self.sink.take(),
-                fault: match error {
-                    DecodeError::Version { reason, .. } => {
-                        incompatible(format!("{} ({reason})", method.name).into())
-                    }
-                    error => AskFault::Decode(error.to_string().into()),
-                },
-            }),
+            Some(error) => AskFault::Decode(error.to_string().into()),
+        };
+        RejectedCall {
+            sink: self.sink.take(),
+            fault,
         }
     }
 

@@ -15,12 +15,16 @@ thread_local! {
 /// Returns the error for a reply that is being dropped.
 #[cold]
 pub(super) fn dropped<E>() -> AskError<E> {
+    dropped_fault().widen()
+}
+
+fn dropped_fault() -> AskFault {
     let _ = DROPPED.try_with(|dropped| dropped.set(true));
     if std::thread::panicking() {
         AskError::Panicked
     } else {
         // An exiting thread may already have destroyed the thread-local, which loses the reason.
-        unhandled_reason().unwrap_or(AskFault::NoReply).widen()
+        unhandled_reason().unwrap_or(AskFault::NoReply)
     }
 }
 
@@ -38,16 +42,25 @@ pub(crate) fn refused(why: AskFault, drop_messages: impl FnOnce()) -> bool {
 
 /// [`unhandled`], for another reason.
 pub(crate) fn unhandled_since<R>(why: AskFault, drop_messages: impl FnOnce() -> R) -> R {
-    struct Reset(Option<AskFault>);
-    impl Drop for Reset {
-        fn drop(&mut self) {
-            let _ = UNHANDLED.try_with(|why| why.replace(self.0.take()));
-        }
-    }
-    // An exiting thread may already have destroyed the thread-local, which loses the reason.
-    let before = UNHANDLED.try_with(|before| before.replace(Some(why)));
-    let _reset = Reset(before.ok().flatten());
+    let _reason = ReasonScope::enter(why);
     drop_messages()
+}
+
+/// Holds the thread's previous reason, and restores it when dropped.
+struct ReasonScope(Option<AskFault>);
+
+impl ReasonScope {
+    fn enter(why: AskFault) -> Self {
+        // An exiting thread may already have destroyed the thread-local, which loses the reason.
+        let before = UNHANDLED.try_with(|before| before.replace(Some(why)));
+        Self(before.ok().flatten())
+    }
+}
+
+impl Drop for ReasonScope {
+    fn drop(&mut self) {
+        let _ = UNHANDLED.try_with(|why| why.replace(self.0.take()));
+    }
 }
 
 /// Returns the reason that this thread is dropping messages, if one was given.
