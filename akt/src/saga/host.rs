@@ -203,6 +203,20 @@ impl<S: Saga> Host<S> {
     }
 
     fn update(&mut self, ctx: &mut Ctx<Self>, change: impl FnOnce(&mut Engine<'_>, &mut State)) {
+        let mut change = Some(change);
+        self.update_erased(ctx, &mut |engine, state| {
+            if let Some(change) = change.take() {
+                change(engine, state);
+            }
+        });
+    }
+
+    /// Compiled once for each kind, instead of once for each of its handlers.
+    fn update_erased(
+        &mut self,
+        ctx: &mut Ctx<Self>,
+        change: &mut dyn FnMut(&mut Engine<'_>, &mut State),
+    ) {
         let entity = ctx.entity();
         let system = ctx.system();
         let before = self.state.status();

@@ -22,6 +22,8 @@ mod list;
 mod obstacle;
 mod payload;
 mod policy;
+#[cfg(all(debug_assertions, not(test)))]
+mod precompiled;
 mod registry;
 mod replay;
 mod signal;
