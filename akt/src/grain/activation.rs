@@ -1,47 +1,34 @@
 //! A grain activation: an ordinary actor with a key.
 
-use std::fmt;
-use std::sync::Arc;
-
-use crate::actor::call::message_context::uncarry;
-use crate::actor::cell::services::Owner;
-use crate::actor::{
-    ActorRef, InboundCall, Protocol, SendFault, SpawnError, StopKind, TypedRef, Unsent,
-};
+use crate::actor::cell::message::AnyMessage;
+use crate::actor::{AnyRef, InboundCall, SendFault, StopKind};
 use crate::grain::slot::{Activation, Refusal};
-use crate::grain::spec::Grain;
-use crate::system::ActorSystem;
 
 /// A local message or a still-serialized remote call for a grain.
-pub(super) enum Parcel<P> {
-    /// A local message.
-    Message(P),
+pub(super) enum Parcel {
+    /// A local message. One for a running activation bypasses this type, and is not boxed.
+    Message(Box<dyn AnyMessage>),
     /// A call from another node.
     Call(InboundCall),
     /// Causes an activation, which restores migrating state. It never reaches the mailbox.
     Activate,
 }
 
-impl<P: Protocol> Parcel<P> {
+impl Parcel {
     /// Wraps a message that an activation accepted but did not handle.
-    pub(super) fn left(message: P) -> Self {
-        match message.into_inbound() {
-            Ok(call) => Self::Call(*call),
-            Err(message) => Self::Message(message),
+    pub(super) fn left(message: &mut dyn AnyMessage) -> Self {
+        match message.take_inbound() {
+            Some(call) => Self::Call(*call),
+            None => Self::Message(message.boxed()),
         }
     }
 
-    /// Unwraps a [`Parcel::Message`].
-    ///
-    /// # Panics
-    /// Panics if this is a remote call.
-    pub(super) fn into_message(self) -> P {
-        match self {
-            Self::Message(message) => uncarry(message),
-            Self::Call(_) | Self::Activate => {
-                unreachable!("invariant: a local message never becomes a remote call")
-            }
-        }
+    /// Moves a [`Parcel::Message`] back to its sender.
+    pub(super) fn put_back(self, message: &mut dyn AnyMessage) {
+        let Self::Message(mut boxed) = self else {
+            unreachable!("invariant: a local message never becomes a remote call")
+        };
+        message.put_back(&mut *boxed);
     }
 }
 
@@ -66,34 +53,15 @@ impl From<Fault> for SendFault {
 }
 
 /// A running activation.
-pub(super) struct Live<P: Protocol> {
-    pub(super) actor: ActorRef<P>,
+#[derive(Debug, Clone)]
+pub(super) struct Live {
+    pub(super) actor: AnyRef,
 }
 
-impl<P: Protocol> Live<P> {
-    /// Spawns an activation. Messages wait in its mailbox until its start hook has run.
-    pub(super) fn spawn<G: Grain<Protocol = P>>(
-        system: &ActorSystem,
-        grain: G,
-        owner: Arc<dyn Owner>,
-        grant: Option<Arc<crate::actor::grant::Grant>>,
-    ) -> Result<Self, SendFault> {
-        match system.spawn(grain).owner(owner).grant(grant).start() {
-            Ok(actor) => Ok(Self {
-                actor: actor.as_actor_ref().clone(),
-            }),
-            Err(SpawnError::Stopping) => Err(SendFault::Stopped),
-            Err(error) => Err(SendFault::GrainNotStarted(error.to_string().into())),
-        }
-    }
-
+impl Live {
     /// Asks the activation to stop.
     pub(super) fn end(&self, how: StopKind) {
-        match how {
-            StopKind::Stop => self.actor.stop(),
-            StopKind::Drain => self.actor.drain(),
-            StopKind::Kill => self.actor.kill(),
-        }
+        self.actor.stop(how);
     }
 
     /// Returns `true` if no message is being handled or queued.
@@ -102,44 +70,38 @@ impl<P: Protocol> Live<P> {
     }
 }
 
-impl<P: Protocol> Clone for Live<P> {
-    fn clone(&self) -> Self {
-        Self {
-            actor: self.actor.clone(),
-        }
-    }
-}
-
-impl<P: Protocol> Activation<Parcel<P>> for Live<P> {
+impl Activation<Parcel> for Live {
     type Fault = Fault;
 
     fn holds(fault: &Fault) -> bool {
         matches!(fault, Fault::Held | Fault::Queued)
     }
 
-    fn is_local(parcel: &Parcel<P>) -> bool {
+    fn is_local(parcel: &Parcel) -> bool {
         matches!(parcel, Parcel::Message(_))
     }
 
-    fn is_forwarded(parcel: &Parcel<P>) -> bool {
+    fn is_forwarded(parcel: &Parcel) -> bool {
         matches!(parcel, Parcel::Call(call) if call.hops > 0)
     }
 
-    fn hand_over(&self, parcel: Parcel<P>) -> Result<(), Parcel<P>> {
-        let message = match parcel {
-            Parcel::Message(message) => message,
-            Parcel::Call(call) => P::from_inbound(Box::new(call)),
-            Parcel::Activate => return Ok(()),
-        };
-        self.actor.hand_over(message).map_err(Parcel::left)
+    fn hand_over(&self, parcel: Parcel) -> Result<(), Parcel> {
+        match parcel {
+            Parcel::Message(mut message) => self
+                .actor
+                .hand_over(&mut *message)
+                .map_err(|_| Parcel::left(&mut *message)),
+            Parcel::Call(call) => self.actor.hand_over_inbound(call).map_err(Parcel::Call),
+            Parcel::Activate => Ok(()),
+        }
     }
 
-    fn offer(&self, parcel: Parcel<P>) -> Result<(), Refusal<Fault, Parcel<P>>> {
+    fn offer(&self, parcel: Parcel) -> Result<(), Refusal<Fault, Parcel>> {
         let (fault, parcel) = match parcel {
             Parcel::Activate => return Ok(()),
-            Parcel::Message(message) => match self.actor.deliver(message) {
+            Parcel::Message(mut message) => match self.actor.offer(&mut *message) {
                 Ok(()) => return Ok(()),
-                Err(Unsent { fault, message }) => (fault, Parcel::Message(message)),
+                Err(fault) => (fault, Parcel::Message(message)),
             },
             Parcel::Call(call) => match self.actor.deliver_inbound(call) {
                 Ok(()) => return Ok(()),
@@ -153,16 +115,13 @@ impl<P: Protocol> Activation<Parcel<P>> for Live<P> {
     }
 }
 
-impl<P: Protocol> fmt::Debug for Live<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Live").field(&self.actor).finish()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::Parcel;
-    use crate::actor::{InboundCall, Protocol, Signal};
+    use crate::actor::{
+        InboundCall, MethodInfo, Outbound, Protocol, RejectedCall, RemoteYes, Signal, Unsent,
+        WireProtocol, local_only,
+    };
     use crate::wire::{Encoding, MethodId};
 
     struct Inbound(Box<InboundCall>);
@@ -189,6 +148,23 @@ mod tests {
         }
     }
 
+    impl WireProtocol for Inbound {
+        type Remoting = RemoteYes;
+        const NAME: &'static str = "Inbound";
+
+        fn methods() -> Vec<MethodInfo> {
+            Vec::new()
+        }
+
+        fn encode(self, _: &mut dyn Outbound) -> Result<(), Unsent<Self>> {
+            Err(local_only(self))
+        }
+
+        fn decode(call: InboundCall) -> Result<Self, RejectedCall> {
+            Err(call.unknown_method())
+        }
+    }
+
     #[test]
     fn returned_call_keeps_its_hop_count() {
         let call = InboundCall {
@@ -203,7 +179,7 @@ mod tests {
             extras: None,
             sink: None,
         };
-        let Parcel::Call(left) = Parcel::left(Inbound::from_inbound(Box::new(call))) else {
+        let Parcel::Call(left) = Parcel::left(&mut Some(Inbound(Box::new(call)))) else {
             panic!("it was a call")
         };
         assert_eq!(left.hops, 3);

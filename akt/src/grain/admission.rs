@@ -15,16 +15,16 @@ use crate::actor::admission::overload::{has_waited_too_long, would_wait_too_long
 use crate::actor::admission::{Admission, Lane, Permit, Remaining, Request, Waiter};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
-use crate::actor::{Protocol, SendFault, StopKind, StoreError, StoreErrorKind};
+use crate::actor::{InboundCall, SendFault, StopKind, StoreError, StoreErrorKind};
 use crate::base::time::{self, Instant};
 use crate::grain::activation::{Fault, Parcel};
 use crate::grain::entry::Entry;
-use crate::grain::handoff::{AnyEntry, ViewEpoch, resolve};
+use crate::grain::handoff::{ViewEpoch, resolve};
 use crate::grain::host::Host;
 use crate::grain::slot::PORTION;
-use crate::grain::spec::{Grain, kind_of};
 
 /// An entry's part of admission control.
 #[derive(Default)]
@@ -71,61 +71,26 @@ impl Entrance {
         budget: None,
         is_returnable: false,
     });
+
+    /// For a grain that is started without a call.
+    pub(super) const WAKEUP: Self = Self::Ask(Request {
+        lane: Lane::Wakeup,
+        budget: None,
+        is_returnable: false,
+    });
 }
 
-impl<P: Protocol> Parcel<P> {
-    /// Describes the activation that a new message for a durable grain may need.
-    pub(super) fn request(&mut self) -> Request {
-        let mut request = Request {
-            lane: Lane::Activation,
-            budget: None,
-            is_returnable: false,
-        };
+impl Parcel {
+    fn budget(&mut self) -> Option<TimeBudget> {
         match self {
-            Self::Message(_) => {
-                request.budget = TimeBudget::current();
-                request.is_returnable = true;
+            Self::Message(message) => {
+                let context = message.take_context()?;
+                let budget = context.budget();
+                message.set_context(context);
+                budget
             }
-            Self::Call(call) => {
-                request.budget = call.start_budget();
-                #[cfg(feature = "persistence")]
-                if crate::persistence::format::Envelope::is_wake(call) {
-                    request.lane = Lane::Wakeup;
-                }
-            }
-            Self::Activate => request.lane = Lane::Wakeup,
-        }
-        request
-    }
-
-    /// Returns `true` if the message is known to have a handler that may write. That of a remote
-    /// call, or of one with a context, is not known before it is dequeued.
-    pub(super) fn is_write(&self) -> bool {
-        matches!(self, Self::Message(message) if !message.is_special() && !message.is_read_only())
-    }
-
-    /// Attaches the caller's budget to a local message. A remote call has its own.
-    pub(super) fn with_budget(self, budget: Option<TimeBudget>) -> Self {
-        match self {
-            Self::Message(message) => Self::Message(attach(message, budget)),
-            other => other,
-        }
-    }
-
-    fn with_its_budget(self) -> (Self, Option<TimeBudget>) {
-        match self {
-            Self::Message(message) => match message.uncarry() {
-                Ok((message, context)) => {
-                    let budget = context.budget();
-                    (Self::Message(message.carry(context)), budget)
-                }
-                Err(message) => (Self::Message(message), None),
-            },
-            Self::Call(call) => {
-                let budget = call.budget();
-                (Self::Call(call), budget)
-            }
-            Self::Activate => (Self::Activate, None),
+            Self::Call(call) => call.budget(),
+            Self::Activate => None,
         }
     }
 
@@ -140,26 +105,18 @@ impl<P: Protocol> Parcel<P> {
     }
 }
 
-pub(super) fn attach<P: Protocol>(message: P, budget: Option<TimeBudget>) -> P {
-    if budget.is_none() {
-        return message;
-    }
-    let (message, context) = match message.uncarry() {
-        Ok((message, context)) => (message, Some(*context)),
-        Err(message) => (message, None),
-    };
-    match MessageContext::with_budget(context, budget) {
-        Some(context) => message.carry(Box::new(context)),
-        None => message,
+/// Attaches the caller's budget to a local message. A remote call has its own.
+pub(super) fn attach(message: &mut dyn AnyMessage, budget: TimeBudget) {
+    let context = message.take_context().map(|context| *context);
+    if let Some(context) = MessageContext::with_budget(context, Some(budget)) {
+        message.set_context(Box::new(context));
     }
 }
 
-impl<G: Grain> Host<G> {
+impl Host {
     /// Returns the admission control of a durable kind that this node hosts.
     pub(super) fn admission(&self) -> Option<&Arc<Admission>> {
-        self.admission
-            .as_ref()
-            .filter(|_| const { G::DURABILITY.is_some() })
+        self.admission.as_ref()
     }
 
     /// Refuses an ask for an inactive grain before it costs an entry.
@@ -171,10 +128,66 @@ impl<G: Grain> Host<G> {
         refuses
     }
 
+    /// Refuses a local message that would wait too long, or describes the activation that it may need.
+    #[inline]
+    pub(super) fn admit_message(
+        &self,
+        entry: &Entry,
+        message: &mut dyn AnyMessage,
+    ) -> Result<Entrance, SendFault> {
+        if !self.vtable.is_durable {
+            return Ok(Entrance::ACCEPTED);
+        }
+        let budget = TimeBudget::current();
+        if let Some(budget) = budget {
+            // The handler of a message with a context is not known before it is dequeued.
+            let is_write = !message.is_special() && !message.is_read_only();
+            if self.refuses(entry, budget, is_write) {
+                return Err(SendFault::Overloaded);
+            }
+            attach(message, budget);
+        }
+        Ok(Entrance::Ask(Request {
+            lane: Lane::Activation,
+            budget,
+            is_returnable: true,
+        }))
+    }
+
+    /// Like [`admit_message`](Self::admit_message), for a serialized call.
+    #[inline]
+    pub(super) fn admit_call(
+        &self,
+        entry: &Entry,
+        call: &mut InboundCall,
+    ) -> Result<Entrance, SendFault> {
+        if !self.vtable.is_durable {
+            return Ok(Entrance::ACCEPTED);
+        }
+        let budget = call.start_budget();
+        if budget.is_some_and(|budget| self.refuses(entry, budget, false)) {
+            return Err(SendFault::Overloaded);
+        }
+        #[cfg(feature = "persistence")]
+        let is_wake = crate::persistence::format::Envelope::is_wake(call);
+        #[cfg(not(feature = "persistence"))]
+        let is_wake = false;
+        let lane = if is_wake {
+            Lane::Wakeup
+        } else {
+            Lane::Activation
+        };
+        Ok(Entrance::Ask(Request {
+            lane,
+            budget,
+            is_returnable: false,
+        }))
+    }
+
     /// Gives the entry a permit for its activation, or queues it. Runs under the slot's lock.
     pub(super) fn enter(
         &self,
-        entry: &Arc<Entry<G>>,
+        entry: &Arc<Entry>,
         claimed: Option<ViewEpoch>,
         entrance: Entrance,
     ) -> Result<(), Fault> {
@@ -205,7 +218,7 @@ impl<G: Grain> Host<G> {
     }
 
     /// Returns `true`, and counts the refusal, if a new call to an active grain would wait too long.
-    pub(super) fn refuses(&self, entry: &Entry<G>, budget: TimeBudget, may_write: bool) -> bool {
+    fn refuses(&self, entry: &Entry, budget: TimeBudget, may_write: bool) -> bool {
         let delay = entry.admission.mailbox_delay.load(Ordering::Relaxed);
         // The delay is not updated once the mailbox is empty.
         let is_backlogged = would_wait_too_long(budget, Duration::from_millis(delay.into()))
@@ -219,7 +232,7 @@ impl<G: Grain> Host<G> {
 
     /// Activates a queued grain out of turn once it has a batch of messages. One load serves them
     /// all, and only its mailbox has the capacity and the policy that its senders expect.
-    pub(super) fn admit_if_busy(&self, entry: &Arc<Entry<G>>) {
+    pub(super) fn admit_if_busy(&self, entry: &Arc<Entry>) {
         if let Some(admission) = self.admission()
             && entry.admission.is_queued.load(Ordering::Acquire)
             && entry.slot.held() >= PORTION
@@ -230,7 +243,7 @@ impl<G: Grain> Host<G> {
     }
 
     /// Returns a future if a sender should wait before it sends to a grain on this node.
-    pub(super) fn pace(&self, entry: Option<&Entry<G>>) -> Option<BoxFuture<'static, ()>> {
+    pub(super) fn pace(&self, entry: Option<&Entry>) -> Option<BoxFuture<'static, ()>> {
         let admission = self
             .admission()
             .filter(|admission| admission.is_saturated())?;
@@ -245,15 +258,15 @@ impl<G: Grain> Host<G> {
     /// none remains. `is_own` tells whether the lane is still responsible for the entry.
     fn shed(
         &self,
-        entry: &Entry<G>,
+        entry: &Entry,
         is_own: impl FnOnce() -> bool,
         is_late: fn(TimeBudget, Instant) -> bool,
     ) -> Remaining {
         let now = time::now();
         let mut late = Vec::new();
         let mut remaining = Remaining::None;
-        let keep = |parcel: Parcel<G::Protocol>| {
-            let (parcel, budget) = parcel.with_its_budget();
+        let keep = |mut parcel: Parcel| {
+            let budget = parcel.budget();
             if budget.is_some_and(|budget| is_late(budget, now)) {
                 late.push(parcel);
                 return None;
@@ -277,12 +290,12 @@ impl<G: Grain> Host<G> {
     fn count_refused(&self, calls: usize) {
         if calls > 0 {
             let system = self.router.system();
-            system.count(Measure::CALL_REFUSED, kind_of::<G>().text, calls);
+            system.count(Measure::CALL_REFUSED, self.name.text, calls);
         }
     }
 }
 
-impl<G: Grain> Entry<G> {
+impl Entry {
     /// Stops a grain that has no activation yet. Its next activation handles the held calls and then
     /// stops, except that a kill fails those of a queued grain.
     pub(super) fn stop_held(&self, how: StopKind) {
@@ -320,20 +333,20 @@ impl<G: Grain> Entry<G> {
     }
 }
 
-struct QueuedGrain<G: Grain> {
-    entry: Arc<Entry<G>>,
+struct QueuedGrain {
+    entry: Arc<Entry>,
     /// The epoch in which the other nodes have released the grain, if they had to.
     claimed: Option<ViewEpoch>,
 }
 
-impl<G: Grain> Waiter for QueuedGrain<G> {
+impl Waiter for QueuedGrain {
     fn admit(self: Arc<Self>, permit: Permit, since: Instant) {
         if let Some(host) = self.entry.host.upgrade()
             && self.entry.admission.dequeue()
             && let Remaining::Calls(_) = host.shed(&self.entry, || true, TimeBudget::is_spent)
         {
             let system = host.router.system();
-            system.time(Measure::ADMISSION_DELAY, kind_of::<G>().text, since);
+            system.time(Measure::ADMISSION_DELAY, host.name.text, since);
             host.resume(&self.entry, self.claimed, Entrance::Admitted(permit));
         }
     }

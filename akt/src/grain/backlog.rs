@@ -6,20 +6,18 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use crate::actor::StoreError;
-use crate::actor::cell::message::{AnyMessage, downcast, take};
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::services::{Handoff, Owner};
 use crate::actor::reply::unhandled;
 use crate::actor::{InboundCall, SendFault, StopReason};
 use crate::grain::activation::Parcel;
 use crate::grain::entry::Entry;
-use crate::grain::handoff::AnyEntry;
 use crate::grain::host::Host;
-use crate::grain::spec::Grain;
 use crate::wire::AlignedBuffer;
 
 /// Receives what an activation leaves behind.
-pub(super) struct SlotHandoff<G: Grain> {
-    entry: Arc<Entry<G>>,
+pub(super) struct SlotHandoff {
+    entry: Arc<Entry>,
     has_started: bool,
     /// The activation ended before it handled a message.
     was_unused: bool,
@@ -27,8 +25,8 @@ pub(super) struct SlotHandoff<G: Grain> {
     fault: SendFault,
 }
 
-impl<G: Grain> SlotHandoff<G> {
-    pub(super) fn new(entry: Arc<Entry<G>>) -> Self {
+impl SlotHandoff {
+    pub(super) fn new(entry: Arc<Entry>) -> Self {
         Self {
             entry,
             has_started: true,
@@ -38,14 +36,14 @@ impl<G: Grain> SlotHandoff<G> {
     }
 
     /// Fails the messages that waited for a failed activation. Retrying them might never end.
-    fn refuse_rest(&self, host: &Host<G>) {
+    fn refuse_rest(&self, host: &Host) {
         for parcel in self.entry.slot.abandon() {
             host.refuse_left(&self.entry, &self.fault, parcel);
         }
     }
 }
 
-impl<G: Grain> Handoff for SlotHandoff<G> {
+impl Handoff for SlotHandoff {
     fn ends(&mut self, reason: StopReason) -> bool {
         let entry = &self.entry;
         let is_requested = matches!(reason, StopReason::Stopped | StopReason::Killed)
@@ -74,10 +72,9 @@ impl<G: Grain> Handoff for SlotHandoff<G> {
     }
 
     fn inherit(&self, message: &mut dyn AnyMessage, reason: StopReason) {
-        let message: G::Protocol = take(downcast(message));
         let entry = &self.entry;
         let Some(host) = entry.host.upgrade() else {
-            return unhandled(|| drop(message));
+            return unhandled(|| message.clear());
         };
         let is_orderly = matches!(reason, StopReason::Stopped | StopReason::Passivated);
         let keeps = self.has_started && (is_orderly || entry.is_stale());
@@ -106,11 +103,10 @@ impl<G: Grain> Handoff for SlotHandoff<G> {
             && !entry.is_stale()
             && let Some(kind) = entry.host.upgrade().and_then(|host| host.kind.clone())
             && let Some(migration) = &kind.migration
-            && let Some(grain) = state.downcast_mut()
         {
             let mut buffer = AlignedBuffer::new();
-            if let Err(error) = (migration.save)(grain, &mut buffer) {
-                return migration_failed(&**entry, &error);
+            if let Err(error) = (migration.save)(state, &mut buffer) {
+                return migration_failed(entry, &error);
             }
             entry.set_state(buffer.into_bytes());
             entry.slot.inherit(Parcel::Activate);
@@ -130,12 +126,12 @@ impl<G: Grain> Handoff for SlotHandoff<G> {
     }
 }
 
-pub(super) fn migration_failed(entry: &dyn AnyEntry, error: &dyn Display) {
+pub(super) fn migration_failed(entry: &Entry, error: &dyn Display) {
     tracing::error!(grain = %entry.grain_path(), %error, "failed to migrate grain state");
 }
 
 /// Follows a batch of messages, and requests the next batch when the activation reaches it.
-pub(super) fn feed_marker<G: Grain>(entry: &Arc<Entry<G>>) -> InboundCall {
+pub(super) fn feed_marker(entry: &Arc<Entry>) -> InboundCall {
     let entry = Arc::downgrade(entry);
     InboundCall::marker(move || {
         if let Some(entry) = entry.upgrade()

@@ -11,18 +11,19 @@ use parking_lot::Mutex;
 
 use crate::actor::cell::services::{AnyFactory, Handoff, Owner};
 use crate::actor::refs::target::Activations;
-use crate::actor::{ActorPath, ActorRef, AnyRef, SendFault, StopKind};
+use crate::actor::{ActorPath, AnyRef, SendFault, StopKind};
 use crate::base::panic::contain;
 use crate::cluster::control::ShardLock;
 use crate::grain::activation::{Live, Parcel};
 use crate::grain::admission::{Entrance, EntryAdmission};
 use crate::grain::backlog::SlotHandoff;
 use crate::grain::eviction::LastUse;
-use crate::grain::handoff::{AnyEntry, Fence, ViewEpoch};
+use crate::grain::handoff::{Fence, ViewEpoch};
 use crate::grain::host::Host;
+use crate::grain::proto::Layout;
+use crate::grain::route::Route;
 use crate::grain::slot::Slot;
-use crate::grain::spec::{Grain, kind_of, path_of_key};
-use crate::grain::target::GrainTarget;
+use crate::grain::vtable::BoxedKey;
 use crate::remote::NodeId;
 use crate::wire::{KeyBytes, KindId};
 
@@ -30,11 +31,11 @@ use crate::wire::{KeyBytes, KindId};
 /// shares the field so that the check before each message reads only one.
 const SUPERSEDED: u32 = u32::MAX;
 
-pub(super) struct Entry<G: Grain> {
-    pub(super) slot: Slot<Live<G::Protocol>, Parcel<G::Protocol>>,
-    pub(super) key: G::Key,
+pub(super) struct Entry {
+    pub(super) slot: Slot<Live, Parcel>,
+    pub(super) key: BoxedKey,
     pub(super) hash: u64,
-    pub(super) host: Weak<Host<G>>,
+    pub(super) host: Weak<Host>,
     fence: Arc<Fence>,
     is_strict: bool,
     pub(super) shard: Mutex<Option<Arc<ShardLock>>>,
@@ -54,8 +55,8 @@ pub(super) struct Entry<G: Grain> {
     state: Mutex<Option<Box<(Bytes, u32)>>>,
 }
 
-impl<G: Grain> Entry<G> {
-    pub(super) fn new(host: &Arc<Host<G>>, key: G::Key, hash: u64) -> Self {
+impl Entry {
+    pub(super) fn new(host: &Arc<Host>, key: BoxedKey, hash: u64) -> Self {
         Self {
             slot: Slot::new(),
             key,
@@ -81,26 +82,26 @@ impl<G: Grain> Entry<G> {
     }
 
     pub(super) fn bytes(&self) -> KeyBytes {
-        match KeyBytes::of(&self.key) {
+        match self.key.encode() {
             Ok(bytes) => bytes,
             Err(_) => unreachable!("invariant: the key was encoded when the entry was created"),
         }
     }
 }
 
-impl<G: Grain> Activations for Entry<G> {
+impl Activations for Entry {
     fn current(&self) -> &Mutex<Option<AnyRef>> {
         &self.current
     }
 }
 
-impl<G: Grain> Owner for Entry<G> {
+impl Owner for Entry {
     fn identity(&self) -> &(dyn Any + Send + Sync) {
-        &self.key
+        self.key.value()
     }
 
     fn path(&self) -> ActorPath {
-        path_of_key::<G>(&self.key)
+        self.key.path()
     }
 
     fn is_stale(&self) -> bool {
@@ -151,61 +152,66 @@ impl<G: Grain> Owner for Entry<G> {
     }
 
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>> {
-        let target = GrainTarget::of_activation(self.host.upgrade()?, self, activation);
-        Some(Box::new(ActorRef::<G::Protocol>::from_target(Arc::new(
-            target,
-        ))))
+        let route = Route::of_activation(self.host.upgrade()?, Arc::clone(&self), activation);
+        Some(self.key.reference(route))
     }
 
     fn parts(self: Arc<Self>) -> Option<(AnyFactory, Box<dyn Handoff>)> {
         let kind = self.host.upgrade()?.kind.clone()?;
         let handoff = Box::new(SlotHandoff::new(Arc::clone(&self)));
-        let factory = crate::actor::Factory::<G>(Box::new(move || (kind.factory)(&self.key)));
-        Some((Box::new(factory), handoff))
+        Some(((kind.restart_factory)(kind, self), handoff))
     }
 }
 
-impl<G: Grain> AnyEntry for Entry<G> {
-    fn is_strict(&self) -> bool {
+impl Entry {
+    pub(super) fn is_strict(&self) -> bool {
         self.is_strict
     }
 
-    fn activation(&self) -> Option<AnyRef> {
+    pub(super) fn activation(&self) -> Option<AnyRef> {
         self.current.lock().clone()
     }
 
-    fn shard_lock(&self) -> &Mutex<Option<Arc<ShardLock>>> {
+    /// Keeps a strict grain on this node until the entry is removed.
+    pub(super) fn shard_lock(&self) -> &Mutex<Option<Arc<ShardLock>>> {
         &self.shard
     }
 
-    fn is_running(&self) -> bool {
+    /// Returns `true` if there is an activation that is not stopping.
+    pub(super) fn is_running(&self) -> bool {
         self.slot.is_running()
     }
 
-    fn kind(&self) -> KindId {
-        kind_of::<G>().kind_id()
+    pub(super) fn kind(&self) -> KindId {
+        self.key.kind().kind_id()
     }
 
-    fn hash(&self) -> u64 {
+    pub(super) fn hash(&self) -> u64 {
         self.hash
     }
 
-    fn key_bytes(&self) -> Vec<u8> {
+    pub(super) fn key_bytes(&self) -> Vec<u8> {
         self.bytes().as_slice().to_vec()
     }
 
-    fn grain_path(&self) -> ActorPath {
+    pub(super) fn owner_in(&self, layout: &Layout) -> Option<NodeId> {
+        layout.owner_with_hash(self.kind(), self.hash, || self.key_bytes())
+    }
+
+    pub(super) fn grain_path(&self) -> ActorPath {
         self.path()
     }
 
-    fn stop(&self, how: StopKind) {
+    /// Stops the activation, if there is one.
+    pub(super) fn stop(&self, how: StopKind) {
         match self.slot.end() {
             Some(live) => live.end(how),
             None => self.stop_held(how),
         }
     }
 
-    fn move_out(&self, how: StopKind) {
+    /// Stops the activation for a handoff, keeping its state if the kind migrates.
+    pub(super) fn move_out(&self, how: StopKind) {
         if let Some(live) = self.slot.close() {
             self.is_moving.store(true, Ordering::Relaxed);
             live.end(how);
@@ -218,28 +224,31 @@ impl<G: Grain> AnyEntry for Entry<G> {
         self.release_queued();
     }
 
-    fn check_fence(&self) {
+    /// Gives the activation a turn, in which it terminates if it is stale.
+    pub(super) fn check_fence(&self) {
         if let Some(actor) = self.activation() {
             actor.wake();
         }
     }
 
+    /// Returns `true` if a caller is waiting for a reply from a durable activation.
     #[cfg(feature = "persistence")]
-    fn has_open_replies(&self) -> bool {
+    pub(super) fn has_open_replies(&self) -> bool {
         self.open_replies.load(Ordering::Relaxed) > 0
     }
 
-    fn discard(&self) {
+    /// Kills the activation without running its stop hook. Its mailbox goes to the next one.
+    pub(super) fn discard(&self) {
         self.release_queued();
         self.mark_stale();
         self.check_fence();
     }
 
-    fn is_removed(&self) -> bool {
+    pub(super) fn is_removed(&self) -> bool {
         self.slot.is_removed()
     }
 
-    fn removed(&self) -> BoxFuture<'_, ()> {
+    pub(super) fn removed(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             while let Some(host) = self.host.upgrade() {
                 let mut changed = pin!(host.changed(self.hash).notified());
@@ -252,22 +261,25 @@ impl<G: Grain> AnyEntry for Entry<G> {
         })
     }
 
-    fn state(&self) -> Option<Bytes> {
+    /// Returns the serialized state that waits for the next activation.
+    pub(super) fn state(&self) -> Option<Bytes> {
         let (state, generation) = self.state.lock().as_deref().cloned()?;
         (generation == self.fence.generation()).then_some(state)
     }
 
-    fn clear_state(&self) {
+    pub(super) fn clear_state(&self) {
         *self.state.lock() = None;
     }
 
-    fn activate(self: Arc<Self>, claimed: Option<ViewEpoch>) -> bool {
+    /// Activates the grain for its held calls. Returns `false` if they are still held.
+    pub(super) fn activate(self: Arc<Self>, claimed: Option<ViewEpoch>) -> bool {
         self.host
             .upgrade()
             .is_none_or(|host| host.advance(&self, claimed, Entrance::ACCEPTED))
     }
 
-    fn forward(&self, owner: NodeId) -> bool {
+    /// Sends the held calls to `owner` and removes the entry. Returns `false` on backpressure.
+    pub(super) fn forward(&self, owner: NodeId) -> bool {
         let Some(host) = self.host.upgrade() else {
             return true;
         };
@@ -275,7 +287,7 @@ impl<G: Grain> AnyEntry for Entry<G> {
         while let Some(parcel) = self.slot.pop_or_remove(|| host.forget(self)) {
             let mut unsent = None;
             // Serialization runs user code.
-            contain(|| unsent = host.router.redirect::<G>(owner, &bytes, parcel));
+            contain(|| unsent = host.router.redirect(host.vtable, owner, &bytes, parcel));
             if let Some(parcel) = unsent {
                 self.slot.push_front(parcel);
                 return false;
@@ -285,7 +297,8 @@ impl<G: Grain> AnyEntry for Entry<G> {
         true
     }
 
-    fn reject(&self, fault: &SendFault) {
+    /// Fails the held calls and removes the entry.
+    pub(super) fn reject(&self, fault: &SendFault) {
         let Some(host) = self.host.upgrade() else {
             return;
         };

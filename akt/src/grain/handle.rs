@@ -1,6 +1,6 @@
 //! The public handle and builder of a node's grain service.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,10 +14,9 @@ use crate::grain::client::{Home, Links};
 use crate::grain::eviction::{self, MemoryThreshold};
 use crate::grain::explain::Explanation;
 use crate::grain::handoff::{Grouping, Hosting};
-use crate::grain::host::Host;
-use crate::grain::kind::GrainKind;
+use crate::grain::kind::{GrainKind, Registration};
 use crate::grain::named::ActorKinds;
-use crate::grain::service::{NewHost, Service};
+use crate::grain::service::Service;
 use crate::grain::spec::{Grain, GrainSpec, kind_of, path_of_key};
 use crate::grain::target::GrainTarget;
 use crate::remote::{ActorKind, Remote, Spawnable, hash_of};
@@ -173,21 +172,12 @@ impl fmt::Debug for Grains {
 #[must_use]
 pub struct GrainsBuilder {
     cluster: Cluster,
-    kinds: Vec<Kind>,
+    kinds: Vec<Registration>,
     actors: ActorKinds,
     homes: BTreeMap<KindId, Home>,
     hosting: Hosting,
     eviction: eviction::Settings,
     invalid: Option<GrainsError>,
-}
-
-struct Kind {
-    id: KindId,
-    name: &'static str,
-    is_durable: bool,
-    host: NewHost,
-    announce: fn(&Remote),
-    declare: fn(&ActorSystem) -> Result<(), Box<WireNameTaken>>,
 }
 
 impl GrainsBuilder {
@@ -208,21 +198,25 @@ impl GrainsBuilder {
     }
 
     /// Hosts grains of this kind, with the given options.
-    pub fn register_kind<G: Grain>(mut self, mut kind: GrainKind<G>) -> Self {
-        let id = kind_of::<G>().kind_id();
-        let name = kind_of::<G>().text;
+    pub fn register_kind<G: Grain>(self, kind: GrainKind<G>) -> Self {
+        self.register_erased(kind.erased)
+    }
+
+    pub(crate) fn register_erased(mut self, mut kind: Registration) -> Self {
+        let id = kind.name().kind_id();
+        let name = kind.name().text;
         if kind.workers > 0
             && (kind.is_strict()
                 || kind.migration.is_some()
                 || kind.kept.is_some()
-                || G::DURABILITY.is_some())
+                || kind.vtable.is_durable)
         {
             self.invalid = Some(GrainsError::InvalidKind {
                 name,
                 reason: "a stateless worker cannot be strict, durable, migrated or kept alive",
             });
         }
-        if kind.singletons.iter().any(|key| KeyBytes::of(key).is_err()) {
+        if kind.singletons.iter().any(Result::is_err) {
             self.invalid = Some(GrainsError::InvalidKind {
                 name,
                 reason: "a singleton's key is too long",
@@ -248,7 +242,7 @@ impl GrainsBuilder {
         }
         self.hosting.kinds.push(id);
         self.hosting.groups.extend(group.map(|field| Grouping {
-            kind: kind_of::<G>(),
+            kind: kind.name(),
             field,
         }));
         self.hosting
@@ -258,14 +252,7 @@ impl GrainsBuilder {
         self.hosting
             .stateless
             .extend((kind.workers > 0).then_some(id));
-        self.kinds.push(Kind {
-            id: kind_of::<G>().kind_id(),
-            name: kind_of::<G>().text,
-            is_durable: G::DURABILITY.is_some(),
-            host: Box::new(|router| Arc::new(Host::new(router, Some(kind)))),
-            announce: Remote::serve::<G::Protocol>,
-            declare: ActorSystem::declare::<G>,
-        });
+        self.kinds.push(kind);
         self
     }
 
@@ -339,8 +326,8 @@ impl GrainsBuilder {
         let kinds: Vec<_> = self
             .kinds
             .iter()
-            .filter(|kind| kind.is_durable)
-            .map(|kind| kind.name)
+            .filter(|kind| kind.vtable.is_durable)
+            .map(|kind| kind.name().text)
             .collect();
         super::durable::check_before_start(&self.cluster, &kinds).await
     }
@@ -359,32 +346,34 @@ impl GrainsBuilder {
         self.hosting.kinds.sort_unstable();
         self.hosting.kinds.dedup();
         let system = self.cluster.system();
-        let announce: Vec<_> = self.kinds.iter().map(|kind| kind.announce).collect();
-        let durable = self.kinds.iter().filter(|kind| kind.is_durable);
+        let durable = self.kinds.iter().filter(|kind| kind.vtable.is_durable);
         let durable = durable
-            .flat_map(|kind| [kind.id, strict_kind(kind.id)])
+            .map(|kind| kind.name().kind_id())
+            .flat_map(|id| [id, strict_kind(id)])
             .chain(self.hosting.durable_actors.iter().copied())
             .collect();
-        let mut hosts = BTreeMap::new();
-        for kind in self.kinds {
+        let mut ids = BTreeSet::new();
+        for kind in &self.kinds {
             (kind.declare)(system)?;
-            if hosts.insert(kind.id, kind.host).is_some() {
-                return Err(GrainsError::DuplicateKind { name: kind.name });
+            if !ids.insert(kind.name().kind_id()) {
+                return Err(GrainsError::DuplicateKind {
+                    name: kind.name().text,
+                });
             }
         }
         if Service::is_running(system) {
             return Err(GrainsError::AlreadyRunning);
         }
         if let Some(remote) = self.cluster.remote() {
-            announce.iter().for_each(|announce| announce(remote));
+            self.kinds.iter().for_each(|kind| (kind.announce)(remote));
             self.hosting.links = Links::start(remote, self.homes);
         }
         self.cluster
-            .set_workload(hosts.len() + self.actors.len(), durable);
+            .set_workload(ids.len() + self.actors.len(), durable);
         Ok(Grains {
             service: Service::start(
                 &self.cluster,
-                hosts,
+                self.kinds,
                 self.hosting,
                 self.actors,
                 self.eviction,
@@ -395,7 +384,7 @@ impl GrainsBuilder {
 
 impl fmt::Debug for GrainsBuilder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let kinds: Vec<_> = self.kinds.iter().map(|kind| kind.name).collect();
+        let kinds: Vec<_> = self.kinds.iter().map(|kind| kind.name().text).collect();
         f.debug_struct("GrainsBuilder")
             .field("kinds", &kinds)
             .finish_non_exhaustive()
@@ -452,7 +441,7 @@ pub trait GrainExt {
 
 impl GrainExt for ActorSystem {
     fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
-        TypedRef::from_actor_ref(GrainTarget::<G>::new(self, key).into_ref())
+        TypedRef::from_actor_ref(GrainTarget::<G>::reference(self, key))
     }
 }
 

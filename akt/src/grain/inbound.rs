@@ -2,48 +2,134 @@
 
 use std::sync::Arc;
 
-use crate::actor::{InboundCall, SendFault};
-use crate::grain::activation::Parcel;
-use crate::grain::entry::Entry;
-use crate::grain::host::{AnyHost, Host};
-use crate::grain::spec::Grain;
-use crate::remote::{LocalGrain, ReturnedCall};
+use bytes::Bytes;
 
-impl<G: Grain> Host<G> {
+use crate::actor::cell::services::Owner;
+use crate::actor::{CallInfo, InboundCall, SendFault, StopKind};
+use crate::grain::activation::Parcel;
+use crate::grain::delivery::{Rejection, Returned};
+use crate::grain::entry::Entry;
+use crate::grain::host::Host;
+use crate::remote::{LocalGrain, ReturnedCall};
+use crate::wire::KeyBytes;
+
+impl Host {
+    /// Returns `false` if the call comes from outside the cluster, and the policy refuses it.
+    pub(super) fn permits(&self, key: &[u8], call: &InboundCall) -> bool {
+        let describe = |caller, method| {
+            let method = (self.vtable.method_name)(method)?;
+            let text = (self.vtable.decode_key)(key).ok()?.to_string();
+            // `("a/b", "c")` has the text of `("a", "b/c")`, and must not get its permissions.
+            let parsed = (self.vtable.parse_key)(&text);
+            let parsed = parsed.and_then(|parsed| parsed.encode().ok());
+            let is_ambiguous = parsed.is_some_and(|parsed| parsed.as_slice() != key);
+            (!is_ambiguous).then(|| CallInfo::new(caller, self.name.text, text, method))
+        };
+        let remote = self.router.remote();
+        remote.is_none_or(|remote| remote.permits(call, describe))
+    }
+
+    /// Accepts a serialized call, or returns it if the mailbox reports backpressure.
+    pub(super) fn receive(
+        self: Arc<Self>,
+        key: &[u8],
+        mut call: InboundCall,
+    ) -> Option<InboundCall> {
+        if !self.permits(key, &call) {
+            self.refuse_call(key, SendFault::Unauthorized, call);
+            return None;
+        }
+        let decoded = (!self.workers.is_empty()).then(|| self.vtable.canonical_key(key));
+        let host = decoded.flatten().map_or(&self, |key| self.select(&key));
+        loop {
+            let entry = match host.entry_for(key) {
+                Ok(entry) => entry,
+                Err(error) => {
+                    self.refuse_call(key, SendFault::GrainKey(error), call);
+                    return None;
+                }
+            };
+            match host.offer_call(&entry, key, call) {
+                Ok(()) => return None,
+                Err(ReturnedCall::Full(call)) => return Some(call),
+                Err(ReturnedCall::Removed(returned)) => call = returned,
+            }
+        }
+    }
+
+    /// Returns the grain's entry, unless the kind is stateless, and so has one chosen for each call.
+    pub(super) fn local_grain(self: Arc<Self>, key: &[u8]) -> Option<Box<dyn LocalGrain>> {
+        if self.is_stateless() {
+            return None;
+        }
+        let entry = self.find(&KeyBytes::unchecked(key))?;
+        Some(Box::new(CachedEntry { host: self, entry }))
+    }
+
+    /// Accepts a migrating grain's state, and activates the grain once it is claimed.
+    pub(super) fn receive_state(self: Arc<Self>, key: &[u8], state: Bytes) {
+        while let Ok(entry) = self.entry_for(key) {
+            // After a partition, the grain can be active on both nodes. The owner's state wins.
+            if entry.activation().is_some() {
+                if !entry.is_stale() {
+                    return;
+                }
+                entry.stop(StopKind::Kill);
+            }
+            entry.set_state(state.clone());
+            if !matches!(self.offer_activation(&entry), Err(Rejection::Removed)) {
+                return;
+            }
+        }
+    }
+
     /// Delivers, holds or refuses a call that the policy has permitted.
     #[inline]
-    pub(super) fn offer_call(
-        self: &Arc<Self>,
-        entry: &Arc<Entry<G>>,
+    fn offer_call(
+        &self,
+        entry: &Arc<Entry>,
         key: &[u8],
-        call: InboundCall,
+        mut call: InboundCall,
     ) -> Result<(), ReturnedCall> {
-        match self.offer(entry, Parcel::Call(call)) {
-            Ok(None) => Ok(()),
-            Ok(Some(Parcel::Call(call))) => Err(ReturnedCall::Removed(call)),
-            Ok(Some(_)) => unreachable!("invariant: a remote call never becomes a local message"),
-            Err((SendFault::Backpressure, Parcel::Call(call))) => Err(ReturnedCall::Full(call)),
-            Err((fault, parcel)) => {
-                self.router.refuse::<G>(key, fault, parcel);
+        self.touch(entry);
+        let offered = match self.admit_call(entry, &mut call) {
+            Ok(entrance) => self.offer(entry, Parcel::Call(call), entrance),
+            Err(fault) => Err(Returned {
+                rejection: Rejection::Fault(fault),
+                parcel: Parcel::Call(call),
+            }),
+        };
+        let Err(returned) = offered else {
+            return Ok(());
+        };
+        let Parcel::Call(call) = returned.parcel else {
+            unreachable!("invariant: a remote call never becomes a local message")
+        };
+        match returned.rejection {
+            Rejection::Removed => Err(ReturnedCall::Removed(call)),
+            Rejection::Fault(SendFault::Backpressure) => Err(ReturnedCall::Full(call)),
+            Rejection::Fault(fault) => {
+                self.refuse_call(key, fault, call);
                 Ok(())
             }
         }
     }
 
-    pub(super) fn refuse_call(&self, key: &[u8], fault: SendFault, call: InboundCall) {
-        self.router.refuse::<G>(key, fault, Parcel::Call(call));
+    fn refuse_call(&self, key: &[u8], fault: SendFault, call: InboundCall) {
+        self.router
+            .refuse(self.vtable, key, fault, Parcel::Call(call));
     }
 }
 
 /// An entry that a lane keeps between calls. It needs no invalidation: an entry leaves the directory
 /// under its slot's lock, and the slot returns every call after that. Like a grain reference, it can
 /// outlive the grain service, but only until remoting closes the lane in the same shutdown.
-pub(super) struct CachedEntry<G: Grain> {
-    pub(super) host: Arc<Host<G>>,
-    pub(super) entry: Arc<Entry<G>>,
+struct CachedEntry {
+    host: Arc<Host>,
+    entry: Arc<Entry>,
 }
 
-impl<G: Grain> LocalGrain for CachedEntry<G> {
+impl LocalGrain for CachedEntry {
     fn deliver(&self, key: &[u8], call: InboundCall) -> Result<(), ReturnedCall> {
         self.host.router.coordinator.sync();
         // The policy depends on the method and the caller, so it applies to every call.

@@ -17,7 +17,7 @@ use crate::actor::{Actor, Ctx};
 use crate::base::time;
 use crate::cluster::control::state::{Job, Op, Timing};
 use crate::grain::handle::Grains;
-use crate::grain::host::AnyHost;
+use crate::grain::host::Host;
 use crate::grain::pace::Pace;
 use crate::grain::schedule::{NEVER, commit, invalid};
 use crate::grain::service::Service;
@@ -197,8 +197,8 @@ pub(super) async fn reactivate(service: Arc<Service>) {
     }
 }
 
-fn is_missing(host: &dyn AnyHost, key: &[u8]) -> bool {
-    let router = host.router();
+fn is_missing(host: &Host, key: &[u8]) -> bool {
+    let router = &host.router;
     let coordinator = &router.coordinator;
     let kind = host.kind_id();
     let is_foreign =

@@ -1,16 +1,29 @@
 //! Registration options of a grain kind: its factory, limits and state migration.
 
+use std::any::Any;
 use std::fmt;
+use std::marker::PhantomData;
+use std::sync::Arc;
 
+use crate::actor::cell::services::AnyFactory;
+use crate::actor::grant::Grant;
+use crate::actor::{AnyRef, SpawnError, TypedRef, WireName, WireNameTaken};
 use crate::base::limits;
 use crate::grain::client::Home;
+use crate::grain::entry::Entry;
 use crate::grain::keep_alive::KeptKeys;
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
-use crate::wire::{AlignedBuffer, CodecError, DecodeError, EncodeError, KeyField, Wire};
+use crate::grain::vtable::KindVTable;
+use crate::remote::Remote;
+use crate::system::ActorSystem;
+use crate::wire::{AlignedBuffer, CodecError, EncodeError, KeyBytes, KeyError, KeyField, Wire};
 
-type Factory<G> = dyn Fn(&<G as Grain>::Key) -> G + Send + Sync;
-type Save<G> = dyn Fn(&mut G, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
-type Restore<G> = dyn Fn(&mut G, &[u8]) -> Result<(), DecodeError> + Send + Sync;
+/// Creates a grain from its key.
+type Factory = dyn Fn(&dyn Any) -> Box<dyn Any> + Send + Sync;
+type Spawn =
+    fn(&ActorSystem, Box<dyn Any>, Arc<Entry>, Option<Arc<Grant>>) -> Result<AnyRef, SpawnError>;
+type Save = dyn Fn(&mut dyn Any, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
+type Restore = dyn Fn(&mut dyn Any, &[u8]) -> Result<(), CodecError> + Send + Sync;
 
 /// Describes how a node creates grains of one kind, and what they carry along when they move.
 ///
@@ -18,13 +31,32 @@ type Restore<G> = dyn Fn(&mut G, &[u8]) -> Result<(), DecodeError> + Send + Sync
 /// [`GrainsBuilder::register_kind`](crate::grain::GrainsBuilder::register_kind).
 #[must_use]
 pub struct GrainKind<G: Grain> {
-    pub(super) factory: Box<Factory<G>>,
-    pub(super) migration: Option<Migration<G>>,
+    pub(crate) erased: Registration,
+    grain: PhantomData<fn(G) -> G>,
+}
+
+/// A [`GrainKind`] with its type erased.
+pub(crate) struct Registration {
+    pub(super) vtable: &'static KindVTable,
+    pub(super) factory: Box<Factory>,
+    /// Starts an activation from the result of `factory`.
+    pub(super) spawn: Spawn,
+    /// Returns the factory with which an activation restarts.
+    pub(super) restart_factory: fn(Arc<Self>, Arc<Entry>) -> AnyFactory,
+    pub(super) announce: fn(&Remote),
+    pub(super) declare: fn(&ActorSystem) -> Result<(), Box<WireNameTaken>>,
+    #[cfg(feature = "persistence")]
+    pub(super) stored_types: StoredTypes,
+    is_declared_strict: bool,
+    /// The kind is durable, and has no transient fields.
+    pub(super) is_fully_stored: bool,
+    pub(super) migration: Option<Migration>,
     pub(super) role: Option<String>,
-    pub(super) singletons: Vec<G::Key>,
+    pub(super) singletons: Vec<Result<KeyBytes, KeyError>>,
     /// The activations per key and node of a stateless worker, and otherwise 0.
     pub(super) workers: usize,
-    is_grouped: bool,
+    /// Set if the grains are grouped.
+    first_field: Option<fn() -> Option<KeyField>>,
     /// Set if grains of this kind can be kept alive.
     pub(super) kept: Option<KeptKeys>,
     pub(super) home: Option<Home>,
@@ -35,30 +67,100 @@ pub struct GrainKind<G: Grain> {
     pub(super) expire_after: Option<std::time::Duration>,
     /// Returns the records that an operator's deletion of a state must also write.
     #[cfg(feature = "persistence")]
-    pub(crate) deletion_records: Option<DeletionRecords<G::Key>>,
+    pub(crate) deletion_records: Option<DeletionRecords>,
 }
 
 #[cfg(feature = "persistence")]
-type DeletionRecords<K> = fn(&K) -> Vec<crate::persistence::store::Record>;
+type StoredTypes = fn(&Arc<Registration>) -> Option<Arc<dyn crate::persistence::data::KindTypes>>;
 
-pub(super) struct Migration<G> {
-    pub(super) save: Box<Save<G>>,
-    restore: Box<Restore<G>>,
+#[cfg(feature = "persistence")]
+type DeletionRecords = fn(&[u8]) -> Vec<crate::persistence::store::Record>;
+
+pub(super) struct Migration {
+    pub(super) save: Box<Save>,
+    pub(super) restore: Box<Restore>,
 }
 
-impl<G: Grain> Migration<G> {
-    /// Restores the migrated state. A durable grain's stored fields keep their initial values,
-    /// because recovery replays its events onto them.
-    pub(super) fn restore(&self, grain: &mut G, state: &[u8]) -> Result<(), CodecError> {
-        #[cfg(feature = "persistence")]
-        if let Some(durability) = G::DURABILITY {
-            use crate::persistence::format::{encode_state, load_state};
-            let initial = encode_state((durability.state)(grain))?;
-            (self.restore)(grain, state)?;
-            return Ok(load_state((durability.state)(grain), &initial)?);
-        }
-        Ok((self.restore)(grain, state)?)
+impl Registration {
+    pub(super) fn name(&self) -> WireName {
+        (self.vtable.name)()
     }
+
+    pub(super) fn is_strict(&self) -> bool {
+        self.is_declared_strict || !self.singletons.is_empty()
+    }
+
+    /// Returns the field to group by, or why the kind cannot be grouped.
+    pub(super) fn group(&self) -> Result<Option<KeyField>, &'static str> {
+        let Some(first_field) = self.first_field else {
+            return Ok(None);
+        };
+        if self.is_strict() || self.workers > 0 {
+            return Err("a strict kind, a singleton or a stateless worker cannot be grouped");
+        }
+        match first_field() {
+            None => Err("its key has no field to group by"),
+            Some(KeyField::Fixed(bytes)) if bytes > limits::GRAIN_GROUP_FIELD_BYTES => {
+                Err("the first field of its key is too wide to group by")
+            }
+            field => Ok(field),
+        }
+    }
+}
+
+#[cold]
+fn wrong_kind() -> ! {
+    unreachable!("invariant: a kind's functions get only its own grains and keys")
+}
+
+/// Restores the type of a factory's result.
+pub(super) fn unbox<G: Grain>(grain: Box<dyn Any>) -> G {
+    match grain.downcast() {
+        Ok(grain) => *grain,
+        Err(_) => wrong_kind(),
+    }
+}
+
+fn typed<G: Grain>(grain: &mut dyn Any) -> &mut G {
+    grain.downcast_mut().unwrap_or_else(|| wrong_kind())
+}
+
+/// Spawns an activation. Messages wait in its mailbox until its start hook has run.
+fn spawn<G: Grain>(
+    system: &ActorSystem,
+    grain: Box<dyn Any>,
+    entry: Arc<Entry>,
+    grant: Option<Arc<Grant>>,
+) -> Result<AnyRef, SpawnError> {
+    let spawn = system.spawn(unbox::<G>(grain)).owner(entry).grant(grant);
+    match spawn.start()?.as_actor_ref().local() {
+        Some(actor) => Ok(actor),
+        None => unreachable!("invariant: a spawned actor is local"),
+    }
+}
+
+fn restart_factory<G: Grain>(kind: Arc<Registration>, entry: Arc<Entry>) -> AnyFactory {
+    let factory = move || unbox((kind.factory)(entry.key.value()));
+    Box::new(crate::actor::Factory::<G>(Box::new(factory)))
+}
+
+/// Sets a migrated value. A durable grain's stored fields keep their initial values, because
+/// recovery replays its events onto them.
+fn restore<G: Grain, S: Wire>(
+    grain: &mut G,
+    field: fn(&mut G) -> &mut S,
+    bytes: &[u8],
+) -> Result<(), CodecError> {
+    let value = S::decode_named(bytes, None)?;
+    #[cfg(feature = "persistence")]
+    if let Some(durability) = G::DURABILITY {
+        use crate::persistence::format::{encode_state, load_state};
+        let initial = encode_state((durability.state)(grain))?;
+        *field(grain) = value;
+        return Ok(load_state((durability.state)(grain), &initial)?);
+    }
+    *field(grain) = value;
+    Ok(())
 }
 
 impl<G: Grain> GrainKind<G> {
@@ -67,13 +169,28 @@ impl<G: Grain> GrainKind<G> {
     /// Calls to the same grain wait while the factory runs, so it must not block or call grains.
     /// Do that in the start hook.
     pub fn new(factory: impl Fn(&G::Key) -> G + Send + Sync + 'static) -> Self {
-        Self {
-            factory: Box::new(factory),
+        let erased = Registration {
+            vtable: KindVTable::of::<G>(),
+            factory: Box::new(move |key| match key.downcast_ref() {
+                Some(key) => Box::new(factory(key)),
+                None => wrong_kind(),
+            }),
+            spawn: spawn::<G>,
+            restart_factory: restart_factory::<G>,
+            announce: Remote::serve::<G::Protocol>,
+            declare: ActorSystem::declare::<G>,
+            #[cfg(feature = "persistence")]
+            stored_types: super::durable::Types::<G>::of_hosted,
+            is_declared_strict: G::STRICT,
+            #[cfg(feature = "persistence")]
+            is_fully_stored: matches!(G::DURABILITY, Some(durable) if !durable.has_transient_fields),
+            #[cfg(not(feature = "persistence"))]
+            is_fully_stored: false,
             migration: None,
             role: None,
             singletons: Vec::new(),
             workers: 0,
-            is_grouped: false,
+            first_field: None,
             kept: None,
             home: None,
             max_active: None,
@@ -82,33 +199,37 @@ impl<G: Grain> GrainKind<G> {
             expire_after: None,
             #[cfg(feature = "persistence")]
             deletion_records: None,
+        };
+        Self {
+            erased,
+            grain: PhantomData,
         }
     }
 
     /// Hosts the kind only if this node has `role`, so that all nodes can run the same code.
     pub fn role(mut self, role: impl Into<String>) -> Self {
-        self.role = Some(role.into());
+        self.erased.role = Some(role.into());
         self
     }
 
     /// Keeps the grain with this key active on one node without being called, and makes the kind
     /// strict. It is activated again within a second of stopping, and is never passivated.
     pub fn singleton(mut self, key: G::Key) -> Self {
-        self.singletons.push(key);
+        self.erased.singletons.push(KeyBytes::of(&key));
         self
     }
 
     /// Lets grains of this kind [stay active](crate::actor::Ctx::keep_alive) without being called.
     /// Set it on every host of the kind.
     pub fn allow_keep_alive(mut self) -> Self {
-        self.kept = Some(KeptKeys::default());
+        self.erased.kept = Some(KeptKeys::default());
         self
     }
 
     /// Makes the kind a stateless worker. Each host runs up to `per_node` activations of a key (1
     /// to 256), and gives its own calls to an idle one, so calls are not ordered.
     pub fn stateless(mut self, per_node: usize) -> Self {
-        self.workers = per_node.clamp(1, 256);
+        self.erased.workers = per_node.clamp(1, 256);
         self
     }
 
@@ -120,25 +241,8 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// It applies once every host of the kind sets it, and no host runs version 0.1.1 or earlier.
     pub fn group_by_first_field(mut self) -> Self {
-        self.is_grouped = true;
+        self.erased.first_field = Some(KeyField::first_of::<G::Key>);
         self
-    }
-
-    /// Returns the field to group by, or why the kind cannot be grouped.
-    pub(super) fn group(&self) -> Result<Option<KeyField>, &'static str> {
-        if !self.is_grouped {
-            return Ok(None);
-        }
-        if self.is_strict() || self.workers > 0 {
-            return Err("a strict kind, a singleton or a stateless worker cannot be grouped");
-        }
-        match KeyField::first_of::<G::Key>() {
-            None => Err("its key has no field to group by"),
-            Some(KeyField::Fixed(bytes)) if bytes > limits::GRAIN_GROUP_FIELD_BYTES => {
-                Err("the first field of its key is too wide to group by")
-            }
-            field => Ok(field),
-        }
     }
 
     /// Limits the active grains of this kind on each node, by evicting the least recently used.
@@ -150,7 +254,7 @@ impl<G: Grain> GrainKind<G> {
     /// singletons or kept alive, are busy, have children, have paused passivation, or were
     /// [used within the last second](crate::grain::GrainsBuilder::eviction_min_idle).
     pub fn max_active(mut self, limit: usize) -> Self {
-        self.max_active = Some(limit);
+        self.erased.max_active = Some(limit);
         self
     }
 
@@ -161,7 +265,7 @@ impl<G: Grain> GrainKind<G> {
     /// `#[transient]` fields, timers, watches, watchers or a behavior state. With `true`, they
     /// evict the same grains as [`max_active`](Self::max_active), and with `false`, none.
     pub fn evictable(mut self, is_evictable: bool) -> Self {
-        self.is_evictable = Some(is_evictable);
+        self.erased.is_evictable = Some(is_evictable);
         self
     }
 
@@ -176,7 +280,7 @@ impl<G: Grain> GrainKind<G> {
     where
         G: crate::persistence::Durable,
     {
-        self.expire_after = Some(lifetime);
+        self.erased.expire_after = Some(lifetime);
         self
     }
 
@@ -190,15 +294,11 @@ impl<G: Grain> GrainKind<G> {
         mut self,
         home: impl Fn(&G::Key) -> S + Send + Sync + 'static,
     ) -> Self {
-        self.home = Some(Box::new(move |key| {
-            let key = crate::wire::KeyBytes::decode::<G::Key>(key).ok()?;
+        self.erased.home = Some(Box::new(move |key| {
+            let key = KeyBytes::decode::<G::Key>(key).ok()?;
             Some(home(&key).into())
         }));
         self
-    }
-
-    pub(super) fn is_strict(&self) -> bool {
-        G::STRICT || !self.singletons.is_empty()
     }
 
     /// Carries a part of the grain to its next node in a planned handoff.
@@ -210,12 +310,9 @@ impl<G: Grain> GrainKind<G> {
     /// If the state exceeds the message size limit or cannot be deserialized, an error is logged
     /// and the grain starts from its factory. Passivation, failures and crashes do not keep it.
     pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {
-        self.migration = Some(Migration {
-            save: Box::new(move |grain, out| state(grain).encode_named(None, out)),
-            restore: Box::new(move |grain, bytes| {
-                *state(grain) = S::decode_named(bytes, None)?;
-                Ok(())
-            }),
+        self.erased.migration = Some(Migration {
+            save: Box::new(move |grain, out| state(typed(grain)).encode_named(None, out)),
+            restore: Box::new(move |grain, bytes| restore(typed(grain), state, bytes)),
         });
         self
     }
@@ -232,7 +329,7 @@ impl<G: Grain> fmt::Debug for GrainKind<G> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("GrainKind")
             .field("name", &kind_of::<G>().text)
-            .field("migrates", &self.migration.is_some())
+            .field("migrates", &self.erased.migration.is_some())
             .finish_non_exhaustive()
     }
 }

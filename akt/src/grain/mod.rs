@@ -26,6 +26,7 @@ mod activation;
 mod admission;
 mod backlog;
 pub(crate) mod client;
+mod delivery;
 #[cfg(feature = "persistence")]
 mod durable;
 mod entry;
@@ -45,6 +46,7 @@ mod pace;
 mod proto;
 mod readiness;
 mod reference;
+mod route;
 mod route_cache;
 mod router;
 mod schedule;
@@ -55,6 +57,7 @@ mod subscription;
 mod target;
 #[cfg(feature = "persistence")]
 pub(crate) mod transaction;
+mod vtable;
 
 #[cfg(feature = "persistence")]
 pub use durable::{ReminderSetup, StoredGrains};
@@ -62,6 +65,7 @@ pub use eviction::MemoryThreshold;
 pub use explain::Explanation;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
 pub use kind::GrainKind;
+pub(crate) use kind::Registration;
 pub use named::{ClusterSpawn, Placement};
 pub use readiness::NotReady;
 pub use reference::GrainReference;

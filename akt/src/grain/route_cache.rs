@@ -10,7 +10,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::grain::entry::Entry;
 use crate::grain::handoff::{View, ViewEpoch};
 use crate::grain::host::Host;
-use crate::grain::spec::Grain;
 use crate::remote::NodeSender;
 use crate::wire::{KeyBytes, KindId};
 
@@ -46,7 +45,7 @@ impl CachedOwner {
 
 impl RouteCache {
     /// Returns the grain's entry on this node.
-    pub(super) fn entry<G: Grain>(&self, host: &Host<G>, key: &KeyBytes) -> Option<Arc<Entry<G>>> {
+    pub(super) fn entry(&self, host: &Host, key: &KeyBytes) -> Option<Arc<Entry>> {
         // A stateless worker has several directories, whose counts are unrelated.
         if host.is_stateless() {
             return host.find(key);

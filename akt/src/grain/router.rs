@@ -4,14 +4,13 @@ use std::sync::Arc;
 
 use tracing::debug;
 
-use crate::actor::call::message_context::{MessageContext, Scope, carry};
+use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::meter::Measure;
-use crate::actor::protocol::facet::method_name;
 use crate::actor::reply::unhandled_since;
 use crate::actor::{
-    ActorPath, AskFault, DeadLetter, DeadLetterReason, InboundCall, Protocol, SendFault, StopKind,
-    Unsent, WireProtocol,
+    ActorPath, AskFault, DeadLetter, DeadLetterReason, InboundCall, SendFault, StopKind,
 };
 use crate::base::limits;
 use crate::base::panic::contain;
@@ -19,7 +18,7 @@ use crate::grain::activation::Parcel;
 use crate::grain::client::Links;
 use crate::grain::handoff::Coordinator;
 use crate::grain::proto::Request;
-use crate::grain::spec::{Grain, kind_of, path_of_key};
+use crate::grain::vtable::KindVTable;
 use crate::remote::{NodeId, Remote, Target, unread_path};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KindId, MethodId};
@@ -83,15 +82,15 @@ impl Router {
     }
 
     /// Sends a message to the node that owns its grain.
-    pub(super) fn send<P: WireProtocol>(
+    pub(super) fn send(
         &self,
         owner: NodeId,
         target: Target<'_>,
-        message: P,
-    ) -> Result<(), Unsent<P>> {
+        message: &mut dyn AnyMessage,
+    ) -> Result<(), SendFault> {
         match self.remote() {
             Some(remote) => remote.send(owner.addr, target, message),
-            None => Err(no_remoting(message)),
+            None => Err(SendFault::Unreachable("this node has no remoting".into())),
         }
     }
 
@@ -117,13 +116,14 @@ impl Router {
     }
 
     /// Sends a held message to its grain's owner. Returns it if the queue to that node is full.
-    pub(super) fn redirect<G: Grain>(
+    pub(super) fn redirect(
         &self,
+        vtable: &KindVTable,
         owner: NodeId,
         key: &KeyBytes,
-        parcel: Parcel<G::Protocol>,
-    ) -> Option<Parcel<G::Protocol>> {
-        let kind = kind_of::<G>().kind_id();
+        parcel: Parcel,
+    ) -> Option<Parcel> {
+        let kind = (vtable.name)().kind_id();
         let (fault, parcel) = match parcel {
             Parcel::Activate => return None,
             Parcel::Call(call) => {
@@ -131,11 +131,8 @@ impl Router {
                 (fault, Parcel::Call(call))
             }
             Parcel::Message(message) if message.is_refused() => return None,
-            Parcel::Message(message) => {
-                let (message, context) = message.uncarry().map_or_else(
-                    |plain| (plain, None),
-                    |(message, context)| (message, Some(*context)),
-                );
+            Parcel::Message(mut message) => {
+                let context = message.take_context().map(|context| *context);
                 let budget = context.as_ref().and_then(MessageContext::budget);
                 let _scope = Scope::enter(context.and_then(MessageContext::without_budget));
                 let target = Target::Grain {
@@ -144,34 +141,30 @@ impl Router {
                     hops: 0,
                     is_accepted: true,
                 };
-                let unsent =
-                    TimeBudget::scope(budget, || self.send(owner, target, message)).err()?;
-                (unsent.fault, Parcel::Message(carry(unsent.message)))
+                let sent = TimeBudget::scope(budget, || self.send(owner, target, &mut *message));
+                let fault = sent.err()?;
+                message.inherit_context();
+                (fault, Parcel::Message(message))
             }
         };
         if fault == SendFault::Backpressure {
             return Some(parcel);
         }
-        self.refuse::<G>(key.as_slice(), fault, parcel);
+        self.refuse(vtable, key.as_slice(), fault, parcel);
         None
     }
 
     /// Rejects a message. An ask fails, and a tell becomes a dead letter.
-    pub(super) fn refuse<G: Grain>(
-        &self,
-        key: &[u8],
-        fault: SendFault,
-        parcel: Parcel<G::Protocol>,
-    ) {
-        debug!(grain.kind = kind_of::<G>().text, fault = %fault, "grain message rejected");
+    pub(super) fn refuse(&self, vtable: &KindVTable, key: &[u8], fault: SendFault, parcel: Parcel) {
+        debug!(grain.kind = (vtable.name)().text, fault = %fault, "grain message rejected");
         match parcel {
             Parcel::Activate => {}
             Parcel::Call(call) => refuse_call(self.system(), call, fault, |method| {
-                let method = method_name::<G::Protocol>(method);
-                (path_of::<G>(key), method.unwrap_or(UNKNOWN_METHOD))
+                let method = (vtable.method_name)(method);
+                (vtable.path(key), method.unwrap_or(UNKNOWN_METHOD))
             }),
             Parcel::Message(message) => {
-                let letter = (path_of::<G>(key), message.method());
+                let letter = (vtable.path(key), message.method());
                 post(self.system(), letter, reason_of(&fault));
                 // A panic in the message's destructor must not prevent replies to other callers.
                 contain(|| unhandled_since(fault.into(), || drop(message)));
@@ -234,20 +227,5 @@ pub(super) fn grain(kind: KindId, key: &KeyBytes) -> Target<'_> {
         key: key.as_slice(),
         hops: 0,
         is_accepted: false,
-    }
-}
-
-fn no_remoting<P>(message: P) -> Unsent<P> {
-    Unsent {
-        fault: SendFault::Unreachable("this node has no remoting".into()),
-        message,
-    }
-}
-
-/// Returns the grain's display path.
-fn path_of<G: Grain>(key: &[u8]) -> ActorPath {
-    match KeyBytes::decode::<G::Key>(key) {
-        Ok(key) => path_of_key::<G>(&key),
-        Err(_) => unread_path(&kind_of::<G>().text, key),
     }
 }

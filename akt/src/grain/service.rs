@@ -1,6 +1,6 @@
 //! The grain service of a node: its hosts, background tasks and shutdown hooks.
 
-use std::any::{Any, TypeId};
+use std::any::TypeId;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
@@ -15,12 +15,14 @@ use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
 use crate::grain::client::Destination;
+use crate::grain::entry::Entry;
 use crate::grain::eviction::{self, Evictor};
-use crate::grain::handoff::{AnyEntry, Coordinator, Hosting};
-use crate::grain::host::{AnyHost, Host};
+use crate::grain::handoff::{Coordinator, Hosting};
+use crate::grain::host::Host;
+use crate::grain::kind::Registration;
 use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, reject_unknown_kind};
-use crate::grain::spec::{Grain, kind_of};
+use crate::grain::vtable::KindVTable;
 use crate::grain::{handoff, keep_alive, named};
 use crate::remote::{InboundGrain, LocalGrain, NAMED, NodeId, requested_stop};
 use crate::system::{ActorSystem, Phase};
@@ -30,19 +32,17 @@ use std::net::SocketAddr;
 /// A call that has been forwarded this often may come from a foreign node, so it stays in this datacenter.
 const FOREIGN_HOPS: u8 = 2;
 
-pub(super) type NewHost = Box<dyn FnOnce(Router) -> Arc<dyn AnyHost> + Send + Sync>;
-
 pub(super) struct Service {
     router: Router,
     pub(super) directory: Arc<Directory>,
     /// Has a receiver for each schedule tick that is being delivered.
     pub(super) firing: watch::Sender<()>,
-    pub(super) hosts: BTreeMap<KindId, Arc<dyn AnyHost>>,
+    pub(super) hosts: BTreeMap<KindId, Arc<Host>>,
     /// The memory in use, in percent of the eviction threshold.
     #[cfg(feature = "metrics")]
     pub(super) memory_pressure: Arc<std::sync::atomic::AtomicU32>,
     /// Hosts of the kinds that this node only calls. They hold calls and never activate.
-    called: DashMap<TypeId, Arc<dyn Any + Send + Sync>>,
+    called: DashMap<TypeId, Arc<Host>>,
 }
 
 /// The running service of a system, as references find it.
@@ -64,16 +64,14 @@ impl Drop for Running {
 }
 
 /// Returns the host of a kind, or `None` if the system has no grain service.
-pub(super) fn host_of<G: Grain>(system: &ActorSystem) -> Option<Arc<Host<G>>> {
+pub(super) fn host_of(system: &ActorSystem, vtable: &'static KindVTable) -> Option<Arc<Host>> {
     let service = system.grain_slot::<Registered>().0.load();
     let service = service.as_ref()?;
-    if let Some(host) = service.any_host(kind_of::<G>().kind_id())
-        && let Ok(host) = (host as Arc<dyn Any + Send + Sync>).downcast()
-    {
-        return Some(host);
+    match service.hosts.get(&(vtable.name)().kind_id()) {
+        // Another type can have the same name, but its messages must not reach these activations.
+        Some(host) if host.vtable.type_id == vtable.type_id => Some(Arc::clone(host)),
+        _ => Some(service.called_host(vtable)),
     }
-    let new = |router| Arc::new(Host::<G>::new(router, None)) as _;
-    service.called_host(TypeId::of::<G>(), new).downcast().ok()
 }
 
 impl Service {
@@ -83,7 +81,7 @@ impl Service {
 
     pub(super) fn start(
         cluster: &Cluster,
-        hosts: BTreeMap<KindId, NewHost>,
+        kinds: Vec<Registration>,
         hosting: Hosting,
         actors: ActorKinds,
         eviction: eviction::Settings,
@@ -100,9 +98,10 @@ impl Service {
                 coordinator.sync();
             }
         });
-        let hosts = hosts
-            .into_iter()
-            .map(|(kind, new)| (kind, new(router.clone())));
+        let hosts = kinds.into_iter().map(|kind| {
+            let host = Host::new(router.clone(), kind.vtable, Some(kind));
+            (host.kind_id(), Arc::new(host))
+        });
         let service = Arc::new(Self {
             hosts: hosts.collect(),
             directory: Directory::new(router.clone(), actors),
@@ -200,15 +199,15 @@ impl Service {
         self.coordinator().hosting.kinds.clone()
     }
 
-    pub(super) fn any_host(&self, kind: KindId) -> Option<Arc<dyn AnyHost>> {
+    pub(super) fn any_host(&self, kind: KindId) -> Option<Arc<Host>> {
         self.hosts.get(&kind).cloned()
     }
 
-    pub(super) fn entry(&self, kind: KindId, key: &[u8]) -> Option<Arc<dyn AnyEntry>> {
+    pub(super) fn entry(&self, kind: KindId, key: &[u8]) -> Option<Arc<Entry>> {
         self.hosts.get(&kind)?.entry(key)
     }
 
-    pub(super) fn entries(&self) -> std::vec::IntoIter<Arc<dyn AnyEntry>> {
+    pub(super) fn entries(&self) -> std::vec::IntoIter<Arc<Entry>> {
         let entries: Vec<_> = self
             .hosts
             .values()
@@ -217,20 +216,12 @@ impl Service {
         entries.into_iter()
     }
 
-    fn called_host(
-        &self,
-        id: TypeId,
-        new: fn(Router) -> Arc<dyn Any + Send + Sync>,
-    ) -> Arc<dyn Any + Send + Sync> {
-        if let Some(host) = self.called.get(&id) {
+    fn called_host(&self, vtable: &'static KindVTable) -> Arc<Host> {
+        if let Some(host) = self.called.get(&vtable.type_id) {
             return Arc::clone(&host);
         }
-        Arc::clone(
-            &self
-                .called
-                .entry(id)
-                .or_insert_with(|| new(self.router.clone())),
-        )
+        let new = || Arc::new(Host::new(self.router.clone(), vtable, None));
+        Arc::clone(&self.called.entry(vtable.type_id).or_insert_with(new))
     }
 
     pub(super) fn call(
@@ -428,7 +419,7 @@ async fn leave(service: Weak<Service>) {
     }
 }
 
-async fn sweep(host: Arc<dyn AnyHost>) {
+async fn sweep(host: Arc<Host>) {
     loop {
         time::sleep(host.sweep_interval()).await;
         host.sweep().await;

@@ -121,7 +121,11 @@ pub(super) fn kind_of<G: Grain>() -> WireName {
 }
 
 pub(super) fn path_of_key<G: Grain>(key: &G::Key) -> ActorPath {
-    ActorPath::new(format!("/grain/{}/{}", kind_of::<G>().text, Shown(key)))
+    grain_path(kind_of::<G>(), &Shown(key))
+}
+
+pub(super) fn grain_path(kind: WireName, key: &dyn fmt::Display) -> ActorPath {
+    ActorPath::new(format!("/grain/{}/{key}", kind.text))
 }
 
 /// Formats a key for display.

@@ -158,9 +158,13 @@ impl NodeBuilder {
     }
 
     /// Hosts grains of this kind, with options such as [state migration](GrainKind::migrate).
-    pub fn grain_kind<G: Grain>(mut self, kind: GrainKind<G>) -> Self {
+    pub fn grain_kind<G: Grain>(self, kind: GrainKind<G>) -> Self {
+        self.erased_kind(kind.erased)
+    }
+
+    fn erased_kind(mut self, kind: crate::grain::Registration) -> Self {
         self.kinds
-            .push(Box::new(|grains| grains.register_kind(kind)));
+            .push(Box::new(|grains| grains.register_erased(kind)));
         self
     }
 

@@ -10,8 +10,9 @@ use std::time::Duration;
 use futures_core::future::BoxFuture;
 
 use crate::actor::call::timeouts::Told;
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::protocol::facet::remote_protocols;
-use crate::actor::{ActorRef, AskFault, InboundCall, RemoteFacet, SendFault, Unsent, WireProtocol};
+use crate::actor::{ActorRef, AskFault, InboundCall, RemoteFacet, SendFault, WireProtocol};
 use crate::base::{limits, time};
 use crate::remote::call::error_code::fault_of;
 use crate::remote::call::outbound;
@@ -141,7 +142,9 @@ impl Remote {
         found: Found,
     ) -> Result<ActorRef<P>, LookupError> {
         let peer = self.core.peer(node.addr);
-        let method_map = self.core.method_map::<P>(&peer, &found)?;
+        let method_map = self
+            .core
+            .method_map(&peer, &found, P::name(), &P::methods())?;
         Ok(ActorRef::from_target(Arc::new(RemoteActor {
             peer,
             node,
@@ -201,29 +204,28 @@ impl Remote {
 
     /// Sends a message to an actor or grain on another node. Never waits: it is queued while the
     /// node is being connected.
-    pub(crate) fn send<P: WireProtocol>(
+    pub(crate) fn send(
         &self,
         to: SocketAddr,
         target: Target<'_>,
-        message: P,
-    ) -> Result<(), Unsent<P>> {
+        message: &mut dyn AnyMessage,
+    ) -> Result<(), SendFault> {
         let peer = self.core.peer(to);
-        let method_map = self.core.announced::<P>(&peer);
-        outbound::send(&peer, target, &method_map, message, None)
+        let method_map = self.core.announced(&peer, message);
+        outbound::send_erased(&peer, target, &method_map, message, None)
     }
 
     /// Retries `send` whenever the queue to that node has capacity.
     #[cfg(feature = "cluster")]
-    pub(crate) async fn with_backpressure<P>(
+    pub(crate) async fn with_backpressure(
         &self,
         to: SocketAddr,
         target: Target<'_>,
-        message: P,
-        send: impl Fn(P) -> Result<(), Unsent<P>>,
-    ) -> Result<(), Unsent<P>> {
+        send: &mut (dyn FnMut() -> Result<(), SendFault> + Send),
+    ) -> Result<(), SendFault> {
         self.core
             .peer(to)
-            .with_backpressure(target.lane_key(), message, send)
+            .with_backpressure(target.lane_key(), send)
             .await
     }
 
@@ -308,7 +310,7 @@ impl Remote {
 
     /// Announces to current and future peers that this node serves `P`.
     pub(crate) fn serve<P: WireProtocol>(&self) {
-        self.core.serve(P::name().text, P::methods);
+        self.core.serve(P::name().text, &P::methods);
         self.core.serve_protocols(remote_protocols::<P>());
     }
 

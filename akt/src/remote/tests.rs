@@ -133,7 +133,8 @@ struct GrainTarget {
 
 impl RefTarget<Echo> for GrainTarget {
     fn deliver(&self, message: Echo) -> Result<(), Unsent<Echo>> {
-        self.remote.send(
+        let mut message = Some(message);
+        let sent = self.remote.send(
             self.to,
             Target::Grain {
                 is_accepted: false,
@@ -141,8 +142,9 @@ impl RefTarget<Echo> for GrainTarget {
                 key: &self.key,
                 hops: 0,
             },
-            message,
-        )
+            &mut message,
+        );
+        crate::actor::cell::message::with_message(sent, &mut message)
     }
 
     fn path(&self) -> ActorPath {

@@ -92,7 +92,11 @@ impl GrainsBuilder {
         registry.0.lock().insert(S::NAME, ErasedKind::of::<S>());
         // Its transient fields lose nothing: a running task keeps it busy, and waiters ask again.
         let mut kind = GrainKind::<Host<S>>::default().evictable(true);
-        kind.deletion_records = Some(|id| super::index::update(S::NAME, id, false));
+        kind.erased.deletion_records =
+            Some(|key| match crate::wire::KeyBytes::decode::<String>(key) {
+                Ok(id) => super::index::update(S::NAME, &id, false),
+                Err(_) => Vec::new(),
+            });
         self.register_kind(kind)
     }
 }

@@ -125,6 +125,20 @@ impl Counted {
         self.push(message)
     }
 
+    /// Like [`hand_over`](Self::hand_over), for a call from another node.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn hand_over_inbound(&self, call: InboundCall) -> Result<(), InboundCall> {
+        let mut unsent = Some(Box::new(call));
+        (self.base().vtable().new_message)(None, &mut |message| {
+            let Some(call) = unsent.take() else { return };
+            message.set_inbound(call);
+            if self.hand_over(message).is_err() {
+                unsent = message.take_inbound();
+            }
+        });
+        unsent.map_or(Ok(()), |call| Err(*call))
+    }
+
     /// Delivers a signal. Returns `false` if the actor has terminated.
     pub(crate) fn signal(&self, signal: Signal) -> bool {
         let base = self.base();
@@ -176,7 +190,9 @@ impl Counted {
         result
     }
 
-    fn offer_erased(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
+    /// Enqueues a message with the context that it has, without waiting.
+    #[inline]
+    pub(crate) fn offer_erased(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
         let Some(bound) = &self.base().bound else {
             return self.push(message);
         };

@@ -7,6 +7,7 @@ use std::any::Any;
 use std::fmt;
 
 use crate::actor::call::message_context::{MessageContext, is_set};
+use crate::actor::error::{SendFault, Unsent};
 use crate::actor::message::Signal;
 use crate::actor::options::HandlerOptions;
 use crate::actor::remoting::codec::{RejectedCall, WireProtocol};
@@ -47,6 +48,23 @@ pub(crate) trait AnyMessage: Any + Send {
 
     /// Moves the message to the heap.
     fn boxed(&mut self) -> Box<dyn AnyMessage>;
+
+    /// Reverses [`boxed`](Self::boxed).
+    #[cfg(feature = "cluster")]
+    fn put_back(&mut self, boxed: &mut dyn AnyMessage);
+
+    #[cfg(feature = "cluster")]
+    fn is_read_only(&self) -> bool;
+
+    #[cfg(feature = "remote")]
+    fn protocol_name(&self) -> crate::actor::WireName;
+
+    #[cfg(feature = "remote")]
+    fn protocol_methods(&self) -> Vec<crate::actor::MethodInfo>;
+
+    /// Serializes the message as a call, or leaves it in place.
+    #[cfg(feature = "remote")]
+    fn encode(&mut self, out: &mut dyn crate::actor::Outbound) -> Result<(), SendFault>;
 }
 
 #[cold]
@@ -69,6 +87,35 @@ fn peek<P>(slot: &Option<P>) -> &P {
         Some(message) => message,
         None => missing(),
     }
+}
+
+/// Returns a rejected message along with the fault.
+#[inline]
+pub(crate) fn with_message<P>(
+    result: Result<(), SendFault>,
+    slot: &mut Option<P>,
+) -> Result<(), Unsent<P>> {
+    match result {
+        Ok(()) => Ok(()),
+        Err(fault) => Err(Unsent {
+            fault,
+            message: take(slot),
+        }),
+    }
+}
+
+/// Reverses [`with_message`].
+#[cfg(feature = "remote")]
+#[inline]
+pub(crate) fn without_message<P>(
+    result: Result<(), Unsent<P>>,
+    slot: &mut Option<P>,
+) -> Result<(), SendFault> {
+    let Err(unsent) = result else {
+        return Ok(());
+    };
+    *slot = Some(unsent.message);
+    Err(unsent.fault)
 }
 
 /// Restores the type of an erased message.
@@ -151,6 +198,35 @@ impl<P: WireProtocol + Send> AnyMessage for Option<P> {
     fn boxed(&mut self) -> Box<dyn AnyMessage> {
         Box::new(self.take())
     }
+
+    #[cfg(feature = "cluster")]
+    fn put_back(&mut self, boxed: &mut dyn AnyMessage) {
+        *self = downcast(boxed).take();
+    }
+
+    #[cfg(feature = "cluster")]
+    fn is_read_only(&self) -> bool {
+        peek(self).is_read_only()
+    }
+
+    #[cfg(feature = "remote")]
+    fn protocol_name(&self) -> crate::actor::WireName {
+        P::name()
+    }
+
+    #[cfg(feature = "remote")]
+    fn protocol_methods(&self) -> Vec<crate::actor::MethodInfo> {
+        P::methods()
+    }
+
+    #[cfg(feature = "remote")]
+    fn encode(&mut self, out: &mut dyn crate::actor::Outbound) -> Result<(), SendFault> {
+        // The constant keeps the encoders from being compiled for local actors.
+        if const { !<P::Remoting as crate::actor::remoting::codec::Remoting>::REMOTE } {
+            return Err(SendFault::LocalOnly);
+        }
+        without_message(take(self).encode(out), self)
+    }
 }
 
 impl dyn AnyMessage {
@@ -184,7 +260,7 @@ impl dyn AnyMessage {
     }
 
     /// Attaches the thread's context, unless the message already has one.
-    pub(super) fn inherit_context(&mut self) {
+    pub(crate) fn inherit_context(&mut self) {
         if is_set()
             && let Some(current) = MessageContext::current()
         {

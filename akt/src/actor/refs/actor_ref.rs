@@ -20,7 +20,7 @@ use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{self, uncarry};
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
-use crate::actor::cell::message::take;
+use crate::actor::cell::message::{take, with_message};
 use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
@@ -62,18 +62,6 @@ fn restriction() -> Option<Restriction> {
         return Some(Restriction::Revoked);
     }
     Ticket::current().map(Restriction::Held)
-}
-
-/// Returns a rejected message along with the fault.
-#[inline]
-fn with_message<P>(result: Result<(), SendFault>, slot: &mut Option<P>) -> Result<(), Unsent<P>> {
-    match result {
-        Ok(()) => Ok(()),
-        Err(fault) => Err(Unsent {
-            fault,
-            message: take(slot),
-        }),
-    }
 }
 
 /// A reference to an actor that takes the messages of protocol `P`.
@@ -302,12 +290,6 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Returns `true` if the actor is local and idle, with an empty mailbox.
-    #[cfg(feature = "cluster")]
-    pub(crate) fn is_idle(&self) -> bool {
-        matches!(&self.target, Target::Local(cell) if cell.base().gate.is_idle())
-    }
-
     /// Stops the actor after its current message. Queued messages become dead letters, and asks
     /// fail with `Stopped`.
     ///
@@ -360,18 +342,6 @@ impl<P: Protocol> ActorRef<P> {
             Ok(terminated) => terminated,
             // The watch was dropped with the actor.
             Err(_) => cell.base().terminated(),
-        }
-    }
-
-    /// Delivers a call from another node to an actor of this process.
-    #[cfg(feature = "cluster")]
-    pub(crate) fn deliver_inbound(
-        &self,
-        call: crate::actor::InboundCall,
-    ) -> Result<(), (SendFault, crate::actor::InboundCall)> {
-        match &self.target {
-            Target::Local(cell) => cell.inbound(call),
-            Target::Port(_) => Err((SendFault::LocalOnly, call)),
         }
     }
 

@@ -9,6 +9,8 @@
 
 use std::ptr::NonNull;
 
+#[cfg(feature = "cluster")]
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Base, CellVTable, SystemMessage, Watcher, notify};
 use crate::actor::error::SendFault;
 use crate::actor::message::Signal;
@@ -317,5 +319,30 @@ impl AnyRef {
     #[must_use]
     pub fn type_name(&self) -> &'static str {
         (self.base().vtable().name)().text
+    }
+}
+
+/// Delivery of type-erased messages. Each method leaves a rejected message in place, and panics if
+/// the message is not of the actor's protocol.
+#[cfg(feature = "cluster")]
+impl AnyRef {
+    /// Enqueues a message with the context that it has, without waiting.
+    #[inline]
+    pub(crate) fn offer(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
+        self.0.offer_erased(message)
+    }
+
+    /// Enqueues a message with the thread's context, and waits if the mailbox applies backpressure.
+    pub(crate) async fn send(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
+        self.0.send(message).await
+    }
+
+    /// Enqueues a message that another actor had accepted, ignoring the capacity.
+    pub(crate) fn hand_over(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
+        self.0.hand_over(message)
+    }
+
+    pub(crate) fn hand_over_inbound(&self, call: InboundCall) -> Result<(), InboundCall> {
+        self.0.hand_over_inbound(call)
     }
 }

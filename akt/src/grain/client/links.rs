@@ -106,7 +106,7 @@ impl Links {
         if *datacenter == *self.local || self.homes.contains_key(&kind_of::<G>().kind_id()) {
             return self.remote.system().grain::<G>(key);
         }
-        TypedRef::from_actor_ref(ClientTarget::grain::<G>(self.members(datacenter), &key))
+        TypedRef::from_actor_ref(ClientTarget::grain::<G>(self.members(datacenter), key))
     }
 
     /// Returns a reference to a cluster-wide name in another datacenter.

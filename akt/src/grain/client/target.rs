@@ -7,17 +7,19 @@ use std::sync::{Arc, Weak};
 use futures_core::future::BoxFuture;
 
 use super::Members;
+use crate::actor::cell::message::{AnyMessage, with_message};
 use crate::actor::refs::address::Address;
 use crate::actor::{
     ActorPath, ActorRef, InboundCall, RefTarget, SendFault, StopKind, Terminated, Unsent, Waiting,
-    WireProtocol,
+    WireName, WireProtocol,
 };
 use crate::grain::named::watch_name;
-use crate::grain::spec::{Grain, kind_of, path_of_key};
+use crate::grain::spec::Grain;
+use crate::grain::vtable::{AnyKey, KeyOf};
 use crate::remote::{
     InboundGrain, NAMED, NodeId, QUALIFIED, Reroute, Target, hash_of, qualify, stop_call,
 };
-use crate::wire::{KeyBytes, KeyError, KindId};
+use crate::wire::{KeyError, KindId};
 
 /// Gives grain references and remoting access to the members.
 pub(in crate::grain) struct Gateway(pub(in crate::grain) Weak<Members>);
@@ -50,7 +52,6 @@ impl InboundGrain for Gateway {
     }
 }
 
-#[derive(Clone)]
 pub(in crate::grain) struct ClientTarget {
     pub(super) members: Arc<Members>,
     pub(super) kind: KindId,
@@ -62,15 +63,23 @@ pub(in crate::grain) struct ClientTarget {
 impl ClientTarget {
     pub(in crate::grain) fn grain<G: Grain>(
         members: Arc<Members>,
-        key: &G::Key,
+        key: G::Key,
     ) -> ActorRef<G::Protocol> {
-        ActorRef::from_target(Arc::new(Self {
+        ActorRef::from_target(Self::new(
             members,
-            kind: kind_of::<G>().kind_id(),
-            key: KeyBytes::of(key).map(|key| key.as_slice().to_vec()),
-            path: path_of_key::<G>(key),
-            is_durable: G::DURABILITY.is_some(),
-        }))
+            &KeyOf::<G>(key),
+            G::DURABILITY.is_some(),
+        ))
+    }
+
+    fn new(members: Arc<Members>, key: &dyn AnyKey, is_durable: bool) -> Arc<Self> {
+        Arc::new(Self {
+            members,
+            kind: key.kind().kind_id(),
+            key: key.encode().map(|key| key.as_slice().to_vec()),
+            path: key.path(),
+            is_durable,
+        })
     }
 
     fn target<'a>(&self, key: &'a [u8]) -> Target<'a> {
@@ -99,56 +108,84 @@ impl ClientTarget {
             None => (self.kind, key.clone()),
         })
     }
-}
-
-impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
-    fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
-        let members = &self.members;
-        match &self.key {
-            Ok(key) => members.routed(self.kind, key, |to| match to {
-                Ok(to) => {
-                    members
-                        .remote
-                        .send_routed(to, self.target(key), message, &members.reroute)
-                }
-                Err(fault) => Err(Unsent { fault, message }),
-            }),
-            Err(error) => Err(Unsent {
-                fault: (*error).into(),
-                message,
-            }),
-        }
-    }
-
-    fn deliver_waiting(&self, mut message: P) -> Waiting<'_, P> {
-        Box::pin(async move {
-            loop {
-                let (Some((to, target)), remote) = (self.route(), &self.members.remote) else {
-                    return self.deliver(message);
-                };
-                // The wait is for one member, so it must start over if the route has changed.
-                let send = |message| match self.deliver(message) {
-                    Err(unsent) if unsent.fault.is_full() && !self.is_routed_to(to) => {
-                        Err(Unsent {
-                            fault: SendFault::GrainMoving,
-                            ..unsent
-                        })
-                    }
-                    done => done,
-                };
-                match remote.with_backpressure(to, target, message, send).await {
-                    Err(unsent) if unsent.fault == SendFault::GrainMoving => {
-                        message = unsent.message
-                    }
-                    done => return done,
-                }
-            }
-        })
-    }
 
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
         let (to, target) = self.route()?;
         self.members.remote.pace(to, target)
+    }
+
+    fn identity(&self) -> u64 {
+        self.local_name()
+            .map_or(0, |(kind, key)| hash_of(kind, &key))
+    }
+
+    fn address(&self) -> Option<Address> {
+        let (kind, key) = self.local_name()?;
+        Some(Address::Grain { kind, key })
+    }
+
+    fn send(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
+        let members = &self.members;
+        let key = self.key.as_ref().map_err(|error| *error)?;
+        members.routed(self.kind, key, |to| {
+            members
+                .remote
+                .send_routed(to?, self.target(key), message, &members.reroute)
+        })
+    }
+
+    /// Boxed, because an `async fn` would be compiled in the crate that awaits it.
+    fn send_waiting<'a>(
+        &'a self,
+        message: &'a mut dyn AnyMessage,
+    ) -> BoxFuture<'a, Result<(), SendFault>> {
+        Box::pin(async move {
+            let remote = &self.members.remote;
+            while let Some((to, target)) = self.route() {
+                // The wait is for one member, so it must start over if the route has changed.
+                let mut send = || match self.send(message) {
+                    Err(fault) if fault.is_full() && !self.is_routed_to(to) => {
+                        Err(SendFault::GrainMoving)
+                    }
+                    done => done,
+                };
+                match remote.with_backpressure(to, target, &mut send).await {
+                    Err(SendFault::GrainMoving) => {}
+                    done => return done,
+                }
+            }
+            self.send(message)
+        })
+    }
+
+    fn watch(&self, protocol: WireName) -> Option<BoxFuture<'static, Terminated>> {
+        let key = self.key.clone().ok().filter(|_| self.kind == NAMED)?;
+        let members = Arc::clone(&self.members);
+        let send = Box::new(move |call| members.forward(NAMED, &key, 0, call));
+        Some(watch_name(
+            protocol,
+            self.path.clone(),
+            self.identity(),
+            send,
+        ))
+    }
+}
+
+impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
+    fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        let mut message = Some(message);
+        with_message(self.send(&mut message), &mut message)
+    }
+
+    fn deliver_waiting(&self, message: P) -> Waiting<'_, P> {
+        Box::pin(async move {
+            let mut message = Some(message);
+            with_message(self.send_waiting(&mut message).await, &mut message)
+        })
+    }
+
+    fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        Self::pace(self)
     }
 
     fn has_admission_control(&self) -> bool {
@@ -160,13 +197,11 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     }
 
     fn identity(&self) -> u64 {
-        self.local_name()
-            .map_or(0, |(kind, key)| hash_of(kind, &key))
+        Self::identity(self)
     }
 
     fn address(&self) -> Option<Address> {
-        let (kind, key) = self.local_name()?;
-        Some(Address::Grain { kind, key })
+        Self::address(self)
     }
 
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
@@ -180,6 +215,6 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     }
 
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
-        (self.kind == NAMED).then(|| watch_name::<P>(ActorRef::from_target(Arc::new(self.clone()))))
+        self.watch(P::name())
     }
 }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use crate::actor::refs::address::Address;
 use crate::actor::{Actor, Call, Ctx, StoreError, WireProtocol};
 use crate::grain::Grain;
-use crate::persistence::entity::NewReminder;
+use crate::persistence::entity::{Entity, NewReminder};
 use crate::persistence::format::{REMINDER_PREFIX, check_name, rejected};
 use crate::persistence::journal::{millis, unix_millis};
 use crate::persistence::store::EntityId;
@@ -129,7 +129,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
         delay: Duration,
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
-        self.set(call, |_, now| Ok(now + millis(delay)));
+        self.set(call, &|_, now| Ok(now + millis(delay)));
     }
 
     /// Fires once, at `time`.
@@ -138,7 +138,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
         time: SystemTime,
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
-        self.set(call, |_, _| Ok(unix_millis(time)));
+        self.set(call, &|_, _| Ok(unix_millis(time)));
     }
 
     /// Fires every `interval`, starting one interval from now.
@@ -147,7 +147,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
         interval: Duration,
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
-        self.set(call, |stored, now| {
+        self.set(call, &|stored, now| {
             let millis = millis(interval).max(1);
             stored.repeat = Repeat::Every { millis };
             Ok(now + millis)
@@ -161,7 +161,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
         cron: &crate::cron::Cron,
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
-        self.set(call, |stored, now| {
+        self.set(call, &|stored, now| {
             stored.repeat = Repeat::Cron {
                 expression: cron.stored(),
                 zone: cron.zone().to_owned(),
@@ -174,17 +174,29 @@ impl<G: Actor> ReminderSetup<'_, G> {
     fn set<T, E>(
         self,
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
-        schedule: impl FnOnce(&mut StoredCall, u64) -> Result<u64, StoreError>,
+        schedule: Schedule<'_>,
     ) {
         let entity = self.ctx.entity();
         let (_, message) = call(&self.ctx.this()).into_parts();
-        let stored = StoredCall::of(message).and_then(|mut call| {
-            check_name("a reminder's name", self.name.as_bytes())?;
-            let due = schedule(&mut call, entity.now())?;
-            Ok(NewReminder { due, call })
-        });
-        entity.set_reminder(record_name(self.name), stored);
+        set_reminder(&entity, self.name, StoredCall::of(message), schedule);
     }
+}
+
+/// Sets how a call repeats, and returns its first due time from the current time.
+type Schedule<'a> = &'a dyn Fn(&mut StoredCall, u64) -> Result<u64, StoreError>;
+
+fn set_reminder(
+    entity: &Entity,
+    name: &str,
+    call: Result<StoredCall, StoreError>,
+    schedule: Schedule<'_>,
+) {
+    let stored = call.and_then(|mut call| {
+        check_name("a reminder's name", name.as_bytes())?;
+        let due = schedule(&mut call, entity.now())?;
+        Ok(NewReminder { due, call })
+    });
+    entity.set_reminder(record_name(name), stored);
 }
 
 impl<G: Actor> fmt::Debug for ReminderSetup<'_, G> {

@@ -11,8 +11,9 @@ use futures_util::{StreamExt, TryStreamExt, future};
 
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::{Durability, StoredSchema, StoredState};
+use crate::grain::kind::{Registration, unbox};
 use crate::grain::spec::{Shown, kind_of};
-use crate::grain::{Grain, GrainKind, Grains};
+use crate::grain::{Grain, Grains};
 use crate::persistence::data::{
     self, DataError, DataStream, Instance, KindTypes, KindUsage, Problem, StoredEntity, StoredKind,
     WaitingCall, paged,
@@ -22,7 +23,19 @@ use crate::persistence::{Durable, DurableOptions};
 use crate::wire::{GrainKey, KeyBytes};
 
 /// Holds the kind's registration if this node hosts it.
-pub(in crate::grain) struct Types<G: Grain>(pub(in crate::grain) Option<Arc<GrainKind<G>>>);
+pub(in crate::grain) struct Types<G: Grain>(Option<Arc<Registration>>, PhantomData<fn() -> G>);
+
+impl<G: Grain> Types<G> {
+    /// Returns `None` unless the kind is durable.
+    pub(in crate::grain) fn of_hosted(kind: &Arc<Registration>) -> Option<Arc<dyn KindTypes>> {
+        // The constant keeps this code from being compiled for other kinds.
+        if const { G::DURABILITY.is_some() } {
+            Some(Arc::new(Self(Some(Arc::clone(kind)), PhantomData)))
+        } else {
+            None
+        }
+    }
+}
 
 fn durability<G: Grain>() -> Durability<G> {
     let Some(durability) = G::DURABILITY else {
@@ -65,7 +78,8 @@ impl<G: Grain> KindTypes for Types<G> {
 
     fn create(&self, key: &[u8]) -> Result<Box<dyn Instance>, DataError> {
         let kind = self.0.as_ref().ok_or(DataError::NotHosted(self.name()))?;
-        Ok(Box::new(Value((kind.factory)(&KeyBytes::decode(key)?))))
+        let key = (kind.vtable.decode_key)(key)?;
+        Ok(Box::new(Value::<G>(unbox((kind.factory)(key.value())))))
     }
 
     fn format_key(&self, key: &[u8]) -> Option<String> {
@@ -78,9 +92,13 @@ impl<G: Grain> KindTypes for Types<G> {
     }
 
     fn deletion_records(&self, key: &[u8]) -> Vec<Record> {
-        let records = self.0.as_ref().and_then(|kind| kind.deletion_records);
-        let found = records.zip(KeyBytes::decode::<G::Key>(key).ok());
-        found.map_or_else(Vec::new, |(records, key)| records(&key))
+        match self.0.as_deref() {
+            Some(Registration {
+                deletion_records: Some(records),
+                ..
+            }) => records(key),
+            _ => Vec::new(),
+        }
     }
 }
 
@@ -159,7 +177,7 @@ impl Grains {
     pub fn stored<G: Grain + Durable>(&self) -> StoredGrains<G> {
         let host = self.service.hosts.get(&kind_of::<G>().kind_id());
         let types = host.and_then(|host| host.stored_types());
-        let types = types.unwrap_or_else(|| Arc::new(Types::<G>(None)));
+        let types = types.unwrap_or_else(|| Arc::new(Types::<G>(None, PhantomData)));
         StoredGrains {
             kind: StoredKind::new(self.cluster().system(), types),
             grain: PhantomData,

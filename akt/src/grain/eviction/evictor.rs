@@ -16,7 +16,7 @@ use crate::actor::cell::{EvictionOutcome, EvictionRequest, EvictionScope};
 use crate::actor::meter::Measure;
 use crate::base::limits::{GRAIN_EVICTION_BATCH, GRAIN_EVICTION_INTERVAL};
 use crate::base::time::{self, Instant};
-use crate::grain::host::AnyHost;
+use crate::grain::host::Host;
 use crate::system::{ActorSystem, Eviction};
 
 /// The length of a tick while no grain is activated and no limit is exceeded.
@@ -90,7 +90,7 @@ struct Exempt {
 
 /// The entries of one kind. Each is in exactly one of `tracker`, `queue`, `pending` and `exempt`.
 struct Kind {
-    host: Arc<dyn AnyHost>,
+    host: Arc<Host>,
     rules: Rules,
     tracker: Arc<Tracker>,
     queue: Queue,
@@ -102,7 +102,7 @@ struct Kind {
 }
 
 impl Kind {
-    fn new(host: &Arc<dyn AnyHost>, wake: &Arc<Notify>) -> Self {
+    fn new(host: &Arc<Host>, wake: &Arc<Notify>) -> Self {
         let tracker = Arc::new(Tracker::new(Arc::clone(wake)));
         host.track(&tracker);
         Self {
@@ -153,7 +153,7 @@ impl Kind {
         }
         while let Some(exempt) = self.exempt.pop_front_if(|next| next.retry_at <= instant) {
             if let Some(entry) = upgrade(&exempt.entry) {
-                self.queue.push(entry.last_use().get(now), exempt.entry);
+                self.queue.push(entry.last_use.get(now), exempt.entry);
             }
         }
     }
@@ -257,10 +257,10 @@ impl Evictor {
     /// if there are none.
     pub(in crate::grain) fn new<'a>(
         system: &ActorSystem,
-        hosts: impl Iterator<Item = &'a Arc<dyn AnyHost>> + Clone,
+        hosts: impl Iterator<Item = &'a Arc<Host>> + Clone,
         settings: Settings,
     ) -> Option<Self> {
-        let is_evictable = |host: &Arc<dyn AnyHost>| host.eviction_rules().node_scope.is_some();
+        let is_evictable = |host: &Arc<Host>| host.eviction_rules().node_scope.is_some();
         let has_evictable = hosts.clone().any(is_evictable);
         let monitor = has_evictable.then(|| Monitor::new(settings.threshold));
         let monitor = monitor.flatten();

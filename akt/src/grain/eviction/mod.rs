@@ -19,8 +19,7 @@ pub use self::memory::MemoryThreshold;
 pub(super) use self::queue::{LastUse, Tracker};
 use crate::actor::cell::EvictionScope;
 use crate::base::limits;
-use crate::grain::kind::GrainKind;
-use crate::grain::spec::Grain;
+use crate::grain::kind::Registration;
 
 /// The eviction settings of a node.
 pub(super) struct Settings {
@@ -49,16 +48,12 @@ pub(super) struct Rules {
 }
 
 impl Rules {
-    pub(super) fn of<G: Grain>(kind: &GrainKind<G>) -> Self {
-        #[cfg(feature = "persistence")]
-        let is_fully_stored = G::DURABILITY.is_some_and(|durable| !durable.has_transient_fields);
-        #[cfg(not(feature = "persistence"))]
-        let is_fully_stored = false;
+    pub(super) fn of(kind: &Registration) -> Self {
         Self {
             max_active: kind.max_active,
             node_scope: match kind.is_evictable {
                 Some(is_evictable) => is_evictable.then_some(EvictionScope::All),
-                None => is_fully_stored.then_some(EvictionScope::Lossless),
+                None => kind.is_fully_stored.then_some(EvictionScope::Lossless),
             },
         }
     }

@@ -13,7 +13,6 @@ use tokio::sync::Notify;
 
 use crate::actor::AnyRef;
 use crate::grain::entry::Entry;
-use crate::grain::spec::Grain;
 
 /// A value of the evictor's clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,37 +40,20 @@ impl LastUse {
     }
 }
 
-/// An [`Entry`] as the evictor sees it.
-pub(super) trait Candidate: Send + Sync {
-    fn last_use(&self) -> &LastUse;
-
+impl Entry {
     /// Returns the activation, unless it is stopping, has a backlog or is kept alive.
-    fn running(&self) -> Option<AnyRef>;
-
-    fn is_removed(&self) -> bool;
-}
-
-impl<G: Grain> Candidate for Entry<G> {
-    fn last_use(&self) -> &LastUse {
-        &self.last_use
-    }
-
-    fn running(&self) -> Option<AnyRef> {
+    pub(super) fn running(&self) -> Option<AnyRef> {
         if self.host.upgrade()?.is_kept(self) {
             return None;
         }
-        self.slot.active()?.actor.local()
-    }
-
-    fn is_removed(&self) -> bool {
-        self.slot.is_removed()
+        Some(self.slot.active()?.actor)
     }
 }
 
-pub(super) type WeakEntry = Weak<dyn Candidate>;
+pub(super) type WeakEntry = Weak<Entry>;
 
 /// Returns the entry if it is still in its directory.
-pub(super) fn upgrade(entry: &WeakEntry) -> Option<Arc<dyn Candidate>> {
+pub(super) fn upgrade(entry: &WeakEntry) -> Option<Arc<Entry>> {
     entry.upgrade().filter(|entry| !entry.is_removed())
 }
 
@@ -98,15 +80,10 @@ impl Tracker {
         last_use.0.store(now, Ordering::Relaxed);
     }
 
-    pub(in crate::grain) fn add<G: Grain>(&self, entry: &Arc<Entry<G>>) {
+    pub(in crate::grain) fn add(&self, entry: &Arc<Entry>) {
         self.touch(&entry.last_use);
-        let entry = Arc::downgrade(entry);
-        self.push(entry);
-    }
-
-    fn push(&self, entry: WeakEntry) {
         if let Some(created) = &mut *self.created.lock() {
-            created.push(entry);
+            created.push(Arc::downgrade(entry));
             if created.len() == 1 {
                 self.wake.notify_one();
             }
@@ -156,7 +133,7 @@ impl Queue {
 
     /// Removes the first entry. Returns it if it is the least recently used, and otherwise discards
     /// it or queues it again.
-    pub(super) fn pop(&mut self, now: Tick) -> Option<Arc<dyn Candidate>> {
+    pub(super) fn pop(&mut self, now: Tick) -> Option<Arc<Entry>> {
         let mut first = self.by_tick.first_entry()?;
         let queued_at = *first.key();
         let weak = first.get_mut().pop_front()?;
@@ -165,7 +142,7 @@ impl Queue {
         }
         self.len -= 1;
         let entry = upgrade(&weak)?;
-        let used_at = entry.last_use().get(now);
+        let used_at = entry.last_use.get(now);
         if used_at > queued_at {
             self.push(used_at, weak);
             return None;

@@ -13,8 +13,9 @@ use crate::actor::{SendFault, WireName};
 use crate::base::time;
 use crate::cluster::control::Sessions;
 use crate::cluster::{Cluster, Member, Placements, group_marker, weight_marker};
+use crate::grain::entry::Entry;
+use crate::grain::handoff::Fence;
 use crate::grain::handoff::resolve::Resolving;
-use crate::grain::handoff::{AnyEntry, Fence};
 use crate::grain::proto::{Layout, Request, Response, Roster, Status};
 use crate::remote::{ControlError, NodeId, NodeSender};
 use crate::wire::{KeyField, KindId};
@@ -199,11 +200,7 @@ impl Coordinator {
     ///
     /// The caller must hold the lock of the entry's slot until the activation exists. A handoff takes
     /// that lock after it has seen a newer view, so it finds every activation that this one admits.
-    pub(in crate::grain) fn admit(
-        &self,
-        entry: &dyn AnyEntry,
-        claimed: Option<ViewEpoch>,
-    ) -> Option<u32> {
+    pub(in crate::grain) fn admit(&self, entry: &Entry, claimed: Option<ViewEpoch>) -> Option<u32> {
         let view = self.view();
         let owns = |layout: &Arc<Layout>| entry.owner_in(layout) == Some(self.me);
         // A claim from an earlier epoch is void: this node may have granted one itself since.

@@ -58,7 +58,7 @@ mod strict;
 pub(super) use coordinator::{Coordinator, Grouping, Hosting, View, ViewEpoch};
 pub(super) use drain::drain;
 pub(super) use fence::Fence;
-pub(super) use resolve::{AnyEntry, flush_forwarded, resolve};
+pub(super) use resolve::{flush_forwarded, resolve};
 pub(super) use round::{monitor, run_rounds};
 pub(super) use server::serve;
 pub(super) use strict::{follow_placement, keep_lease};

@@ -2,90 +2,31 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
-use futures_util::future::{BoxFuture, join_all};
-use parking_lot::Mutex;
+use futures_util::future::join_all;
 
-use crate::actor::{ActorPath, AnyRef, SendFault, StopKind};
+use crate::actor::SendFault;
 use crate::base::{limits, time};
 use crate::cluster::control::{Shard, ShardLock};
 use crate::dispatch::task;
+use crate::grain::entry::Entry;
 use crate::grain::handoff::coordinator::RETRY;
-use crate::grain::handoff::{Coordinator, View, ViewEpoch};
-use crate::grain::proto::{Layout, Request, Response};
+use crate::grain::handoff::{Coordinator, View};
+use crate::grain::proto::{Request, Response};
 use crate::remote::{ControlError, NodeId};
-use crate::wire::KindId;
-
-/// A grain's directory entry, with its type erased.
-pub(in crate::grain) trait AnyEntry: Send + Sync + 'static {
-    fn kind(&self) -> KindId;
-
-    fn hash(&self) -> u64;
-    fn is_strict(&self) -> bool;
-    fn activation(&self) -> Option<AnyRef>;
-
-    /// Keeps a strict grain on this node until the entry is removed.
-    fn shard_lock(&self) -> &Mutex<Option<Arc<ShardLock>>>;
-
-    /// Returns `true` if there is an activation that is not stopping.
-    fn is_running(&self) -> bool;
-
-    fn key_bytes(&self) -> Vec<u8>;
-
-    fn owner_in(&self, layout: &Layout) -> Option<NodeId> {
-        layout.owner_with_hash(self.kind(), self.hash(), || self.key_bytes())
-    }
-
-    fn grain_path(&self) -> ActorPath;
-
-    /// Stops the activation, if there is one.
-    fn stop(&self, how: StopKind);
-
-    /// Stops the activation for a handoff, keeping its state if the kind migrates.
-    fn move_out(&self, how: StopKind);
-
-    /// Gives the activation a turn, in which it terminates if it is stale.
-    fn check_fence(&self);
-
-    /// Returns `true` if a caller is waiting for a reply from a durable activation.
-    #[cfg(feature = "persistence")]
-    fn has_open_replies(&self) -> bool;
-
-    /// Kills the activation without running its stop hook. Its mailbox goes to the next one.
-    fn discard(&self);
-
-    fn is_removed(&self) -> bool;
-
-    fn removed(&self) -> BoxFuture<'_, ()>;
-
-    /// Returns the serialized state that waits for the next activation.
-    fn state(&self) -> Option<Bytes>;
-
-    fn clear_state(&self);
-
-    /// Activates the grain for its held calls. Returns `false` if they are still held.
-    fn activate(self: Arc<Self>, claimed: Option<ViewEpoch>) -> bool;
-
-    /// Sends the held calls to `owner` and removes the entry. Returns `false` on backpressure.
-    fn forward(&self, owner: NodeId) -> bool;
-
-    /// Fails the held calls and removes the entry.
-    fn reject(&self, fault: &SendFault);
-}
 
 /// An entry whose calls are held. It exists until they are delivered, forwarded or rejected.
 pub(super) struct Resolving {
-    entry: Arc<dyn AnyEntry>,
+    entry: Arc<Entry>,
     /// Whether another node owned the grain when the first call was held.
     was_foreign: bool,
 }
 
-fn is_foreign(coordinator: &Coordinator, entry: &dyn AnyEntry) -> bool {
+fn is_foreign(coordinator: &Coordinator, entry: &Entry) -> bool {
     entry.owner_in(&coordinator.view().layout) != Some(coordinator.me)
 }
 
 /// Starts the task that resolves an entry whose calls are held. Each such entry has exactly one.
-pub(in crate::grain) fn resolve(coordinator: &Arc<Coordinator>, entry: Arc<dyn AnyEntry>) {
+pub(in crate::grain) fn resolve(coordinator: &Arc<Coordinator>, entry: Arc<Entry>) {
     let runtime = coordinator.cluster.system().runtime();
     let coordinator = Arc::clone(coordinator);
     let resolving = Arc::new(Resolving {
@@ -143,7 +84,7 @@ pub(in crate::grain) async fn flush_forwarded(coordinator: &Coordinator) {
 }
 
 /// Resolves the held calls according to `view`. Returns `false` if they are still held.
-async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntry>) -> bool {
+async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<Entry>) -> bool {
     match entry.owner_in(&view.layout) {
         Some(owner) if owner == coordinator.me => activate_here(coordinator, view, entry).await,
         Some(owner) => {
@@ -168,7 +109,7 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntr
 
 /// Obtains what the grain needs to be activated on this node. Each `activate` checks the current
 /// view again, so it is safe for `view` to be replaced meanwhile.
-async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<dyn AnyEntry>) -> bool {
+async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<Entry>) -> bool {
     let activate = |claimed| Arc::clone(entry).activate(claimed);
     if activate(None) {
         return true;
@@ -191,7 +132,7 @@ async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<dyn A
 
 /// Returns `true` if every other participant has granted the claim. Asking only the previous owner
 /// would not do: it may not have received the grain yet, or this node may never have seen its layout.
-async fn claim(coordinator: &Coordinator, view: &View, entry: &dyn AnyEntry) -> bool {
+async fn claim(coordinator: &Coordinator, view: &View, entry: &Entry) -> bool {
     let claim = Request::Claim {
         digest: view.layout.digest,
         kind: entry.kind(),
@@ -209,7 +150,7 @@ async fn claim(coordinator: &Coordinator, view: &View, entry: &dyn AnyEntry) -> 
 async fn transfer_state(
     coordinator: &Coordinator,
     view: &View,
-    entry: &dyn AnyEntry,
+    entry: &Entry,
     owner: NodeId,
 ) -> bool {
     let is_ordered = !view.is_unordered && !view.is_withdrawn;

@@ -11,8 +11,9 @@ use crate::actor::StopKind;
 use crate::actor::meter::Measure;
 use crate::base::backoff::Backoff;
 use crate::base::{limits, time};
+use crate::grain::entry::Entry;
 use crate::grain::handoff::coordinator::RETRY;
-use crate::grain::handoff::{AnyEntry, Coordinator, View};
+use crate::grain::handoff::{Coordinator, View};
 use crate::grain::proto::{Request, Response, Roster, Status};
 use crate::grain::service::Service;
 use crate::remote::{ControlError, NodeId};
@@ -113,7 +114,7 @@ async fn run_epoch(service: &Service, view: &View) {
 #[derive(Default)]
 struct Outgoing<'a> {
     /// The entries that have not been removed yet, or `None` before the handoff has begun.
-    entries: Option<Vec<Arc<dyn AnyEntry>>>,
+    entries: Option<Vec<Arc<Entry>>>,
     throttle: Throttle,
     /// When the grains that are still draining are stopped.
     drain_deadline: Option<Instant>,
@@ -185,13 +186,13 @@ async fn kill_excluded(service: &Service, view: &View) {
 /// Limits the rate at which grains move to new members. One that its new owner claims moves at once.
 #[derive(Default)]
 struct Throttle {
-    waiting: Vec<Arc<dyn AnyEntry>>,
+    waiting: Vec<Arc<Entry>>,
     began: Option<Instant>,
     moved: u128,
 }
 
 impl Throttle {
-    async fn begin(&mut self, service: &Service, view: &View) -> Vec<Arc<dyn AnyEntry>> {
+    async fn begin(&mut self, service: &Service, view: &View) -> Vec<Arc<Entry>> {
         let is_staying = matches!(
             service.coordinator().state.lock().roster.status,
             Status::Ready(_)
@@ -225,19 +226,15 @@ impl Throttle {
 }
 
 /// Stops the activations that this node does not own in `view`, and returns their entries.
-pub(super) async fn move_out(
-    service: &Service,
-    view: &View,
-    how: StopKind,
-) -> Vec<Arc<dyn AnyEntry>> {
+pub(super) async fn move_out(service: &Service, view: &View, how: StopKind) -> Vec<Arc<Entry>> {
     move_selected(service, view, |entry| entry.move_out(how)).await
 }
 
 async fn move_selected(
     service: &Service,
     view: &View,
-    mut stop: impl FnMut(&Arc<dyn AnyEntry>),
-) -> Vec<Arc<dyn AnyEntry>> {
+    mut stop: impl FnMut(&Arc<Entry>),
+) -> Vec<Arc<Entry>> {
     let mut moving = Vec::new();
     for entry in service.entries() {
         tokio::task::consume_budget().await;

@@ -66,7 +66,7 @@ fn stop(service: &Service, from: NodeId, kind: KindId, key: &[u8], how: StopKind
     // A host of a stateless worker asks all others itself. Any other node asks only one.
     let view = service.coordinator().view();
     if view.layout.local.contains_key(&kind) && !view.layout.hosts_of(kind).any(|it| it == from) {
-        host.router().stop_on_other_hosts(kind, key, how);
+        host.router.stop_on_other_hosts(kind, key, how);
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::base::time;
 use crate::grain::handoff::ViewEpoch;
-use crate::grain::host::AnyHost;
+use crate::grain::host::Host;
 use crate::grain::proto::Status;
 use crate::grain::service::Service;
 
@@ -49,7 +49,7 @@ pub(in crate::grain) async fn follow_placement(service: Arc<Service>) {
                 .hosts
                 .values()
                 .cloned()
-                .for_each(AnyHost::start_singletons);
+                .for_each(Host::start_singletons);
         }
         let mut pause = INTERVAL;
         if coordinator.sessions.is_moving() {

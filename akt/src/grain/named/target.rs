@@ -10,11 +10,13 @@ use tokio::sync::oneshot;
 
 use super::routing::Location;
 use super::{Directory, root};
+use crate::actor::cell::message::{take, with_message, without_message};
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, AskFault, InboundCall, MessageContext, RefTarget, RemoteFacet,
-    ReplySink, SendFault, StopKind, StopReason, Terminated, Unsent, Waiting, WireProtocol,
+    ReplySink, SendFault, StopKind, StopReason, Terminated, Unsent, Waiting, WireName,
+    WireProtocol,
 };
 use crate::base::time;
 use crate::grain::handle::Grains;
@@ -63,7 +65,14 @@ pub(crate) async fn check<P: WireProtocol>(actor: &ActorRef<P>) -> Result<bool, 
             call.refuse(unsent.fault.into());
         }
     };
-    match raw_ask(CHECK, P::name().text.into(), send).await {
+    check_name(P::name(), &send).await
+}
+
+async fn check_name(
+    protocol: WireName,
+    send: &(dyn Fn(InboundCall) + Sync),
+) -> Result<bool, AskFault> {
+    match raw_ask(CHECK, protocol.text.into(), send).await {
         Ok(()) => Ok(true),
         Err(AskFault::NotSent(SendFault::NoSuchActor)) => Ok(false),
         Err(fault) => Err(fault),
@@ -102,6 +111,7 @@ impl Directory {
     }
 }
 
+#[derive(Clone)]
 struct NamedTarget {
     directory: Arc<Directory>,
     path: String,
@@ -141,7 +151,11 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
         directory.coordinator().sync();
         let view = directory.coordinator().view();
         match directory.locate(root(&self.path), &view) {
-            Some(Location::At(node)) => directory.router.send(node, self.target(), message),
+            Some(Location::At(node)) => {
+                let mut message = Some(message);
+                let sent = directory.router.send(node, self.target(), &mut message);
+                with_message(sent, &mut message)
+            }
             Some(Location::Here(hosted)) => match hosted
                 .find(directory.router.system(), &self.path)
                 .and_then(|actor| actor.facet())
@@ -178,11 +192,11 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
                         }
                     }
                     (Some(Location::At(node)), Some(remote)) => {
-                        return remote
-                            .with_backpressure(node.addr, self.target(), message, |message| {
-                                self.deliver(message)
-                            })
-                            .await;
+                        let mut message = Some(message);
+                        let mut send =
+                            || without_message(self.deliver(take(&mut message)), &mut message);
+                        let sent = remote.with_backpressure(node.addr, self.target(), &mut send);
+                        return with_message(sent.await, &mut message);
                     }
                     _ => time::sleep(Duration::from_millis(5)).await,
                 }
@@ -231,18 +245,29 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
 
     /// Completes when the name is gone, and not when the actor moves.
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
-        Some(watch_name::<P>(self.directory.reference(self.path.clone())))
+        let target = self.clone();
+        let send = Box::new(move |call| target.send_serialized(call));
+        let path = RefTarget::<P>::path(self);
+        Some(watch_name(
+            P::name(),
+            path,
+            RefTarget::<P>::identity(self),
+            send,
+        ))
     }
 }
 
-/// Polls the name behind a reference until it is gone.
-pub(in crate::grain) fn watch_name<P: WireProtocol + Send>(
-    actor: ActorRef<P>,
+/// Polls the name to which `send` delivers until it is gone.
+pub(in crate::grain) fn watch_name(
+    protocol: WireName,
+    path: ActorPath,
+    uid: u64,
+    send: Box<dyn Fn(InboundCall) + Send + Sync>,
 ) -> BoxFuture<'static, Terminated> {
     Box::pin(async move {
-        while check(&actor).await != Ok(false) {
+        while check_name(protocol, &send).await != Ok(false) {
             time::sleep(WATCH_INTERVAL).await;
         }
-        Terminated::new(actor.path(), actor.uid(), StopReason::AlreadyStopped, None)
+        Terminated::new(path, uid, StopReason::AlreadyStopped, None)
     })
 }

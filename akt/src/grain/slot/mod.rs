@@ -370,6 +370,17 @@ impl<M, A: Activation<M>> Slot<A, M> {
         }
     }
 
+    /// Calls `deliver` under the lock if an activation takes messages directly. Otherwise, or if that
+    /// activation has ended, the message must go through [`Slot::deliver`].
+    #[inline]
+    pub(super) fn deliver_if_active<R>(&self, deliver: impl FnOnce(&A) -> R) -> Option<R> {
+        self.touch();
+        match &*self.state.lock() {
+            State::Active(activation) => Some(deliver(activation)),
+            _ => None,
+        }
+    }
+
     /// Starts queuing messages and returns the activation, which the caller must stop. Returns
     /// `None` if there is none or it is already stopping.
     #[must_use]

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::SetOnce;
 
 use crate::actor::StopReason;
-use crate::grain::host::AnyHost;
+use crate::grain::host::Host;
 use crate::wire::KeyBytes;
 
 /// The grains of one kind that have subscribed on this node.
@@ -21,7 +21,7 @@ pub(super) struct Subscriptions(Mutex<HashMap<KeyBytes, Weak<Subscription>>>);
 
 /// Shared by all topics and routers that hold the grain.
 struct Subscription {
-    host: Arc<dyn AnyHost>,
+    host: Arc<Host>,
     key: KeyBytes,
     /// The ID of the activation that subscribed first. Later ones share it, so that subscribing again
     /// has no effect. After a stop, a new ID keeps a new subscription apart from the one that is ending.
@@ -50,11 +50,11 @@ impl Subscriptions {
 
 /// Records that activation `uid` subscribes. The future completes when the subscription ends.
 pub(super) fn subscribe(
-    host: Arc<dyn AnyHost>,
+    host: Arc<Host>,
     key: &KeyBytes,
     uid: u64,
 ) -> impl Future<Output = StopReason> + Send + use<> {
-    let mut table = host.subscriptions().0.lock();
+    let mut table = host.subscriptions.0.lock();
     // Dropping a subscription locks the table, so `known` must outlive the guard.
     let known = table.get(key).and_then(Weak::upgrade);
     let subscription = match &known {
@@ -91,7 +91,7 @@ impl Subscription {
 
 impl Drop for Subscription {
     fn drop(&mut self) {
-        let mut table = self.host.subscriptions().0.lock();
+        let mut table = self.host.subscriptions.0.lock();
         // A newer subscription may have taken the place.
         let row = table.get(&self.key);
         if row.is_some_and(|row| row.strong_count() == 0) {

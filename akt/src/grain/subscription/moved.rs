@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 
 use crate::base::limits::GRAIN_MOVED_SUBSCRIBERS;
 use crate::base::time::{self, Instant};
-use crate::grain::host::AnyHost;
+use crate::grain::host::Host;
 use crate::grain::pace::Pace;
 use crate::grain::service::Service;
 use crate::remote::{NodeId, Remote, Request};
@@ -43,8 +43,8 @@ struct Queued {
 }
 
 /// Waits until another node owns the grain and it has no entry here.
-pub(super) async fn new_owner(host: &dyn AnyHost, key: &[u8]) -> NodeId {
-    let router = host.router();
+pub(super) async fn new_owner(host: &Host, key: &[u8]) -> NodeId {
+    let router = &host.router;
     let coordinator = &router.coordinator;
     loop {
         let epoch = coordinator.view().epoch;
@@ -60,7 +60,7 @@ pub(super) async fn new_owner(host: &dyn AnyHost, key: &[u8]) -> NodeId {
     }
 }
 
-pub(super) fn activate_on(owner: NodeId, host: &dyn AnyHost, key: &[u8]) {
+pub(super) fn activate_on(owner: NodeId, host: &Host, key: &[u8]) {
     let request = Activate {
         kind: host.kind_id(),
         key: Bytes::copy_from_slice(key),
@@ -69,8 +69,8 @@ pub(super) fn activate_on(owner: NodeId, host: &dyn AnyHost, key: &[u8]) {
     send(owner, host, &request);
 }
 
-fn send(owner: NodeId, host: &dyn AnyHost, request: &Activate) {
-    if let Some(remote) = host.router().remote() {
+fn send(owner: NodeId, host: &Host, request: &Activate) {
+    if let Some(remote) = host.router.remote() {
         drop(remote.request(owner.addr, request));
     }
 }
@@ -103,12 +103,12 @@ pub(in crate::grain) fn serve(
 }
 
 /// Returns `true` if it activated the grain on this node.
-async fn activate_or_forward(host: Arc<dyn AnyHost>, queued: Queued) -> bool {
+async fn activate_or_forward(host: Arc<Host>, queued: Queued) -> bool {
     let Queued {
         mut request,
         arrived,
     } = queued;
-    let router = host.router();
+    let router = &host.router;
     let coordinator = &router.coordinator;
     // Counted from the arrival, so that the waits of queued requests do not add up.
     let deadline = time::later(arrived, VIEW_PATIENCE);

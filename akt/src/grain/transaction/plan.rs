@@ -95,6 +95,38 @@ impl CallList {
         index
     }
 
+    /// Puts the calls in lock order. Fails if a grain is called twice.
+    fn sort(&mut self) -> Result<(), std::sync::Arc<str>> {
+        let calls = &mut self.calls;
+        calls.sort_by(|a, b| a.call.lock_order().cmp(&b.call.lock_order()));
+        let mut neighbors = calls.iter().zip(calls.iter().skip(1));
+        if let Some((twice, _)) =
+            neighbors.find(|(a, b)| a.call.lock_order() == b.call.lock_order())
+        {
+            let reason = format!("{} is called twice", twice.target.path());
+            return Err(reason.into());
+        }
+        Ok(())
+    }
+
+    fn identity(&self, system: &ActorSystem) -> Identity {
+        let mut identity = Identity::default();
+        for ListedCall { methods, call, .. } in &self.calls {
+            let Some(handler) = methods.find(MethodId(call.method)) else {
+                continue;
+            };
+            // The first alias is the name that the handler had before it was renamed.
+            let method = handler.aliases.first().unwrap_or(&handler.id);
+            let seed = identity.calls ^ call.kind.0 ^ u64::from(method.0);
+            identity.calls = xxh3_64_with_seed(&call.key, seed);
+            identity.types = xxh3_64_with_seed(&handler.fingerprint.to_be_bytes(), identity.types);
+            if let Some(canonical) = system.enter(|| methods.canonical(handler.id, &call.body)) {
+                identity.arguments = xxh3_64_with_seed(&canonical.unordered, identity.arguments);
+            }
+        }
+        identity
+    }
+
     fn encode<P: WireProtocol + Send>(
         &self,
         index: usize,
@@ -211,15 +243,7 @@ impl<T, E> EncodedTransaction<T, E> {
             }
             None => {}
         }
-        let calls = &mut list.calls;
-        calls.sort_by(|a, b| a.call.lock_order().cmp(&b.call.lock_order()));
-        let mut neighbors = calls.iter().zip(calls.iter().skip(1));
-        if let Some((twice, _)) =
-            neighbors.find(|(a, b)| a.call.lock_order() == b.call.lock_order())
-        {
-            let reason = format!("{} is called twice", twice.target.path());
-            return Err(TransactionError::Unsupported(reason.into()));
-        }
+        list.sort().map_err(TransactionError::Unsupported)?;
         Ok(Self {
             system: system.clone(),
             list,
@@ -230,23 +254,7 @@ impl<T, E> EncodedTransaction<T, E> {
 
     /// Prepares for an idempotency key, and returns a hash of the grains and their handlers.
     pub(crate) fn identify(&mut self) -> u64 {
-        let mut identity = Identity::default();
-        for ListedCall { methods, call, .. } in &self.list.calls {
-            let Some(handler) = methods.find(MethodId(call.method)) else {
-                continue;
-            };
-            // The first alias is the name that the handler had before it was renamed.
-            let method = handler.aliases.first().unwrap_or(&handler.id);
-            let seed = identity.calls ^ call.kind.0 ^ u64::from(method.0);
-            identity.calls = xxh3_64_with_seed(&call.key, seed);
-            identity.types = xxh3_64_with_seed(&handler.fingerprint.to_be_bytes(), identity.types);
-            if let Some(canonical) = self
-                .system
-                .enter(|| methods.canonical(handler.id, &call.body))
-            {
-                identity.arguments = xxh3_64_with_seed(&canonical.unordered, identity.arguments);
-            }
-        }
+        let identity = self.list.identity(&self.system);
         self.identity = identity;
         identity.calls
     }

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::actor::{AskFault, InboundCall, PendingReply, SendFault, Unsent, WireProtocol};
+use crate::actor::cell::message::AnyMessage;
+use crate::actor::{AskFault, InboundCall, PendingReply, SendFault};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::remote::Remote;
@@ -26,16 +27,16 @@ pub(crate) trait Reroute: Send + Sync {
 
 impl Remote {
     /// Like [`send`](Self::send), with failover for an ask.
-    pub(crate) fn send_routed<P: WireProtocol>(
+    pub(crate) fn send_routed(
         &self,
         to: SocketAddr,
         target: Target<'_>,
-        message: P,
+        message: &mut dyn AnyMessage,
         reroute: &Arc<dyn Reroute>,
-    ) -> Result<(), Unsent<P>> {
+    ) -> Result<(), SendFault> {
         let peer = self.core.peer(to);
-        let method_map = self.core.announced::<P>(&peer);
-        outbound::send(&peer, target, &method_map, message, Some(reroute))
+        let method_map = self.core.announced(&peer, message);
+        outbound::send_erased(&peer, target, &method_map, message, Some(reroute))
     }
 
     /// Like [`send_routed`](Self::send_routed), for a call that is already serialized.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use crate::actor::WhenFull;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current;
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::remoting::transport::Encode;
 use crate::actor::reply::Handover;
 use crate::actor::{
@@ -302,6 +303,25 @@ pub(crate) fn send<P: WireProtocol>(
             message.encode(&mut outbound)
         }
     }
+}
+
+/// Like [`send`], but compiled once for all protocols. A rejected message stays in place.
+pub(crate) fn send_erased(
+    peer: &Arc<Peer>,
+    target: Target<'_>,
+    method_map: &MethodMap,
+    message: &mut dyn AnyMessage,
+    reroute: Option<&Arc<dyn Reroute>>,
+) -> Result<(), SendFault> {
+    if let Some(call) = message.take_inbound() {
+        return forward(peer, target, *call, reroute).map_err(|(fault, call)| {
+            message.set_inbound(Box::new(call));
+            fault
+        });
+    }
+    let mut outbound = OutboundCall::new(peer, target, method_map);
+    outbound.reroute = reroute;
+    message.encode(&mut outbound)
 }
 
 /// Forwards a call unchanged with its remaining timeout, and relays the reply.

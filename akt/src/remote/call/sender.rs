@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use futures_core::future::BoxFuture;
 
-use crate::actor::{Unsent, WireProtocol};
+use crate::actor::SendFault;
+use crate::actor::cell::message::AnyMessage;
 use crate::remote::Remote;
 use crate::remote::call::outbound::{self, Target};
 use crate::remote::core::Core;
@@ -29,13 +30,13 @@ impl NodeSender {
     }
 
     /// See [`Remote::send`].
-    pub(crate) fn send<P: WireProtocol>(
+    pub(crate) fn send(
         &self,
         target: Target<'_>,
-        message: P,
-    ) -> Result<(), Unsent<P>> {
-        let method_map = self.core.announced::<P>(&self.peer);
-        outbound::send(&self.peer, target, &method_map, message, None)
+        message: &mut dyn AnyMessage,
+    ) -> Result<(), SendFault> {
+        let method_map = self.core.announced(&self.peer, message);
+        outbound::send_erased(&self.peer, target, &method_map, message, None)
     }
 
     /// See [`Remote::pace`].

@@ -3,8 +3,9 @@
 use std::iter;
 use std::sync::Arc;
 
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::protocol::facet::ProtocolInfo;
-use crate::actor::{AnyRef, MethodInfo, WireProtocol};
+use crate::actor::{AnyRef, MethodInfo, WireName};
 use crate::remote::LookupError;
 use crate::remote::compat::method_map::{Mapping, MethodMap};
 use crate::remote::compat::registry::fingerprint_of;
@@ -26,7 +27,7 @@ impl Core {
     /// Registers an actor and its protocols as served.
     pub(crate) fn serve_actor(&self, actor: &AnyRef) {
         if let Some(name) = actor.remote_name() {
-            self.serve(name, || actor.methods());
+            self.serve(name, &|| actor.methods());
         }
         self.serve_protocols(actor.remote_protocols());
     }
@@ -34,12 +35,12 @@ impl Core {
     /// Registers protocols as served.
     pub(crate) fn serve_protocols(&self, protocols: Vec<ProtocolInfo>) {
         for protocol in protocols {
-            self.serve(protocol.name, protocol.methods);
+            self.serve(protocol.name, &protocol.methods);
         }
     }
 
     /// Registers a protocol as served and announces it once to connected peers.
-    pub(crate) fn serve(&self, name: &'static str, methods: impl FnOnce() -> Vec<MethodInfo>) {
+    pub(crate) fn serve(&self, name: &'static str, methods: &dyn Fn() -> Vec<MethodInfo>) {
         if !self.protocols.serve(name, methods) {
             return;
         }
@@ -69,25 +70,25 @@ impl Core {
         }
     }
 
-    /// Maps the methods of `P` to those of a looked-up actor. At least one must match.
-    pub(crate) fn method_map<P: WireProtocol>(
+    /// Maps the methods of a protocol to those of a looked-up actor. At least one must match.
+    pub(crate) fn method_map(
         &self,
         peer: &Arc<Peer>,
         found: &Found,
+        name: WireName,
+        methods: &[MethodInfo],
     ) -> Result<MethodMap, LookupError> {
-        let name = P::name();
         if found.protocol != name.text {
             return Err(LookupError::WrongProtocol {
                 found: found.protocol.clone(),
                 wanted: name.text.to_owned(),
             });
         }
-        let methods = P::methods();
-        let ours = fingerprint_of(&methods);
+        let ours = fingerprint_of(methods);
         self.protocols.know(name.text, ours);
         let mut method_map = Vec::new();
         let mut missing = Vec::new();
-        for method in &methods {
+        for method in methods {
             match mapping(method, found) {
                 Some(mapping)
                     if mapping.theirs == mapping.ours && mapping.form == Encoding::Archived => {}
@@ -120,12 +121,24 @@ impl Core {
 
     /// Chooses the encoding from the peer's announcements: by field name, unless the versions are
     /// known to match.
-    pub(crate) fn announced<P: WireProtocol>(&self, peer: &Peer) -> MethodMap {
-        let name = P::name();
+    pub(crate) fn announced(&self, peer: &Peer, message: &dyn AnyMessage) -> MethodMap {
+        self.announced_for(peer, message.protocol_name(), &|| {
+            message.protocol_methods()
+        })
+    }
+
+    /// Like [`announced`](Self::announced), for any message of a protocol.
+    #[inline]
+    pub(crate) fn announced_for(
+        &self,
+        peer: &Peer,
+        name: WireName,
+        methods: &dyn Fn() -> Vec<MethodInfo>,
+    ) -> MethodMap {
         let theirs = peer.theirs().serves(name.id);
         let ours = || {
             self.protocols.fingerprint(name.id).unwrap_or_else(|| {
-                let ours = fingerprint_of(&P::methods());
+                let ours = fingerprint_of(&methods());
                 self.protocols.know(name.text, ours);
                 ours
             })

@@ -13,7 +13,7 @@ use futures_util::future::Shared;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
-use crate::actor::{SendFault, Unsent};
+use crate::actor::SendFault;
 use crate::base::limits;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::{Header, Kind};
@@ -97,13 +97,8 @@ impl Peer {
 
     /// Waits until a call to `key` would be accepted.
     pub(in crate::remote) async fn capacity(&self, key: u64) -> Result<(), SendFault> {
-        let admit = |message| {
-            self.admit_to(key)
-                .map_err(|fault| Unsent { fault, message })
-        };
-        self.with_backpressure(key, (), admit)
+        self.with_backpressure(key, &mut || self.admit_to(key))
             .await
-            .map_err(|unsent| unsent.fault)
     }
 
     /// Counts a `send`, and returns what it must wait for.

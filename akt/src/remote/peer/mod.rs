@@ -36,7 +36,7 @@ use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, oneshot};
 
-use crate::actor::{AskFault, DeadLetterReason, PendingReply, SendFault, Unsent};
+use crate::actor::{AskFault, DeadLetterReason, PendingReply, SendFault};
 use crate::base::time;
 use crate::remote::call::context::Propagator;
 use crate::remote::call::deadlock::Tracked;
@@ -280,12 +280,11 @@ impl Peer {
 
     /// Retries `send` while it returns [`SendFault::Backpressure`], waiting for capacity. All
     /// waiters fail if the peer is unreachable or this node shuts down.
-    pub(crate) async fn with_backpressure<P>(
+    pub(crate) async fn with_backpressure(
         &self,
         key: u64,
-        mut message: P,
-        send: impl Fn(P) -> Result<(), Unsent<P>>,
-    ) -> Result<(), Unsent<P>> {
+        send: &mut (dyn FnMut() -> Result<(), SendFault> + Send),
+    ) -> Result<(), SendFault> {
         let earlier_failures = self.dial_failures.lock().count;
         loop {
             if self.flow.is_paused(key) {
@@ -298,11 +297,10 @@ impl Peer {
             freed.as_mut().enable();
             let failures = self.dial_failures.lock().clone();
             if failures.count != earlier_failures {
-                let fault = SendFault::Unreachable(failures.latest_reason);
-                return Err(Unsent { fault, message });
+                return Err(SendFault::Unreachable(failures.latest_reason));
             }
-            match send(message) {
-                Err(unsent) if unsent.fault == SendFault::Backpressure => message = unsent.message,
+            match send() {
+                Err(SendFault::Backpressure) => {}
                 done => {
                     if !self.full.load(Ordering::Relaxed) {
                         // There is capacity for the next waiter.

@@ -248,7 +248,7 @@ fn find<P: WireProtocol>(
         return actor.ok_or_else(|| "the local actor has a different type".into());
     }
     let peer = core.admitted(node.addr).ok_or("peer limit reached")?;
-    let method_map = core.announced::<P>(&peer);
+    let method_map = core.announced_for(&peer, P::name(), &P::methods);
     Ok(ActorRef::from_target(Arc::new(RemoteActor {
         peer,
         node,

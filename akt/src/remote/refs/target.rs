@@ -8,6 +8,7 @@ use std::sync::Arc;
 use futures_core::future::BoxFuture;
 
 use crate::actor::call::timeouts::Timeouts;
+use crate::actor::cell::message::{take, with_message, without_message};
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::{Command, OptionsSource};
 use crate::actor::{ActorPath, RefTarget, StopKind, Terminated, Unsent, WireProtocol};
@@ -54,10 +55,12 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
     where
         P: Send,
     {
-        Box::pin(
-            self.peer
-                .with_backpressure(self.uid, message, |message| self.deliver(message)),
-        )
+        Box::pin(async move {
+            let mut message = Some(message);
+            let mut send = || without_message(self.deliver(take(&mut message)), &mut message);
+            let sent = self.peer.with_backpressure(self.uid, &mut send).await;
+            with_message(sent, &mut message)
+        })
     }
 
     fn path(&self) -> ActorPath {
