@@ -187,7 +187,7 @@ pub(super) async fn reactivate(service: Arc<Service>) {
             let keys: Vec<_> = kept.0.read().listed.iter().cloned().collect();
             for key in keys {
                 tokio::task::consume_budget().await;
-                if kept.contains(&key) && is_missing(&**host, &key) {
+                if kept.contains(&key) && is_missing(host, &key) {
                     Arc::clone(host).start(&key);
                     pace.wait().await;
                 }

@@ -98,12 +98,10 @@ impl Service {
                 coordinator.sync();
             }
         });
-        let hosts = kinds.into_iter().map(|kind| {
-            let host = Host::new(router.clone(), kind.vtable, Some(kind));
-            (host.kind_id(), Arc::new(host))
-        });
+        let new_host = |kind: Registration| Host::new(router.clone(), kind.vtable, Some(kind));
+        let hosts = kinds.into_iter().map(new_host).map(Arc::new);
         let service = Arc::new(Self {
-            hosts: hosts.collect(),
+            hosts: hosts.map(|host| (host.kind_id(), host)).collect(),
             directory: Directory::new(router.clone(), actors),
             firing: watch::Sender::default(),
             router,

@@ -30,7 +30,7 @@ pub(in crate::grain) fn resolve(coordinator: &Arc<Coordinator>, entry: Arc<Entry
     let runtime = coordinator.cluster.system().runtime();
     let coordinator = Arc::clone(coordinator);
     let resolving = Arc::new(Resolving {
-        was_foreign: is_foreign(&coordinator, &*entry),
+        was_foreign: is_foreign(&coordinator, &entry),
         entry,
     });
     let slot = coordinator
@@ -72,7 +72,7 @@ pub(in crate::grain) async fn flush_forwarded(coordinator: &Coordinator) {
         .collect();
     // If the grain has returned to this node, later calls may be forwarded here and take precedence.
     let must_forward =
-        |held: Arc<Resolving>| held.was_foreign || is_foreign(coordinator, &*held.entry);
+        |held: Arc<Resolving>| held.was_foreign || is_foreign(coordinator, &held.entry);
     time::poll_until(|| {
         held.retain(|entry| entry.upgrade().is_some_and(must_forward));
         held.is_empty()
@@ -89,7 +89,7 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<Entry>) -> 
         Some(owner) if owner == coordinator.me => activate_here(coordinator, view, entry).await,
         Some(owner) => {
             // The state goes first, so that the forwarded calls do not activate the grain without it.
-            if !transfer_state(coordinator, view, &**entry, owner).await {
+            if !transfer_state(coordinator, view, entry, owner).await {
                 return false;
             }
             time::poll_until(|| entry.forward(owner)).await;
@@ -127,7 +127,7 @@ async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<Entry
         }
     }
     // A peer's grant holds only while this node stays in `view`, so `admit` compares the epoch.
-    claim(coordinator, view, &**entry).await && activate(Some(view.epoch))
+    claim(coordinator, view, entry).await && activate(Some(view.epoch))
 }
 
 /// Returns `true` if every other participant has granted the claim. Asking only the previous owner

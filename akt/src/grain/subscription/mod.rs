@@ -78,10 +78,10 @@ impl Subscription {
         tokio::select! {
             biased;
             reason = self.ended.wait() => *reason,
-            owner = moved::new_owner(&*self.host, key) => {
+            owner = moved::new_owner(&self.host, key) => {
                 // Each topic has a waiter, and only the first of them sends the request.
                 if self.ended.set(StopReason::Stopped).is_ok() {
-                    moved::activate_on(owner, &*self.host, key);
+                    moved::activate_on(owner, &self.host, key);
                 }
                 StopReason::Stopped
             }

@@ -126,7 +126,7 @@ async fn activate_or_forward(host: Arc<Host>, queued: Queued) -> bool {
         if left.is_zero() {
             request.hops = request.hops.saturating_add(1);
             match owner {
-                Some(owner) if request.hops <= MAX_HOPS => send(owner, &*host, &request),
+                Some(owner) if request.hops <= MAX_HOPS => send(owner, &host, &request),
                 _ => tracing::warn!(
                     kind = host.name(),
                     "a subscribed grain has no owner; it stays inactive until it is called"
