@@ -22,6 +22,15 @@ step_toolchain() {
   cargo fetch --locked
 }
 
+# Lints the library with each of these feature lists, and no other feature.
+check_features() {
+  local features
+  for features; do
+    echo "features: ${features:-none}"
+    cargo clippy --locked -p akt --no-default-features --features "$features" -- -D warnings
+  done
+}
+
 report() {
   local code=$?
   printf '\n%s%-10s %4d s\n' "$TIMES" total "$SECONDS"

@@ -8,8 +8,8 @@ use akt_tests::nodes::Node;
 use akt_tests::support::Warnings;
 use serde_json::json;
 
-use crate::fixtures::{BEARER, JSON, TOKEN, carts, enable, serve};
-use crate::http::{escape, send};
+use crate::admin::fixtures::{BEARER, JSON, TOKEN, carts, enable, serve};
+use crate::admin::http::{escape, send};
 
 #[test]
 fn the_api_needs_the_token_and_the_same_origin() {
@@ -170,8 +170,7 @@ fn the_routes_can_be_nested_in_another_router() {
 #[tokio::test]
 async fn token_without_a_server_causes_a_warning() {
     if !env::var("AKT_ADMIN_TOKEN").is_ok_and(|token| token == TOKEN) {
-        let child = Command::new(env::current_exe().unwrap())
-            .args(["--exact", "access::token_without_a_server_causes_a_warning"])
+        let child = akt_tests::support::rerun_test()
             .env("AKT_ADMIN_TOKEN", TOKEN)
             .env_remove("AKT_ADMIN_LISTEN")
             .output();

@@ -8,8 +8,8 @@ use akt_tests::nodes::Node;
 use akt_tests::support::{Latch, gate, quiet_planned_panics};
 use serde_json::{Value, json};
 
-use crate::fixtures::{Parent, carts, column, fill_cart, serve};
-use crate::http::eventually;
+use crate::admin::fixtures::{Parent, carts, column, fill_cart, serve};
+use crate::admin::http::eventually;
 
 /// Set `AKT_TEST_ACTORS` and pass `--nocapture` to measure the pages with more actors.
 #[test]

@@ -6,9 +6,9 @@ use akt::admin::Admin;
 use akt::remote::Identity;
 use akt_tests::nodes::Node;
 
-use crate::fixtures::{MARKUP, Parent, TOKEN, carts, enable, fill_cart};
-use crate::http::eventually;
-use crate::webdriver::Browser;
+use crate::admin::fixtures::{MARKUP, Parent, TOKEN, carts, enable, fill_cart};
+use crate::admin::http::eventually;
+use crate::admin::webdriver::Browser;
 
 const NAME: &str = "<i>two</i>";
 

@@ -9,8 +9,8 @@ use akt_tests::nodes::{Node, three};
 use akt_tests::support::threads;
 use serde_json::{Value, json};
 
-use crate::fixtures::{Api, Cart, MARKUP, TOKEN, carts, column, enable, fill_cart, serve};
-use crate::http::{escape, eventually, send};
+use crate::admin::fixtures::{Api, Cart, MARKUP, TOKEN, carts, column, enable, fill_cart, serve};
+use crate::admin::http::{escape, eventually, send};
 
 #[test]
 fn reports_members_grains_and_a_crash() {

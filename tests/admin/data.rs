@@ -13,9 +13,9 @@ use akt_tests::support::Warnings;
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
-use crate::fixtures::{Api, JSON, MARKUP, TOKEN, column};
-use crate::http::{Response, escape, eventually, send};
-use crate::webdriver::Browser;
+use crate::admin::fixtures::{Api, JSON, MARKUP, TOKEN, column};
+use crate::admin::http::{Response, escape, eventually, send};
+use crate::admin::webdriver::Browser;
 
 const READ: &str = "the-token-that-reads";
 const WRITE: &str = "the-token-that-writes";

@@ -8,7 +8,7 @@ use akt::prelude::*;
 use akt_tests::nodes::Node;
 use serde_json::Value;
 
-use crate::http::{Response, send};
+use crate::admin::http::{Response, send};
 
 pub const TOKEN: &str = "a-token&for=the#tests";
 pub const BEARER: &str = "Authorization: Bearer a-token&for=the#tests";

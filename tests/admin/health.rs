@@ -9,8 +9,8 @@ use akt::remote::Identity;
 use akt::system::Phase;
 use akt_tests::support::{Latch, threads};
 
-use crate::fixtures::{Api, TOKEN};
-use crate::http::{eventually, send};
+use crate::admin::fixtures::{Api, TOKEN};
+use crate::admin::http::{eventually, send};
 
 fn probes(address: SocketAddr) -> Option<String> {
     let probe = |path| {

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
 
-use crate::http::{eventually, send};
+use crate::admin::http::{eventually, send};
 
 /// These keep Chromium off the network.
 const FLAGS: &str = "--headless --disable-gpu --disable-quic --no-first-run --disable-background-networking \

@@ -6,7 +6,7 @@ use akt::prelude::*;
 use akt_tests::nodes::until;
 use akt_tests::support::{one_thread, soon, threads};
 
-use crate::grains::Counter;
+use crate::cluster::grains::Counter;
 
 async fn listen(addr: impl ToString) -> (ActorSystem, Remote) {
     let system = ActorSystem::new("restart").unwrap();

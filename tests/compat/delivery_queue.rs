@@ -14,7 +14,7 @@ use akt::wire::Wire;
 use akt_tests::support::Warnings;
 use tokio::time::timeout;
 
-use crate::queue_contents::{Order, blob, cbor_note, is_order_confirmed, json_note, order, text};
+use super::queue_contents::{Order, blob, cbor_note, is_order_confirmed, json_note, order, text};
 
 /// A temporary copy of the store. Loading a queue modifies the file.
 struct StoreFile(PathBuf);

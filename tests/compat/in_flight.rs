@@ -1,7 +1,7 @@
 //! Stores that 1c411a0f left with unfinished work, which this build must complete.
 //!
 //! `write_sample` in `.ci/fixtures/upgrade.sh` wrote them with the released build. Each holds six
-//! rounds of the [workload](crate::workload) with their idempotency keys. No reminder has fired, the
+//! rounds of the [workload](super::workload) with their idempotency keys. No reminder has fired, the
 //! last three rounds have reached neither the inboxes nor the projection, and two sagas are waiting
 //! for approval.
 
@@ -11,7 +11,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use akt::persistence::backup;
 use tokio_postgres::NoTls;
 
-use crate::workload::{self, Workload};
+use super::workload::{self, Workload};
 
 const ROUNDS: u64 = 6;
 

@@ -12,7 +12,7 @@ use akt::datacenter::{
 use akt::prelude::*;
 use futures_core::future::BoxFuture;
 
-use crate::fixtures::*;
+use crate::datacenter::fixtures::*;
 
 /// A fake that can be taken down.
 #[derive(Clone)]
@@ -176,7 +176,7 @@ async fn malformed_records_are_skipped_and_reported() {
     let addr = eu.admin().unwrap().local_addr().unwrap();
     let get = async |request: &'static str| {
         let headers = ["Authorization: Bearer a-token-for-the-test"];
-        tokio::task::spawn_blocking(move || crate::http::send(addr, request, &headers, ""))
+        tokio::task::spawn_blocking(move || crate::admin::http::send(addr, request, &headers, ""))
             .await
             .unwrap()
             .unwrap()

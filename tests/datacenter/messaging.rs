@@ -10,7 +10,7 @@ use akt::prelude::*;
 use akt::remote::{OperationError, Transport};
 use akt_tests::harness::Network;
 
-use crate::fixtures::*;
+use crate::datacenter::fixtures::*;
 
 #[tokio::test]
 async fn each_datacenter_has_its_own_grain_and_references_keep_theirs() {

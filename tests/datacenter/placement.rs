@@ -3,7 +3,7 @@
 use akt::datacenter::{Record, State, StaticList};
 use akt::remote::OperationError;
 
-use crate::fixtures::*;
+use crate::datacenter::fixtures::*;
 
 async fn place(spawn: akt::datacenter::DatacenterSpawn<Worker>) -> Result<String, OperationError> {
     Ok(within(spawn).await?.describe().await.unwrap().0)

@@ -12,8 +12,8 @@ use akt::datacenter::DatacenterConfig;
 use akt::integration::etcd::{EtcdConfig, EtcdControlPlane};
 use akt_tests::harness::Harness;
 
-use crate::fixtures::{Account, all, home, hosting};
-use crate::providers::{ETCD_READY, start_etcd};
+use crate::datacenter::fixtures::{Account, all, home, hosting};
+use crate::datacenter::providers::{ETCD_READY, start_etcd};
 
 const ROUND_TRIP: Duration = Duration::from_millis(80);
 const KEYS_PER_DATACENTER: usize = 8;

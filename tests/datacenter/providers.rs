@@ -8,8 +8,8 @@ use akt::datacenter::{
 use akt::integration::etcd::{EtcdConfig, EtcdControlPlane};
 use akt::integration::nats::{NatsConfig, NatsControlPlane};
 
-use crate::fixtures::*;
-use crate::server::{Server, free_port};
+use crate::datacenter::fixtures::*;
+use crate::discovery::server::{Server, free_port};
 
 const TTL: Duration = Duration::from_secs(4);
 pub const ETCD_READY: &str = "client requests on";

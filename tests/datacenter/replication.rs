@@ -10,7 +10,7 @@ use akt_tests::harness::Network;
 
 use tokio::sync::mpsc;
 
-use crate::fixtures::*;
+use crate::datacenter::fixtures::*;
 
 #[actor(mailbox = bounded(20_000))]
 struct Inbox(mpsc::UnboundedSender<u64>);

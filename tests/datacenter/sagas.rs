@@ -9,7 +9,7 @@ use akt::prelude::*;
 use akt::saga::{Saga, SagaCtx};
 use akt_tests::harness::Network;
 
-use crate::fixtures::*;
+use crate::datacenter::fixtures::*;
 
 /// Remembers only its last key, except for those of sagas.
 #[grain(key = u64, name = "Wallet", durable(idempotency_window = 1))]

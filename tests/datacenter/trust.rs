@@ -11,7 +11,7 @@ use akt::remote::{OperationError, Permissions};
 use akt_tests::harness::Network;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
-use crate::fixtures::*;
+use crate::datacenter::fixtures::*;
 
 async fn is_refused(node: &Node, datacenter: &str, reason: &str) {
     until(reason, || {

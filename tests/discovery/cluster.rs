@@ -8,9 +8,9 @@ use akt::integration::etcd::{Etcd, EtcdConfig};
 use akt::remote::Identity;
 use tokio::time::timeout;
 
-use crate::etcd::{READY, etcdctl, start};
-use crate::server::eventually;
-use crate::watch::{TTL, within};
+use crate::discovery::etcd::{READY, etcdctl, start};
+use crate::discovery::server::eventually;
+use crate::discovery::watch::{TTL, within};
 
 const DOWN_AFTER: Duration = Duration::from_secs(6);
 

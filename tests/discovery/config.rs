@@ -12,8 +12,8 @@ use akt::integration::nats::{Nats, NatsConfig};
 use akt::integration::{Secret, Tls};
 use akt_tests::support::Warnings;
 
-use crate::fake_http::serve;
-use crate::watch::assert_fails;
+use crate::discovery::fake_http::serve;
+use crate::discovery::watch::assert_fails;
 
 #[tokio::test]
 async fn invalid_urls() {

@@ -4,8 +4,8 @@ use akt::integration::Secret;
 use akt::integration::consul::Consul;
 use serde_json::{Value, json};
 
-use crate::server::{Server, curl, eventually, free_port, tls};
-use crate::watch::{TTL, Watch, address, assert_fails, check_membership, node, pair};
+use crate::discovery::server::{Server, curl, eventually, free_port, tls};
+use crate::discovery::watch::{TTL, Watch, address, assert_fails, check_membership, node, pair};
 
 const READY: &str = "New leader elected";
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use akt::cluster::discovery::Registration;
 use akt::integration::dns::Dns;
 
-use crate::server::{Server, free_port};
-use crate::watch::{Watch, address, assert_fails, first, node};
+use crate::discovery::server::{Server, free_port};
+use crate::discovery::watch::{Watch, address, assert_fails, first, node};
 
 const READY: &str = "hosts - ";
 

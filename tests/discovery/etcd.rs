@@ -8,9 +8,11 @@ use akt::integration::Secret;
 use akt::integration::etcd::{Etcd, EtcdConfig, EtcdControlPlane};
 use futures_util::StreamExt;
 
-use crate::fake_http::serve;
-use crate::server::{Server, certificate, free_port, mutual_tls, shell, tls};
-use crate::watch::{Watch, address, assert_fails, check_membership, first, node, pair, within};
+use crate::discovery::fake_http::serve;
+use crate::discovery::server::{Server, certificate, free_port, mutual_tls, shell, tls};
+use crate::discovery::watch::{
+    Watch, address, assert_fails, check_membership, first, node, pair, within,
+};
 
 pub const READY: &str = "client requests on";
 const TLS: &str = "--cert-file server.crt --key-file server.key";

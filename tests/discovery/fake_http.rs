@@ -8,7 +8,7 @@ use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
-use crate::watch::{assert_fails, first};
+use crate::discovery::watch::{assert_fails, first};
 
 /// Sends one response per connection, and then stops replying.
 pub async fn serve(responses: Vec<String>) -> SocketAddr {

@@ -8,8 +8,8 @@ use akt::integration::kubernetes::Kubernetes;
 use futures_util::StreamExt;
 use serde_json::{Value, json};
 
-use crate::server::{Server, curl, eventually, free_port, rerun, role, shell, tls};
-use crate::watch::{Watch, address, assert_fails, first, node, within};
+use crate::discovery::server::{Server, curl, eventually, free_port, rerun, role, shell, tls};
+use crate::discovery::watch::{Watch, address, assert_fails, first, node, within};
 
 const PODS: &str = "api/v1/namespaces/shop/pods";
 
@@ -20,7 +20,7 @@ async fn follows_pods() {
     if role() == "pod" {
         return uses_the_service_account().await;
     }
-    let (_etcd, etcd) = crate::etcd::start("http", "").await;
+    let (_etcd, etcd) = crate::discovery::etcd::start("http", "").await;
     let mut api = Api::new(&etcd);
     api.start("old").await;
     api.create_namespace().await;

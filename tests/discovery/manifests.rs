@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::Api;
-use crate::server::{Server, certificate, curl, eventually, shell};
+use crate::discovery::kubernetes::Api;
+use crate::discovery::server::{Server, certificate, curl, eventually, shell};
 
 const CORE: &str = "api/v1/namespaces/bank";
 const ADMIN_TOKEN: &str = "the-token-of-this-test";
@@ -17,7 +17,7 @@ const ADMIN_TOKEN: &str = "the-token-of-this-test";
 #[tokio::test]
 #[ignore = "needs .ci/services"]
 async fn bank_pods_form_a_cluster_and_drain() {
-    let (_etcd, etcd) = crate::etcd::start("http", "").await;
+    let (_etcd, etcd) = crate::discovery::etcd::start("http", "").await;
     let mut api = Api::new(&etcd);
     api.start("unused").await;
     apply(&api);

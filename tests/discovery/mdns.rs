@@ -6,8 +6,8 @@ use std::time::Duration;
 use akt::cluster::discovery::{DiscoveryError, Registration};
 use akt::integration::mdns::Mdns;
 
-use crate::server::{Server, eventually, rerun, role, shell};
-use crate::watch::{Watch, assert_fails};
+use crate::discovery::server::{Server, eventually, rerun, role, shell};
+use crate::discovery::watch::{Watch, assert_fails};
 
 fn address(host: u8, port: u16) -> SocketAddr {
     ([192, 0, 2, host], port).into()

@@ -8,8 +8,8 @@ use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use nkeys::KeyPair;
 use serde_json::{Value, json};
 
-use crate::server::{Server, free_port, mutual_tls, tls};
-use crate::watch::{TTL, address, assert_fails, check_membership, first, pair, within};
+use crate::discovery::server::{Server, free_port, mutual_tls, tls};
+use crate::discovery::watch::{TTL, address, assert_fails, check_membership, first, pair, within};
 
 const READY: &str = "Server is ready";
 

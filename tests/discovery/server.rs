@@ -11,7 +11,7 @@ use akt::integration::Tls;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::watch::within;
+use crate::discovery::watch::within;
 
 /// A process with its own working directory. Dropping it kills the process.
 pub struct Server {

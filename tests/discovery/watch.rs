@@ -37,7 +37,7 @@ pub async fn first(provider: &impl Discovery) -> Item {
 /// Asserts the variant of a provider's first error, and part of its message.
 macro_rules! assert_fails {
     ($provider:expr, $variant:ident, $text:expr) => {
-        match $crate::watch::first(&$provider).await {
+        match $crate::discovery::watch::first(&$provider).await {
             Err(akt::cluster::discovery::DiscoveryError::$variant(reason)) => {
                 assert!(reason.to_string().contains($text), "{reason}");
             }

@@ -73,7 +73,7 @@ fn lock_is_written_on_request() -> TestResult {
     let file = Scratch::new("written");
     let check = |value: &str| {
         let mut test = Command::new(env::current_exe()?);
-        test.args(["--exact", "contracts::a_lock_agrees_with_itself"]);
+        test.args(["--exact", "dsl::contracts::a_lock_agrees_with_itself"]);
         test.env(FILE, &file.0).env("AKT_LOCK", value).output()
     };
     let refused = check("read")?;

@@ -12,7 +12,7 @@ use rusqlite::Connection;
 use rusqlite::types::Value;
 use tokio::sync::Notify;
 
-use crate::stores::{BY_TIME, check_sample, write_sample};
+use crate::durable::stores::{BY_TIME, check_sample, write_sample};
 
 fn sqlite(folder: &Path, name: &str) -> String {
     format!("sqlite:{}", folder.join(name).display())
@@ -88,7 +88,11 @@ async fn round_trip_keeps_every_row() {
 #[ignore = "needs PostgreSQL"]
 async fn round_trip_through_postgres_keeps_every_row() {
     let folder = tempfile::tempdir().unwrap();
-    check_round_trip(folder.path(), &crate::postgres::database("backup").await).await;
+    check_round_trip(
+        folder.path(),
+        &crate::durable::postgres::database("backup").await,
+    )
+    .await;
 }
 
 #[tokio::test]
@@ -193,10 +197,10 @@ async fn large_copy_is_atomic_and_consistent() {
 async fn large_copy_through_postgres_is_atomic_and_consistent() {
     let folder = tempfile::tempdir().unwrap();
     let [first, last] = ["first.db", "last.db"].map(|name| sqlite(folder.path(), name));
-    let via = crate::postgres::database("large_copy").await;
+    let via = crate::durable::postgres::database("large_copy").await;
     generate(&first, entities()).await;
     check_interrupted_and_live(&first, &via, entities(), || {}).await;
-    let client = crate::postgres::connect(&via).await;
+    let client = crate::durable::postgres::connect(&via).await;
     // The copy pauses meanwhile, for longer than the timeouts of a node's connections.
     let slow_delete = format!("{DELETE_EVENTS}; SELECT pg_sleep(7)");
     let runtime = tokio::runtime::Handle::current();

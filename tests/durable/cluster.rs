@@ -2,7 +2,7 @@
 
 use akt::node::NodeError;
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 pub fn identity() -> Identity {
     Identity::development("durable tests").unwrap()

@@ -6,8 +6,8 @@ use std::time::UNIX_EPOCH;
 use akt::persistence::store::IndexedStore;
 use serde::{Deserialize, Serialize};
 
-use crate::evolution::deploy;
-use crate::fixtures::*;
+use crate::durable::evolution::deploy;
+use crate::durable::fixtures::*;
 
 #[derive(Serialize, Deserialize)]
 struct Order {

@@ -15,7 +15,7 @@ use akt_tests::support::eventually;
 use futures_util::TryStreamExt;
 use serde_json::{Value, json};
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 #[message(version = 2, from(Tier))]
 #[derive(Default)]
@@ -321,7 +321,7 @@ async fn operations_on_sqlite() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn operations_on_encrypted_postgres() {
-    check_operations(encrypted(&crate::postgres::database("data").await).await).await;
+    check_operations(encrypted(&crate::durable::postgres::database("data").await).await).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -560,8 +560,10 @@ async fn lost_acknowledgment_still_stops_the_activation() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repair_stops_activations_on_other_nodes() {
     let store = MemoryStore::new();
-    let first = crate::cluster::join(&store, None).await.unwrap();
-    let second = crate::cluster::join(&store, Some(&first)).await.unwrap();
+    let first = crate::durable::cluster::join(&store, None).await.unwrap();
+    let second = crate::durable::cluster::join(&store, Some(&first))
+        .await
+        .unwrap();
     for key in (0..20).map(|key| key.to_string()) {
         list(&first, &key).push(1).await.unwrap();
         let repaired = stored_list(&second, &key).purge().await.unwrap();

@@ -5,8 +5,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use akt::persistence::StoreSource;
 use akt_tests::support::Warnings;
 
-use crate::fakes::Unindexed;
-use crate::fixtures::*;
+use crate::durable::fakes::Unindexed;
+use crate::durable::fixtures::*;
 
 #[grain(key = String, name = "Monitor", idle = "300ms", durable)]
 #[derive(Default)]

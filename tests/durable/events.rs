@@ -2,8 +2,8 @@
 
 use akt::testkit::Scenario;
 
-use crate::fixtures::Change::{Deposited, Withdrawn};
-use crate::fixtures::*;
+use crate::durable::fixtures::Change::{Deposited, Withdrawn};
+use crate::durable::fixtures::*;
 
 async fn account(store: &MemoryStore) -> AccountRef {
     node_at(store.clone(), 0).await.grain::<Account>("a".into())

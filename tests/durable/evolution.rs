@@ -4,7 +4,7 @@ use akt::grain::GrainSpec;
 use akt::persistence::StoreSource;
 use akt::telemetry::Metrics;
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 /// Starts a node that runs the release `G` of a kind, and returns its grain `a`.
 pub async fn deploy<G: GrainSpec<Key = String>>(

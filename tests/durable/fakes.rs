@@ -7,7 +7,7 @@ use akt::persistence::store::{
     WriteOutcome,
 };
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 /// Has only the required methods of `Store`, like a store that was written for version 0.1.1.
 pub struct Unindexed(pub MemoryStore);

@@ -2,7 +2,7 @@
 
 use akt::persistence::store::{Snapshot, Write};
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 #[tokio::test(start_paused = true)]
 async fn errors_say_whether_the_write_may_have_happened() {

@@ -1,6 +1,6 @@
 //! Nothing leaves a handler before its state is committed.
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 #[tokio::test(start_paused = true)]
 async fn writes_share_commits_and_replies_wait_for_them() {

@@ -1,6 +1,6 @@
 //! Idempotency keys.
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 #[tokio::test(start_paused = true)]
 async fn retry_after_an_unknown_outcome_takes_effect_once() {

@@ -4,8 +4,8 @@ use akt::persistence::PostgresStore;
 use akt::persistence::encryption::{Encryption, MasterKey, PostgresKeyStore};
 use tokio_postgres::Client;
 
-use crate::fixtures::*;
-use crate::postgres::{connect, database};
+use crate::durable::fixtures::*;
+use crate::durable::postgres::{connect, database};
 
 const LOCK_ENTITY: &str = "SELECT FROM akt_entities WHERE key = $1 FOR UPDATE";
 

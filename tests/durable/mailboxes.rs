@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 /// Several pages of the store, and more than any of these mailboxes holds.
 const SENDS: u64 = 2000;

@@ -6,8 +6,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use akt::persistence::StoreSource;
 use akt_tests::support::Seeded;
 
-use crate::fakes::Unindexed;
-use crate::fixtures::*;
+use crate::durable::fakes::Unindexed;
+use crate::durable::fixtures::*;
 
 const SHOPS: u64 = 3;
 const WINDOW: usize = 4;
@@ -455,5 +455,5 @@ async fn sqlite_matches_the_model() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn postgres_matches_the_model() {
-    check_history(crate::postgres::database("model").await, None).await;
+    check_history(crate::durable::postgres::database("model").await, None).await;
 }

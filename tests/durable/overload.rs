@@ -10,8 +10,8 @@ use akt::saga::{Saga, SagaCtx};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
-use crate::fakes::Throttled;
-use crate::fixtures::*;
+use crate::durable::fakes::Throttled;
+use crate::durable::fixtures::*;
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 

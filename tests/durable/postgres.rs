@@ -5,8 +5,8 @@ use std::env;
 use akt::persistence::PostgresStore;
 use tokio_postgres::{Client, NoTls};
 
-use crate::fixtures::*;
-use crate::stores::{
+use crate::durable::fixtures::*;
+use crate::durable::stores::{
     BY_TIME, SEND_LAST, check_conformance, check_first_write_is_fenced, check_sample, open_error,
     read_unknown_keys, write_sample,
 };
@@ -99,7 +99,7 @@ async fn has_rows_only_for_written_entities() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn keeps_sends_in_commit_order() {
-    crate::due_work::check_commit_order(database("order").await).await;
+    crate::durable::due_work::check_commit_order(database("order").await).await;
 }
 
 #[tokio::test]

@@ -8,10 +8,10 @@ use akt::projection::{EventStream, Feed, Offset};
 use futures_util::StreamExt;
 use tokio::time::timeout;
 
-use crate::fixtures::*;
-use crate::postgres::connect;
-use crate::postgres_server::{Server, psql_connects};
-use crate::stores::open_error;
+use crate::durable::fixtures::*;
+use crate::durable::postgres::connect;
+use crate::durable::postgres_server::{Server, psql_connects};
+use crate::durable::stores::open_error;
 
 fn url_of(first: &Server, second: &Server) -> String {
     format!(

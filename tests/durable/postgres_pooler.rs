@@ -9,9 +9,9 @@ use akt::persistence::store::{
 };
 use tokio_postgres::Client;
 
-use crate::fixtures::*;
-use crate::postgres::{connect, database};
-use crate::stores::check_conformance;
+use crate::durable::fixtures::*;
+use crate::durable::postgres::{connect, database};
+use crate::durable::stores::check_conformance;
 
 async fn pooled_database(name: &str) -> String {
     let direct = database(name).await;

@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use tempfile::TempDir;
 
-use crate::fixtures::soon;
-use crate::postgres::connect;
+use crate::durable::fixtures::soon;
+use crate::durable::postgres::connect;
 
 /// Returns whether `psql` can connect.
 pub fn psql_connects(url: &str, variables: &[(&str, &str)]) -> bool {

@@ -12,10 +12,10 @@ use akt::persistence::store::{EntityId, Statement};
 use tempfile::TempDir;
 use tokio_postgres::Client;
 
-use crate::fixtures::*;
-use crate::postgres::{connect, database};
-use crate::postgres_server::{Server, psql_connects};
-use crate::stores::open_error;
+use crate::durable::fixtures::*;
+use crate::durable::postgres::{connect, database};
+use crate::durable::postgres_server::{Server, psql_connects};
+use crate::durable::stores::open_error;
 
 async fn id(url: &str) -> u64 {
     PostgresStore::connect(url).await.unwrap().id()
@@ -114,7 +114,7 @@ fn private_file(folder: &TempDir, name: &str, text: &str) -> String {
 fn connect_with(url: &str, variables: &[(&str, &str)]) -> Result<u64, String> {
     let output = Command::new(env::current_exe().unwrap())
         .args(["--ignored", "--exact", "--nocapture"])
-        .arg("postgres_urls::variables_apply_where_the_url_is_silent")
+        .arg("durable::postgres_urls::variables_apply_where_the_url_is_silent")
         .env("AKT_TEST_CHILD_URL", url)
         .envs(variables.iter().copied())
         .output();

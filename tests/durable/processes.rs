@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use akt_tests::harness::Harness;
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 const KEYS: u64 = 32;
 const CALLERS: u64 = 8;
@@ -175,7 +175,7 @@ fn sqlite_loses_nothing_to_kills() {
 #[ignore = "needs PostgreSQL"]
 fn postgres_loses_nothing_to_kills_pauses_partitions_and_a_restart() {
     let mut harness = Harness::new(serve);
-    let url = akt_tests::support::outside(crate::postgres::database("processes"));
+    let url = akt_tests::support::outside(crate::durable::postgres::database("processes"));
     start_nodes(&mut harness, &url);
     kill_each(&mut harness);
 

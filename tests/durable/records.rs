@@ -1,6 +1,6 @@
 //! Durable sends and reminders.
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 #[tokio::test(start_paused = true)]
 async fn sends_arrive_promptly_and_in_order() {

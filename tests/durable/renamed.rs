@@ -3,8 +3,8 @@
 use akt::persistence::StoreSource;
 use akt_tests::support::{Warnings, eventually};
 
-use crate::cluster::{identity, join};
-use crate::fixtures::*;
+use crate::durable::cluster::{identity, join};
+use crate::durable::fixtures::*;
 
 const WARNING: &str = r#"unhosted=["List"] empty=["Account"]"#;
 

@@ -2,7 +2,7 @@
 
 use akt_tests::support::{Warnings, eventually};
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 const BACK_UP: &str = "CREATE TABLE saved AS SELECT * FROM akt_entities";
 const RESTORE: &str =
@@ -98,7 +98,7 @@ async fn sqlite_restore_reloads_grains() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn postgres_restore_reloads_grains() {
-    let url = crate::postgres::database("restore").await;
-    let client = crate::postgres::connect(&url).await;
+    let url = crate::durable::postgres::database("restore").await;
+    let client = crate::durable::postgres::connect(&url).await;
     check_reloads(&url, async |sql| client.batch_execute(sql).await.unwrap()).await;
 }

@@ -6,8 +6,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use akt::persistence::StoreSource;
 use akt::persistence::store::IndexedStore;
 
-use crate::fakes::Unindexed;
-use crate::fixtures::*;
+use crate::durable::fakes::Unindexed;
+use crate::durable::fixtures::*;
 
 mod first {
     use super::*;

@@ -4,7 +4,7 @@ use std::fs;
 
 use akt::schema::{LockError, SchemaLock};
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 /// Declares a release of the kind `Profile`.
 macro_rules! profile {

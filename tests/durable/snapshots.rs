@@ -6,8 +6,8 @@ use akt::projection::Feed;
 use bytes::Bytes;
 use futures_util::StreamExt;
 
-use crate::evolution::{deploy, mismatches};
-use crate::fixtures::*;
+use crate::durable::evolution::{deploy, mismatches};
+use crate::durable::fixtures::*;
 
 #[message]
 enum Added {

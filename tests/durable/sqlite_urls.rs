@@ -6,7 +6,7 @@ use akt::persistence::store::conformance;
 use akt::persistence::{SqliteStore, Store, StoreErrorKind, StoreSource};
 use akt_tests::support::soon;
 
-use crate::stores::open_error;
+use crate::durable::stores::open_error;
 
 /// Returns the ID of the store at `url`, which identifies its database.
 async fn id_at(url: &str) -> u64 {

@@ -2,7 +2,7 @@
 
 use akt_tests::support::Warnings;
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 #[grain(key = String, name = "Shop", durable)]
 #[derive(Default)]

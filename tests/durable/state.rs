@@ -1,6 +1,6 @@
 //! Loading, saving and deleting state.
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 #[tokio::test(start_paused = true)]
 async fn acknowledged_writes_survive_and_transient_fields_do_not() {

@@ -8,7 +8,7 @@ use akt::persistence::{StoreError, StoreSource};
 use rusqlite::Connection;
 use tempfile::TempDir;
 
-use crate::fixtures::*;
+use crate::durable::fixtures::*;
 
 const KEY: &str = "it's \"é\"\0😀; --";
 
@@ -162,7 +162,7 @@ async fn sqlite_has_rows_only_for_written_entities() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sqlite_keeps_sends_in_commit_order() {
     let (_folder, _, url) = file();
-    crate::due_work::check_commit_order(url).await;
+    crate::durable::due_work::check_commit_order(url).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

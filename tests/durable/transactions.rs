@@ -7,8 +7,8 @@ use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{EntityId, Write};
 use akt::wire::KeyBytes;
 
-use crate::fakes::Unindexed;
-use crate::fixtures::*;
+use crate::durable::fakes::Unindexed;
+use crate::durable::fixtures::*;
 
 #[grain(key = u64, name = "Wallet", durable)]
 #[derive(Default)]
@@ -181,7 +181,7 @@ async fn kinds_commit_together_on_sqlite_and_with_encryption() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn kinds_commit_together_on_postgres() {
-    let url = crate::postgres::database("transactions").await;
+    let url = crate::durable::postgres::database("transactions").await;
     check_store(|| hosting(url.clone())).await;
 }
 

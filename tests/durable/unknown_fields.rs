@@ -5,8 +5,8 @@ use std::collections::{HashMap, HashSet};
 use akt::projection::Feed;
 use futures_util::TryStreamExt;
 
-use crate::evolution::{deploy, mismatches};
-use crate::fixtures::*;
+use crate::durable::evolution::{deploy, mismatches};
+use crate::durable::fixtures::*;
 
 /// Declares a release of the kind `Cart`, and a function that runs one handler on a new node.
 macro_rules! cart {

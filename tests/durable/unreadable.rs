@@ -6,8 +6,8 @@ use akt::saga::{Saga, SagaCtx, SagaError};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::evolution::deploy;
-use crate::fixtures::*;
+use crate::durable::evolution::deploy;
+use crate::durable::fixtures::*;
 
 #[message(codec = json)]
 #[derive(Debug, Default, Clone, PartialEq, Serialize, Deserialize)]

@@ -14,7 +14,7 @@ use akt_tests::is_pending;
 use akt_tests::nodes::{PATIENCE, until};
 use tokio::sync::Semaphore;
 
-use crate::activation::single_node;
+use crate::grain::activation::single_node;
 
 /// One for each key.
 static GATES: [Semaphore; 5] = [const { Semaphore::const_new(0) }; 5];

@@ -414,9 +414,7 @@ mod memory {
         const CHILD: &str = "AKT_TEST_EVICTION_CHILD";
         const MIB: u64 = 1 << 20;
         if std::env::var_os(CHILD).is_none() {
-            let name = "eviction::memory::resident_memory_levels_off_at_the_threshold";
-            let mut child = std::process::Command::new(std::env::current_exe().unwrap());
-            let output = child.args(["--exact", name]).env(CHILD, "1").output();
+            let output = akt_tests::support::rerun_test().env(CHILD, "1").output();
             let report = String::from_utf8(output.unwrap().stdout).unwrap();
             assert!(report.contains("ok. 1 passed"), "{report}");
             return;

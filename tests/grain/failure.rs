@@ -5,7 +5,7 @@ use akt::prelude::*;
 use akt_tests::nodes::PATIENCE;
 use akt_tests::support::{quiet_planned_panics, soon};
 
-use crate::activation::single_node;
+use crate::grain::activation::single_node;
 
 /// Counts, and fails on demand.
 #[grain(key = u64, name = "it.Brittle")]

@@ -12,8 +12,8 @@ use akt::{Client, Node};
 use akt_tests::nodes::PATIENCE;
 use serde_json::json;
 
-use crate::client::{problem, reply};
-use crate::fixtures::{
+use crate::http::client::{problem, reply};
+use crate::http::fixtures::{
     Account, PHRASE, Probe, Review, Server, Vault, api, authenticate, bare, describe, host, member,
     runtime,
 };

@@ -6,8 +6,8 @@ use akt::prelude::*;
 use akt::testkit::TestKit;
 use serde_json::{Value, json};
 
-use crate::client::{JSON, problem, reply};
-use crate::fixtures::{Account, Server, api, authenticate, bare, runtime};
+use crate::http::client::{JSON, problem, reply};
+use crate::http::fixtures::{Account, Server, api, authenticate, bare, runtime};
 
 const ECHO: &str = "/Echo/67e55044-10b1-426f-9247-bb680e5fe0c8";
 
@@ -330,7 +330,7 @@ impl<T: akt::wire::Schema> Generic<T> {
 #[should_panic(expected = "cannot cross HTTP")]
 async fn reference_behind_a_type_parameter_is_refused_at_startup() {
     let system = ActorSystem::new("generic").unwrap();
-    drop(Api::new(&system).grain::<Generic<Vec<crate::fixtures::AccountRef>>>());
+    drop(Api::new(&system).grain::<Generic<Vec<crate::http::fixtures::AccountRef>>>());
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use akt_tests::nodes::PATIENCE;
 use serde_json::Value;
 
-use crate::http::Response;
+use crate::admin::http::Response;
 
 pub const JSON: &str = "Content-Type: application/json";
 

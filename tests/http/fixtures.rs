@@ -22,8 +22,8 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use uuid::Uuid;
 
-use crate::client::{JSON, Pending, begin};
-use crate::http::Response;
+use crate::admin::http::Response;
+use crate::http::client::{JSON, Pending, begin};
 
 pub const PHRASE: &str = "http tests";
 

@@ -6,8 +6,8 @@ use akt::saga::SagaError;
 use akt::testkit::TestKit;
 use serde_json::json;
 
-use crate::client::{problem, reply};
-use crate::fixtures::{Review, Server};
+use crate::http::client::{problem, reply};
+use crate::http::fixtures::{Review, Server};
 
 #[test]
 fn saga_is_started_signaled_and_awaited() {

@@ -11,8 +11,8 @@ use axum::response::sse::{Event, Sse};
 use axum::routing::get;
 use futures_util::StreamExt;
 
-use crate::client::reply;
-use crate::fixtures::{Account, Server, api, bare, host, member, runtime};
+use crate::http::client::reply;
+use crate::http::fixtures::{Account, Server, api, bare, host, member, runtime};
 
 #[test]
 fn requests_finish_before_the_node_leaves() {
@@ -29,7 +29,7 @@ fn requests_finish_before_the_node_leaves() {
     );
     let shared = owner
         .system()
-        .extension::<crate::fixtures::Shared>()
+        .extension::<crate::http::fixtures::Shared>()
         .unwrap();
     let mut kept_alive = TcpStream::connect(server.address).unwrap();
     kept_alive

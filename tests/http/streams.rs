@@ -5,9 +5,9 @@ use std::sync::atomic::Ordering;
 use akt_tests::nodes::until;
 use serde_json::json;
 
-use crate::client::{problem, reply};
-use crate::fixtures::{Account, Server, api, bare, host, member, runtime};
-use crate::http::eventually;
+use crate::admin::http::eventually;
+use crate::http::client::{problem, reply};
+use crate::http::fixtures::{Account, Server, api, bare, host, member, runtime};
 
 #[test]
 fn streaming_reply_resumes_on_another_node() {

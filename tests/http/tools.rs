@@ -8,11 +8,11 @@ use axum::response::Html;
 use axum::routing::get;
 use serde_json::json;
 
-use crate::fixtures::{
+use crate::admin::http::eventually;
+use crate::admin::webdriver::Browser;
+use crate::http::fixtures::{
     Account, Echo, Review, Server, Vault, authenticate, bare, host, member, runtime,
 };
-use crate::http::eventually;
-use crate::webdriver::Browser;
 
 fn server() -> Server {
     let runtime = runtime();
@@ -23,7 +23,7 @@ fn server() -> Server {
         .grain::<Vault>();
     let api = api
         .saga::<Review>()
-        .signal::<Review, crate::fixtures::Approval>();
+        .signal::<Review, crate::http::fixtures::Approval>();
     let api = api
         .timeout(Duration::from_secs(30))
         .authorize(authenticate, |_| true);

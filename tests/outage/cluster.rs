@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::fixtures::*;
-use crate::node::QUIET_KEYS;
-use crate::postgres::{cut_off, restore_packets};
+use crate::outage::fixtures::*;
+use crate::outage::node::QUIET_KEYS;
+use crate::outage::postgres::{cut_off, restore_packets};
 
 #[test]
 #[ignore = "needs PostgreSQL"]

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::fixtures::*;
-use crate::node::MARKER;
-use crate::postgres::{PRIMARY, STANDBY, address, cut_off, drop_packets};
+use crate::outage::fixtures::*;
+use crate::outage::node::MARKER;
+use crate::outage::postgres::{PRIMARY, STANDBY, address, cut_off, drop_packets};
 
 /// The message with which a client ends a statement.
 const SYNC: &[u8] = b"S\0\0\0\x04";

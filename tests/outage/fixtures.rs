@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use akt_tests::harness::Harness;
 
-use crate::node::{BUSY_KEYS, serve};
-use crate::postgres::{PRIMARY, Postgres, address, shell};
+use crate::outage::node::{BUSY_KEYS, serve};
+use crate::outage::postgres::{PRIMARY, Postgres, address, shell};
 
 pub const ALL: [usize; 3] = [0, 1, 2];
 

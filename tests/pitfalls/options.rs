@@ -14,7 +14,7 @@ use akt_tests::support::{
     virtual_time,
 };
 
-use crate::failures::{EACH_WAY, How, Worker, WorkerRef};
+use crate::pitfalls::failures::{EACH_WAY, How, Worker, WorkerRef};
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);

@@ -2,7 +2,7 @@
 
 use akt::projection::{BrokerMessage, Payload, PublishError, Publisher};
 
-use crate::fixtures::*;
+use crate::projection::fixtures::*;
 
 #[derive(Clone, Default)]
 struct FakeBroker {

@@ -2,7 +2,7 @@
 
 use tokio::runtime::Runtime;
 
-use crate::fixtures::*;
+use crate::projection::fixtures::*;
 
 /// Each node has its own runtime, so that it can be killed.
 fn join(url: &str, name: &str, seed: Option<&Node>, seen: &Seen) -> (Node, Runtime) {
@@ -96,7 +96,7 @@ fn slices_follow_joins_leaves_and_crashes_on_sqlite() {
 #[test]
 #[ignore = "needs PostgreSQL"]
 fn slices_follow_joins_leaves_and_crashes_on_postgres() {
-    check_handoffs(&akt_tests::support::outside(crate::sql::postgres(
-        "cluster",
-    )));
+    check_handoffs(&akt_tests::support::outside(
+        crate::projection::sql::postgres("cluster"),
+    ));
 }

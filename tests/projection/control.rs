@@ -2,7 +2,7 @@
 
 use akt::node::NodeError;
 
-use crate::fixtures::*;
+use crate::projection::fixtures::*;
 
 /// Returns a projection that logs its setup and each amount, and waits at `latch` for the amount 2.
 fn logging(log: &Log, latch: &Latch) -> Projection<String, Change> {

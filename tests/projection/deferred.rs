@@ -1,7 +1,7 @@
 //! Errors that the database reports only at the commit.
 
-use crate::fixtures::*;
-use crate::sql::postgres;
+use crate::projection::fixtures::*;
+use crate::projection::sql::postgres;
 
 const SKIP: OnError = OnError::Skip { retries: 0 };
 

@@ -2,7 +2,7 @@
 
 use akt::base::backoff::Backoff;
 
-use crate::fixtures::*;
+use crate::projection::fixtures::*;
 
 #[tokio::test(start_paused = true)]
 async fn a_failing_event_is_retried_and_holds_up_only_its_slice() {

@@ -8,8 +8,8 @@ use akt::persistence::store::{
     SaveOutcome, SliceRange, Statement, StoreFuture, StoredProjection, Value, Write, WriteOutcome,
 };
 
-use crate::fixtures::*;
-use crate::sql::postgres;
+use crate::projection::fixtures::*;
+use crate::projection::sql::postgres;
 
 #[grain(key = u64, name = "Meter", durable(events = u64, snapshot_every = 10, keep_events = 1))]
 #[derive(Default)]

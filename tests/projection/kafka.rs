@@ -9,10 +9,10 @@ use akt::integration::{Secret, Tls};
 use rskafka::client::partition::UnknownTopicHandling;
 use rskafka::client::{Client, ClientBuilder};
 
-use crate::brokers::{
+use crate::projection::brokers::{
     Server, check_received, deposit_to_all, emit_oversized, failure, free_port, publish_json,
 };
-use crate::fixtures::*;
+use crate::projection::fixtures::*;
 
 const TOPIC: &str = "accounts";
 

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use akt::persistence::store::{self, *};
 use akt::stream::{Source, sink};
 
-use crate::fixtures::*;
+use crate::projection::fixtures::*;
 
 fn ids(events: &[AccountEvent]) -> Vec<(&str, u64)> {
     events.iter().map(|e| (&*e.key, e.number)).collect()

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use akt::persistence::store::{ProjectionChange, ProjectionWrite, SaveOutcome};
 use akt::wire::{AlignedBuffer, Wire};
 
-use crate::fixtures::*;
-use crate::sql::postgres;
+use crate::projection::fixtures::*;
+use crate::projection::sql::postgres;
 
 #[grain(key = u64, name = "Total", durable)]
 #[derive(Default)]

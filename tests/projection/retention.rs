@@ -1,6 +1,6 @@
 //! State changes, and the deletion of events that projections have not read.
 
-use crate::fixtures::*;
+use crate::projection::fixtures::*;
 
 fn describe(event: Event<u64, Option<Label>>) -> String {
     let text = event.value.map_or("deleted".into(), |label| label.text);

@@ -5,7 +5,7 @@ use std::{env, fs};
 use akt::projection::{Status, Value};
 use tokio_postgres::{Client, NoTls};
 
-use crate::fixtures::*;
+use crate::projection::fixtures::*;
 
 /// The account in the golden files.
 const KEY: &str = "it's \"é\"\0😀; --";

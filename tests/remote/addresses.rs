@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use akt::remote::{ConnectionEvent, LookupError};
 use akt_tests::support::until;
 
-use crate::{Account, TestResult, builder, node, spawn, start};
+use crate::remote::{Account, TestResult, builder, node, spawn, start};
 
 /// Forwards one client's packets to `to`, like a NAT gateway.
 async fn forwarder(to: SocketAddr) -> std::io::Result<SocketAddr> {
@@ -54,7 +54,7 @@ async fn two_addresses_of_a_node_share_one_connection() -> TestResult {
 #[tokio::test]
 async fn unreachable_node_is_redialed_through_forwarder() -> TestResult {
     let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
-    let listen = crate::nobody()?;
+    let listen = crate::remote::nobody()?;
     let here = node().await?;
     let alias = forwarder(listen).await?;
     for _ in 0..2 {

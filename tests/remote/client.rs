@@ -8,7 +8,7 @@ use akt::prelude::*;
 use akt::{Client, Node};
 use akt_tests::support::until;
 
-use crate::{Account, TestResult};
+use crate::remote::{Account, TestResult};
 
 #[grain(key = u64, name = "client.Counter")]
 #[derive(Default)]
@@ -97,7 +97,7 @@ async fn calls_stay_in_order_while_grains_move() -> TestResult {
     let counters: Vec<_> = (0..8).map(|key| client.grain::<Counter>(key)).collect();
     let watched = client.clone();
     let seed = first.clone();
-    let churn = crate::spawn(async move {
+    let churn = crate::remote::spawn(async move {
         for _ in 0..2 {
             let other = member(Some(&seed)).start().await.unwrap();
             until("the client finds the member", || {
@@ -143,11 +143,11 @@ async fn balancing_selects_the_member_for_a_spawn() -> TestResult {
         for node in [&busy, &idle] {
             node.remote()
                 .unwrap()
-                .register(crate::operations::accounts());
+                .register(crate::remote::operations::accounts());
         }
         for number in 0..100 {
             busy.system()
-                .spawn(crate::Teller)
+                .spawn(crate::remote::Teller)
                 .name(number.to_string())
                 .await?;
         }
@@ -167,7 +167,11 @@ async fn balancing_selects_the_member_for_a_spawn() -> TestResult {
             "{balancing:?}"
         );
         for _ in 0..2 {
-            client.lookup::<crate::Teller>("7").await?.greet().await?;
+            client
+                .lookup::<crate::remote::Teller>("7")
+                .await?
+                .greet()
+                .await?;
         }
     }
     Ok(())
@@ -189,7 +193,10 @@ async fn client_routes_by_weight_and_group() -> TestResult {
     let first = member(None).grain_kind(lines()).start().await?;
     let second = member(Some(&first)).grain_kind(lines()).weight(3);
     let second = second.start().await?;
-    first.cluster().wait_for_members(2, crate::DEADLINE).await?;
+    first
+        .cluster()
+        .wait_for_members(2, crate::remote::DEADLINE)
+        .await?;
     first.grains().ready().await;
     let metrics = [&first, &second].map(|node| akt::telemetry::Metrics::of(node.system()));
     let client = Client::builder("shop")

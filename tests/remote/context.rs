@@ -1,6 +1,6 @@
 //! Context propagation, cancellation and deadlock detection across nodes.
 
-use crate::{TestResult, builder, node, soon, start};
+use crate::remote::{TestResult, builder, node, soon, start};
 use akt::prelude::*;
 use akt_tests::support::Latch;
 use std::time::Duration;
@@ -71,7 +71,10 @@ impl Link {
 }
 
 /// Spawns a link on its own node, and returns `from`'s reference to it.
-async fn link(from: &crate::Node, latch: &Latch) -> Result<LinkRef, Box<dyn std::error::Error>> {
+async fn link(
+    from: &crate::remote::Node,
+    latch: &Latch,
+) -> Result<LinkRef, Box<dyn std::error::Error>> {
     let node = node().await?;
     node.system
         .spawn(Link {

@@ -348,7 +348,7 @@ async fn broken_link_is_detected_and_reused_after_recovery() -> TestResult {
         )
     };
     let silent = std::net::UdpSocket::bind("127.0.0.1:0")?;
-    let listen = crate::nobody()?;
+    let listen = crate::remote::nobody()?;
     let here = start(quick()?).await?;
     let there = start(quick()?.bind(listen).advertise(silent.local_addr()?)).await?;
     there.account().await?;

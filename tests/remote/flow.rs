@@ -6,7 +6,7 @@ use akt::remote::Compression;
 use akt_tests::support::Latch;
 use futures_util::FutureExt;
 
-use crate::{Account, AccountRef, TestResult, builder, node, soon, start};
+use crate::remote::{Account, AccountRef, TestResult, builder, node, soon, start};
 
 #[grain(key = u64, name = "flow.Slow", mailbox = bounded(4), factory)]
 struct Slow {
@@ -153,14 +153,14 @@ async fn backlog_limit_applies_to_all_peers_together() -> TestResult {
 async fn full_grain_mailbox_pauses_remote_senders() -> TestResult {
     let latch = Latch::default();
     let shared = latch.clone();
-    let host = crate::client::member(None)
+    let host = crate::remote::client::member(None)
         .grain_with(move |_| Slow {
             latch: shared.clone(),
             seen: Vec::new(),
         })
         .start()
         .await?;
-    let caller = crate::client::member(Some(&host))
+    let caller = crate::remote::client::member(Some(&host))
         .remote(|remote| remote.lanes(1))
         .start()
         .await?;
@@ -274,11 +274,11 @@ impl Named {
 /// The client picks a member by the hash of the name, so some of these calls are forwarded.
 #[tokio::test]
 async fn full_mailbox_pauses_a_client_through_any_member() -> TestResult {
-    let host = crate::client::member(None)
+    let host = crate::remote::client::member(None)
         .actor(akt::remote::ActorKind::new(|()| Named(0)))
         .start()
         .await?;
-    let other = crate::client::member(Some(&host)).start().await?;
+    let other = crate::remote::client::member(Some(&host)).start().await?;
     let client = akt::Client::builder("shop")
         .contacts([other.cluster().local_node().addr])
         .identity(Identity::development("p")?)

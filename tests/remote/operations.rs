@@ -8,8 +8,8 @@ use akt::prelude::*;
 use akt::remote::{ActorKind, OperationError, Spawnable};
 use akt_tests::support::until;
 
-use crate::processes::Sink;
-use crate::{Account, TestResult, builder, node, soon, start};
+use crate::remote::processes::Sink;
+use crate::remote::{Account, TestResult, builder, node, soon, start};
 
 impl Spawnable for Account {
     type Args = u64;

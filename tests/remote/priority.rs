@@ -2,7 +2,7 @@
 
 use akt::prelude::*;
 
-use crate::{TestResult, node, soon};
+use crate::remote::{TestResult, node, soon};
 
 #[protocol(remote, name = "priority.Alarm")]
 pub trait Alarm {

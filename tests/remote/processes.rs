@@ -1,6 +1,6 @@
 //! Delivery guarantees between processes under packet loss, a one-way partition, a pause and a kill.
 
-use crate::{builder, spawn, start};
+use crate::remote::{builder, spawn, start};
 use akt::prelude::*;
 use std::time::Duration;
 

@@ -1,10 +1,10 @@
 //! Authorization by certificate, and limits on connections.
 
-use crate::{Account, TestResult, builder, soon, start};
+use crate::remote::{Account, TestResult, builder, soon, start};
 use akt::prelude::*;
 use std::time::Duration;
 
-use crate::operations::accounts;
+use crate::remote::operations::accounts;
 use akt::cluster::JoinError;
 use akt::remote::{LookupError, OperationError, Permissions, RefusalReason, RemoteBuilder};
 
@@ -23,7 +23,7 @@ async fn client_certificate_can_only_call() -> TestResult {
     there.account().await?;
     there
         .system
-        .spawn(crate::Teller)
+        .spawn(crate::remote::Teller)
         .name("akt-internal")
         .await?;
     let account = here
@@ -43,7 +43,7 @@ async fn client_certificate_can_only_call() -> TestResult {
     );
     assert!(matches!(
         here.remote
-            .lookup::<crate::Teller>(there.addr(), "akt-internal")
+            .lookup::<crate::remote::Teller>(there.addr(), "akt-internal")
             .await,
         Err(LookupError::NoSuchActor { .. })
     ));

@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
 
-use crate::{Account, TestResult, builder, soon, spawn, start};
+use crate::remote::{Account, TestResult, builder, soon, spawn, start};
 
 fn over(transport: Transport) -> RemoteBuilder {
     builder("a phrase for tests").unwrap().transport(transport)

@@ -15,7 +15,7 @@ use akt_tests::nodes::{Node, PATIENCE, three};
 use futures_util::FutureExt;
 use tokio::sync::mpsc;
 
-use crate::pubsub::{Order, OrderV2};
+use crate::replication::pubsub::{Order, OrderV2};
 
 fn builder(node: &Node) -> ReplicatorBuilder {
     Replicator::builder(&node.cluster).timeout(PATIENCE)

@@ -15,7 +15,7 @@ use akt::crdt::{
 use akt::prelude::*;
 use akt_tests::nodes::{PATIENCE, until};
 
-use crate::pubsub::{Order, OrderV2};
+use crate::replication::pubsub::{Order, OrderV2};
 
 const GOLDEN: &[u8] = include_bytes!("snapshot-v1.bin");
 

@@ -3,7 +3,7 @@
 use akt::base::backoff::Backoff;
 use akt::saga::{FinalError, StepError};
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 /// The saga `a` starts `b` and `c`, and `c` starts `d`. Each child waits for an approval.
 const FAMILY: Code = |ctx| {

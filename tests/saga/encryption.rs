@@ -9,7 +9,7 @@ use akt::persistence::{SqliteStore, StoreErrorKind::*};
 use akt::projection::{Feed, OnError, Projection};
 use rusqlite::Connection;
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 #[derive(Default)]
 struct Vault {

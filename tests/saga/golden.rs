@@ -5,7 +5,7 @@
 
 use akt::persistence::encryption::{PostgresKeyStore, SqliteKeyStore};
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 /// Each saga gets as far as its ID says.
 const CODE: Code = |ctx| {

@@ -4,7 +4,7 @@ use akt::persistence::StoreSource;
 use akt::persistence::encryption::{PostgresKeyStore, SqliteKeyStore, StoredKey};
 use akt::persistence::store::{EntityId, conformance};
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 async fn check<K: KeyStore + Clone>(source: StoreSource, keys: &[K]) {
     let wrap = async |keys: &K| {

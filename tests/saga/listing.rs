@@ -4,7 +4,7 @@ use akt::persistence::data::DataError;
 use akt::saga::{SagaFilter, SagaSummary};
 use futures_util::TryStreamExt;
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 async fn list(node: &Node, filter: SagaFilter) -> Vec<SagaSummary> {
     let sagas = node.sagas::<Script>().list(filter);

@@ -1,6 +1,6 @@
 //! Sagas whose steps are stored as records of their own.
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 const STEPS: u64 = 300;
 

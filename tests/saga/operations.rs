@@ -2,7 +2,7 @@
 
 use akt::telemetry::Metrics;
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 /// Fails after freezing the account, so that its compensation fails too.
 const STUCK: Code = |ctx| {

@@ -14,7 +14,7 @@ use akt_tests::harness::Harness;
 use futures_util::StreamExt;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 const ACCOUNTS: u64 = 50;
 const OPENING: u64 = 1_000_000;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use akt::persistence::encryption::StoredKey;
 use akt::persistence::store::{EntityId, StoreFuture};
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 const WAITS: Code = |ctx| {
     Box::pin(async move {

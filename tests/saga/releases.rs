@@ -8,7 +8,7 @@ use akt_tests::harness::Harness;
 use futures_util::StreamExt;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 /// The release that each restart deploys, on the nodes in turn.
 const ROUNDS: [&str; 10] = ["1", "2", "2", "2", "1", "1", "1", "2", "2", "2"];

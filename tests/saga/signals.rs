@@ -3,7 +3,7 @@
 use akt::base::limits::{SAGA_EARLY_SIGNAL_TTL, SAGA_SIGNALS, SAGA_STEPS};
 use akt::saga::SignalError;
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 /// Returns the first approval if it comes within an hour, and otherwise 100 more than a later one.
 const APPROVED: Code = |ctx| {

@@ -2,7 +2,7 @@
 
 use akt::actor::MessageContext;
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 const NOTHING: Code = |_| Box::pin(async { Ok(0) });
 

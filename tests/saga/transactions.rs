@@ -2,7 +2,7 @@
 
 use akt::grain::CallError;
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 async fn pay(ctx: &mut SagaCtx, amount: u64) -> Result<u64, String> {
     let [from, to] = [1, 2].map(|key| ctx.grain::<Account>(key));

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use akt::saga::SagaHistory;
 
-use crate::fixtures::*;
+use crate::saga::fixtures::*;
 
 /// Withdraws each amount, and then waits for an approval.
 async fn charge(ctx: &mut SagaCtx, amounts: &[u64]) -> Result<u64, String> {

@@ -10,7 +10,7 @@ use akt::node::NodeError;
 use akt::testkit::sim::Simulation;
 use futures_core::future::BoxFuture;
 
-use crate::{SECOND, seed};
+use crate::simulation::{SECOND, seed};
 
 fn sees(sim: &mut Simulation, nodes: &[usize], count: usize) {
     sim.run_until("the views agree", |sim| {
@@ -217,12 +217,15 @@ fn too_many_discovered_addresses_are_an_error() {
 fn large_cluster_converges() {
     let nodes = std::env::var("AKT_NODES").map_or(10, |nodes| nodes.parse().unwrap());
     let mut sim = Simulation::new(seed(), nodes, |_, node| {
-        node.grain::<crate::control::Counter>()
+        node.grain::<crate::simulation::control::Counter>()
     });
     sim.start_all();
     println!("converged after {:?}", sim.elapsed());
-    assert_eq!(crate::control::add(&mut sim, nodes - 1, 0), Ok(1));
-    crate::voters(&mut sim, 0, 5);
+    assert_eq!(
+        crate::simulation::control::add(&mut sim, nodes - 1, 0),
+        Ok(1)
+    );
+    crate::simulation::voters(&mut sim, 0, 5);
     sim.run_for(SECOND);
     let before = sim.bytes_sent();
     sim.run_for(2 * SECOND);

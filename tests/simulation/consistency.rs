@@ -10,8 +10,8 @@ use futures_core::future::BoxFuture;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 
-use crate::register::{Database, Record, all_written, is_linearizable};
-use crate::{SECOND, register, seed};
+use crate::simulation::register::{Database, Record, all_written, is_linearizable};
+use crate::simulation::{SECOND, register, seed};
 
 const NODES: usize = 5;
 
@@ -209,7 +209,7 @@ fn checker_rejects_available_grains() {
 fn checker_rejects_a_lease_that_does_not_expire() {
     for (rate, passes) in [(1.0, true), (0.2, false)] {
         let mut run = Run::new(seed(), true, false);
-        crate::voters(&mut run.sim, 0, NODES);
+        crate::simulation::voters(&mut run.sim, 0, NODES);
         run.isolate_singleton(rate);
         assert_eq!(run.is_linearizable(), passes);
     }

@@ -6,7 +6,7 @@ use akt::persistence::{Fault, MemoryStore};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 
-use crate::{SECOND, seed, voters};
+use crate::simulation::{SECOND, seed, voters};
 
 #[grain(key = u64, name = "test.Counter", consistency = strict, durable)]
 #[derive(Default)]

@@ -6,8 +6,8 @@ use std::time::Duration;
 use akt::cluster::{JoinError, Quorum};
 use akt::testkit::sim::Simulation;
 
-use crate::control::{Counter, add, key_on, read};
-use crate::{SECOND, seed, voters};
+use crate::simulation::control::{Counter, add, key_on, read};
+use crate::simulation::{SECOND, seed, voters};
 
 const SMALL_DISK: &str = "AKT_TEST_SMALL_DISK";
 
@@ -203,14 +203,18 @@ impl Drop for Filler {
 }
 
 /// Runs the test again in a mount namespace, where `SMALL_DISK` names an 8 MiB file system.
-fn rerun_on_a_small_disk(test: &str) {
+fn rerun_on_a_small_disk() {
     let folder = tempfile::tempdir().unwrap();
     let script = r#"mount -t tmpfs -o size=8m none "$0" && exec "$@""#;
     let status = std::process::Command::new("unshare")
         .args(["--map-root-user", "--mount", "sh", "-c", script])
         .arg(folder.path())
         .arg(std::env::current_exe().unwrap())
-        .args(["--ignored", "--exact", test])
+        .args([
+            "--ignored",
+            "--exact",
+            std::thread::current().name().unwrap(),
+        ])
         .env(SMALL_DISK, folder.path())
         .status();
     assert!(status.unwrap().success());
@@ -220,7 +224,7 @@ fn rerun_on_a_small_disk(test: &str) {
 #[ignore = "needs .ci/services"]
 async fn node_recovers_on_a_real_file_system() {
     let Some(folder) = std::env::var_os(SMALL_DISK).map(PathBuf::from) else {
-        return rerun_on_a_small_disk("disk::node_recovers_on_a_real_file_system");
+        return rerun_on_a_small_disk();
     };
     let start = || {
         let node = akt::Node::builder("alone").handle_signals(false);

@@ -3,7 +3,7 @@
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 
-use crate::{SECOND, seed};
+use crate::simulation::{SECOND, seed};
 
 #[grain(key = u64, name = "Meter", durable, consistency = strict)]
 #[derive(Default)]

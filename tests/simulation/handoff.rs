@@ -6,7 +6,7 @@ use std::time::Duration;
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 
-use crate::{SECOND, seed, voters};
+use crate::simulation::{SECOND, seed, voters};
 
 #[grain(key = u64, name = "test.Relay", consistency = strict)]
 #[derive(Default)]

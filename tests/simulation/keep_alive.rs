@@ -4,7 +4,7 @@ use akt::grain::GrainKind;
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 
-use crate::{SECOND, seed, voters};
+use crate::simulation::{SECOND, seed, voters};
 
 const RATE: usize = 5;
 

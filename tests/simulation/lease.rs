@@ -6,8 +6,8 @@ use std::time::Duration;
 use akt::node::NodeBuilder;
 use akt::testkit::sim::Simulation;
 
-use crate::control::{Counter, add, key_on, read};
-use crate::{SECOND, seed, voters};
+use crate::simulation::control::{Counter, add, key_on, read};
+use crate::simulation::{SECOND, seed, voters};
 
 /// The failure detection that the manual gives for a lease of one second.
 fn detect_quickly(node: NodeBuilder) -> NodeBuilder {

@@ -14,9 +14,9 @@ use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 use futures_util::future::join_all;
 
-use crate::consistency::FakeDatabase;
-use crate::register::{Record, all_written, is_linearizable};
-use crate::{SECOND, init_log, register, seed};
+use crate::simulation::consistency::FakeDatabase;
+use crate::simulation::register::{Record, all_written, is_linearizable};
+use crate::simulation::{SECOND, init_log, register, seed};
 
 const LIMIT: Duration = Duration::from_secs(20);
 const KEYS: u64 = 12;
@@ -98,7 +98,7 @@ impl Run {
             (0..size).all(|node| sim.node(node).is_some())
                 && all_written(&run.history.lock().unwrap())
         });
-        crate::voters(&mut run.sim, 0, if size < 5 { 3 } else { 5 });
+        crate::simulation::voters(&mut run.sim, 0, if size < 5 { 3 } else { 5 });
         run.check(size);
         run
     }

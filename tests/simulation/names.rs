@@ -4,7 +4,7 @@ use akt::pattern::delivery::{Delivery, WorkPool};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 
-use crate::{SECOND, seed};
+use crate::simulation::{SECOND, seed};
 
 use akt::grain::Placement;
 use akt::node::NodeBuilder;
@@ -120,7 +120,7 @@ fn concurrent_spawns_have_one_winner_until_it_stops() {
     }
     sim.run_on((winner + 1) % 3, |node| async move {
         assert_eq!(
-            node.lookup::<crate::register::Named>("a").await,
+            node.lookup::<crate::simulation::register::Named>("a").await,
             Err(OperationError::NoSuchActor)
         );
         let actor = node.lookup::<Worker>("a").await.unwrap();
@@ -192,7 +192,7 @@ fn crash_relocates_actors_with_their_options_despite_a_bad_one() {
             spawn(name).relocatable().await.unwrap();
         }
     });
-    crate::voters(&mut sim, 0, 3);
+    crate::simulation::voters(&mut sim, 0, 3);
     sim.crash(0);
     sim.run_for(10 * SECOND);
     assert_eq!(
@@ -229,7 +229,7 @@ async fn data_directory_of_format_1_opens() {
             .handle_signals(false)
             .data_dir(folder.path())
             .store("memory:")
-            .grain::<crate::control::Counter>()
+            .grain::<crate::simulation::control::Counter>()
             .start()
     };
     if std::env::var_os("BLESS").is_some() && !std::fs::exists(golden).unwrap() {
@@ -246,7 +246,7 @@ async fn data_directory_of_format_1_opens() {
                 .await
                 .unwrap();
             for key in 0..550 + round {
-                node.grain::<crate::control::Counter>(key)
+                node.grain::<crate::simulation::control::Counter>(key)
                     .add()
                     .await
                     .unwrap();
@@ -311,27 +311,27 @@ fn use_log(sim: &mut Simulation, node: usize, name: &'static str) -> u64 {
             .into_future()
     })
     .unwrap();
-    crate::control::read(sim, node, 0).1
+    crate::simulation::control::read(sim, node, 0).1
 }
 
 #[test]
 fn second_log_merges_with_or_without_first_leader() {
     for nodes in [3, 5] {
         let mut sim = Simulation::new(seed(), nodes, |node, builder| {
-            workers(Log::default())(node, builder).grain::<crate::control::Counter>()
+            workers(Log::default())(node, builder).grain::<crate::simulation::control::Counter>()
         });
         sim.set_step(SECOND / 50);
         sim.start_all();
         use_log(&mut sim, 0, "old");
-        crate::voters(&mut sim, 0, nodes);
+        crate::simulation::voters(&mut sim, 0, nodes);
         sim.partition(&[0, 1]);
         sim.start(0);
         sim.start(1);
         let token = use_log(&mut sim, 0, "new");
         sim.heal();
-        crate::voters(&mut sim, 0, nodes);
+        crate::simulation::voters(&mut sim, 0, nodes);
         sim.run_for(2 * SECOND);
-        assert!(crate::control::read(&mut sim, 2, 0).1 > token);
+        assert!(crate::simulation::control::read(&mut sim, 2, 0).1 > token);
         for name in ["old", "new"] {
             assert_eq!(describe(&mut sim, 2, name).unwrap().1, name);
         }
@@ -383,7 +383,7 @@ fn forced_shutdown_keeps_relocatable_actors() {
             .into_future()
     })
     .unwrap();
-    crate::voters(&mut sim, 0, 3);
+    crate::simulation::voters(&mut sim, 0, 3);
     sim.run_on(0, |node| async move { node.system().shutdown_now().await });
     sim.run_for(10 * SECOND);
     assert_eq!(describe(&mut sim, 1, "a").unwrap().1, "a");

@@ -12,7 +12,7 @@ use akt::testkit::sim::Simulation;
 use akt_tests::support::Log;
 use futures_util::future::join_all;
 
-use crate::SECOND;
+use crate::simulation::SECOND;
 
 const SEED: u64 = 1;
 const KEYS: Range<u64> = 0..12;

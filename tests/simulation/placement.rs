@@ -8,8 +8,8 @@ use akt::remote::OperationError;
 use akt::testkit::sim::Simulation;
 use akt_tests::support::Log;
 
-use crate::names::{Worker, workers};
-use crate::{SECOND, seed};
+use crate::simulation::names::{Worker, workers};
+use crate::simulation::{SECOND, seed};
 
 #[grain(key = u64, factory, idle = "60s")]
 struct Place(u64);

@@ -9,9 +9,9 @@ use akt::pubsub::PubSub;
 use akt_tests::harness::{Harness, History};
 use futures_core::future::BoxFuture;
 
-use crate::control::Counter;
-use crate::register::{Database, Record, all_written, is_linearizable};
-use crate::{SECOND, register};
+use crate::simulation::control::Counter;
+use crate::simulation::register::{Database, Record, all_written, is_linearizable};
+use crate::simulation::{SECOND, register};
 
 /// An append-only file of tokens and values per key. An entry counts unless a higher token
 /// precedes it. This needs no lock that a paused process could hold.

@@ -11,7 +11,7 @@ use akt::remote::{ActorKind, Spawnable};
 use futures_core::future::BoxFuture;
 use porcupine_rs::{Model, Operation};
 
-use crate::SECOND;
+use crate::simulation::SECOND;
 
 /// Keys below this one are strict grains.
 pub const SINGLETON: u64 = 5;

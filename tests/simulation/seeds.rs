@@ -11,7 +11,7 @@ use akt::cluster::discovery::Static;
 use akt::node::{NodeBuilder, NodeError};
 use akt::testkit::sim::Simulation;
 
-use crate::{SECOND, seed};
+use crate::simulation::{SECOND, seed};
 
 const ORDERS: [[usize; 3]; 6] = [
     [0, 1, 2],

@@ -6,7 +6,7 @@ use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 use akt_tests::support::Log;
 
-use crate::{SECOND, seed};
+use crate::simulation::{SECOND, seed};
 
 const KEYS: u64 = 40;
 

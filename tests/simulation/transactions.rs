@@ -18,7 +18,7 @@ use akt_tests::harness::{Harness, History};
 use porcupine_rs::{Model, Operation};
 use serde::{Deserialize, Serialize};
 
-use crate::{SECOND, init_log, seed};
+use crate::simulation::{SECOND, init_log, seed};
 
 /// Accounts 0 to 2 store their state, and the others their events.
 const ACCOUNTS: usize = 6;

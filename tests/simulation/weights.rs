@@ -10,8 +10,8 @@ use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 use futures_util::future::join_all;
 
-use crate::control::Counter;
-use crate::{SECOND, seed};
+use crate::simulation::control::Counter;
+use crate::simulation::{SECOND, seed};
 
 #[grain(key = (String, u64), factory)]
 struct Invoice {
@@ -79,7 +79,7 @@ fn weights_divide_available_and_strict_grains() {
     );
     visit(&mut sim, 0, "a", 1);
     for key in 0..10 {
-        assert_eq!(crate::control::read(&mut sim, 0, key).0, 0);
+        assert_eq!(crate::simulation::control::read(&mut sim, 0, key).0, 0);
     }
     sim.shutdown(2);
     sim.run_for(10 * SECOND);

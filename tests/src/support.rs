@@ -1,11 +1,12 @@
 //! Utilities for local tests: timeouts, runtimes, latches, gates, logs and intentional panics.
 
 use std::future::{Future, IntoFuture};
+use std::process::Command;
 use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 use akt::prelude::*;
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 use tokio::sync::Semaphore;
 
 /// The timeout that detects hangs. Much longer than any test, even on a loaded machine.
@@ -20,6 +21,15 @@ pub fn soon<F: IntoFuture>(future: F) -> impl Future<Output = F::Output> {
             Err(_) => panic!("nothing happened for {DEADLINE:?}: a wake-up was lost"),
         }
     }
+}
+
+/// Returns a command that runs the current test again, alone in a new process.
+pub fn rerun_test() -> Command {
+    let mut command = Command::new(std::env::current_exe().expect("the test binary"));
+    // The test harness names each thread after its test.
+    let thread = std::thread::current();
+    command.args(["--exact", thread.name().expect("a test's thread")]);
+    command
 }
 
 /// A runtime with one thread.
@@ -98,9 +108,17 @@ pub fn thread<T: Send + 'static>(
 /// Waits until `condition` holds, without advancing virtual time.
 #[allow(clippy::disallowed_methods, reason = "a deadline in real time")]
 pub async fn until(what: &str, condition: impl Fn() -> bool) {
+    const PAUSE: Duration = Duration::from_millis(5);
+    // Outside its tasks, a multi-threaded runtime does not need this thread, so a long wait need not spin.
+    let can_block = tokio::task::try_id().is_none()
+        && Handle::try_current()
+            .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
     let start = std::time::Instant::now();
     while !condition() {
         assert!(start.elapsed() < DEADLINE, "still not so: {what}");
+        if can_block && start.elapsed() > PAUSE {
+            std::thread::park_timeout(PAUSE);
+        }
         tokio::task::yield_now().await;
     }
 }

@@ -3,8 +3,8 @@
 use akt::base::limits::STREAM_BUFFER;
 use akt::stream::{ErrorKind, Overflow};
 
-use crate::model::CASES;
-use crate::support::*;
+use crate::stream::model::CASES;
+use crate::stream::support::*;
 
 #[test]
 fn a_stalled_sink_stops_an_endless_source_behind_every_operator() {

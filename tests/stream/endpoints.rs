@@ -9,7 +9,7 @@ use akt::stream::{ErrorKind, Source, sink};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::support::*;
+use crate::stream::support::*;
 
 #[actor(mailbox = bounded(2))]
 #[derive(Default)]

@@ -9,8 +9,8 @@ use akt::pattern::retry::RetryPolicy;
 use akt::stream::{ErrorKind, Flow, Overflow, Source};
 use akt_tests::support::{Bomb, Log};
 
-use crate::model::CASES;
-use crate::support::*;
+use crate::stream::model::CASES;
+use crate::stream::support::*;
 
 const BACKOFF: Backoff = Backoff::exponential(SECOND, Duration::from_secs(8));
 

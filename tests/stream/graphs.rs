@@ -3,7 +3,7 @@
 use akt::stream::{ErrorKind, Source};
 use futures_util::{FutureExt, StreamExt};
 
-use crate::support::*;
+use crate::stream::support::*;
 
 #[test]
 fn merges_follow_their_priorities() {

@@ -3,7 +3,7 @@
 use akt::stream::{Flow, Source};
 use tracing::Span;
 
-use crate::support::*;
+use crate::stream::support::*;
 
 #[test]
 fn fused_stages_are_counted_separately() {

@@ -14,7 +14,7 @@ use proptest::test_runner::{Config, TestRunner};
 use tokio::runtime::Runtime;
 use tokio::task::yield_now;
 
-use crate::support::{Tracker, of};
+use crate::stream::support::{Tracker, of};
 
 /// An operator with a size parameter, and its model.
 #[derive(Clone, Copy)]

@@ -13,7 +13,7 @@ use akt_tests::support::{outside, soon, threads};
 use futures_util::TryStreamExt;
 use tokio::runtime::Runtime;
 
-use crate::support::*;
+use crate::stream::support::*;
 
 /// Hands out references.
 #[actor(remote)]
@@ -174,12 +174,8 @@ impl Server {
     const BIND: &str = "AKT_TEST_STREAM_BIND";
 
     fn spawn(addr: &str) -> Self {
-        let mut process = Command::new(std::env::current_exe().unwrap())
-            .args([
-                "--exact",
-                "remote::references_fail_when_a_process_ends_under_load",
-                "--nocapture",
-            ])
+        let mut process = akt_tests::support::rerun_test()
+            .arg("--nocapture")
             .env(Self::BIND, addr)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

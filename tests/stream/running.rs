@@ -9,8 +9,8 @@ use akt_tests::support::until;
 use futures_util::{StreamExt, TryStreamExt};
 use tracing::Level;
 
-use crate::model::CASES;
-use crate::support::*;
+use crate::stream::model::CASES;
+use crate::stream::support::*;
 
 #[test]
 fn stop_reaches_the_source_through_every_operator() {

@@ -7,7 +7,7 @@ use akt::stream::Source;
 use futures_util::FutureExt;
 use tokio::time::{advance, timeout};
 
-use crate::support::*;
+use crate::stream::support::*;
 
 #[test]
 fn ticks_without_demand_are_skipped() {

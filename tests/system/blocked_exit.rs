@@ -109,12 +109,8 @@ struct Process {
 impl Process {
     fn start(case: &str) -> Self {
         let (reader, writer) = std::io::pipe().unwrap();
-        let child = Command::new(std::env::current_exe().unwrap())
-            .args([
-                "--exact",
-                "blocked_exit::sigterm_ends_a_process_with_a_blocked_actor",
-                "--nocapture",
-            ])
+        let child = akt_tests::support::rerun_test()
+            .arg("--nocapture")
             .env(CASE, case)
             .env("TOKIO_WORKER_THREADS", WORKERS.to_string())
             .stdin(Stdio::piped())

@@ -150,7 +150,7 @@ fn actor_exceeding_shutdown_timeout_is_killed() {
         let guest = system.spawn(actor).await.unwrap();
         let wait = task(guest.wait().into_future());
         latch.reached().await;
-        let (quick, quick_log, _) = crate::shutdown::guest();
+        let (quick, quick_log, _) = crate::system::shutdown::guest();
         system.spawn(quick).await.unwrap();
         let report = soon(system.shutdown()).await;
         assert_eq!((report.killed, report.stuck), (1, 0));
@@ -205,7 +205,10 @@ fn nothing_is_spawned_after_a_shutdown_and_names_are_free() {
         soon(system.shutdown()).await;
         let refused = system.spawn(guest().0).name("it").await;
         assert!(matches!(refused, Err(SpawnError::Stopping)), "{refused:?}");
-        let refused = system.spawn(crate::shutdown::guest().0).name("it").await;
+        let refused = system
+            .spawn(crate::system::shutdown::guest().0)
+            .name("it")
+            .await;
         assert!(matches!(refused, Err(SpawnError::Stopping)), "{refused:?}");
         assert!(system.spawn(guest().0).start().is_err());
         assert!(system.find_any("it").is_none());
@@ -226,7 +229,11 @@ fn spawns_race_a_shutdown_and_none_is_left_behind() {
                         let mut spawned = Vec::new();
                         for number in 0..2000 {
                             let name = format!("{spawner}-{number}");
-                            match system.spawn(crate::shutdown::guest().0).name(name).start() {
+                            match system
+                                .spawn(crate::system::shutdown::guest().0)
+                                .name(name)
+                                .start()
+                            {
                                 Ok(actor) => spawned.push(actor),
                                 Err(SpawnError::Stopping) => break,
                                 Err(other) => panic!("{other}"),

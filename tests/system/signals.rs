@@ -29,9 +29,9 @@ struct Process {
 }
 
 impl Process {
-    fn start(name: &str) -> Self {
-        let mut child = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", name, "--nocapture", "--test-threads=1"])
+    fn start() -> Self {
+        let mut child = akt_tests::support::rerun_test()
+            .args(["--nocapture", "--test-threads=1"])
             .env(ROLE, "child")
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
@@ -104,7 +104,7 @@ fn sigterm_and_ctrl_c_shut_a_process_down() {
         return child(false);
     }
     for signal in ["TERM", "INT"] {
-        let mut process = Process::start("signals::sigterm_and_ctrl_c_shut_a_process_down");
+        let mut process = Process::start();
         process.says("ready");
         process.send(signal);
         process.says("the hook ran");
@@ -117,7 +117,7 @@ fn a_second_signal_kills_at_once() {
     if is_child() {
         return child(true);
     }
-    let mut process = Process::start("signals::a_second_signal_kills_at_once");
+    let mut process = Process::start();
     process.says("ready");
     process.send("TERM");
     process.says("the hook ran");

@@ -12,7 +12,7 @@ use akt::system::ActorSystem;
 use akt::telemetry::Metrics;
 use akt_tests::support::until;
 
-use crate::fixtures::number;
+use crate::telemetry::fixtures::number;
 
 struct Named(&'static str);
 

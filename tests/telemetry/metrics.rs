@@ -7,7 +7,7 @@ use akt::telemetry::{Metrics, Value};
 use akt_tests::support::*;
 
 use crate::ALLOCATOR;
-use crate::fixtures::*;
+use crate::telemetry::fixtures::*;
 
 #[test]
 fn every_message_is_counted_once() {

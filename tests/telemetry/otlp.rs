@@ -17,9 +17,9 @@ use tracing::{Instrument, info_span};
 use tracing_subscriber::prelude::*;
 
 use crate::ALLOCATOR;
-use crate::fixtures::*;
-use crate::receiver::{self, Received, text};
-use crate::subsystems::listening;
+use crate::telemetry::fixtures::*;
+use crate::telemetry::receiver::{self, Received, text};
+use crate::telemetry::subsystems::listening;
 
 const CARD: &str = "4111-1111";
 

@@ -9,9 +9,9 @@ use std::time::Duration;
 use akt::telemetry::Metrics;
 use serde_json::{Value, json};
 
-use crate::fixtures::*;
-use crate::manual::RULES;
-use crate::subsystems::exercised_node;
+use crate::telemetry::fixtures::*;
+use crate::telemetry::manual::RULES;
+use crate::telemetry::subsystems::exercised_node;
 
 fn succeeds(command: &mut Command) {
     let output = command.output().unwrap();

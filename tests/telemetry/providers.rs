@@ -20,7 +20,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::{Instrument, info_span};
 use tracing_subscriber::prelude::*;
 
-use crate::fixtures::*;
+use crate::telemetry::fixtures::*;
 
 /// Keeps the spans, and the exported values of `akt_messages_total`.
 #[derive(Debug, Clone, Default)]

@@ -13,7 +13,7 @@ use opentelemetry_proto::tonic::metrics::v1::Metric;
 use opentelemetry_proto::tonic::trace::v1::Span;
 use prost::Message;
 
-use crate::fixtures::serve;
+use crate::telemetry::fixtures::serve;
 
 /// What has arrived, each item with the attributes of its resource.
 #[derive(Default, Debug)]

@@ -14,7 +14,7 @@ use akt::stream::{Source, sink};
 use akt::telemetry::Metrics;
 use akt_tests::support::until;
 
-use crate::fixtures::*;
+use crate::telemetry::fixtures::*;
 
 pub fn listening(seed: Option<String>) -> NodeBuilder {
     Node::builder("shop")

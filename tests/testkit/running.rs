@@ -264,8 +264,7 @@ fn a_seed_comes_from_the_environment() {
         assert_eq!(seeds(), [12345, 3, 12345], "what the code says comes first");
         return;
     }
-    let output = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "running::a_seed_comes_from_the_environment"])
+    let output = akt_tests::support::rerun_test()
         .env("AKT_SEED", "12345")
         .env(CHILD, "1")
         .output()

@@ -72,7 +72,11 @@ fn tests_do_not_sleep(workspace: &Workspace) -> Vec<Violation> {
         .filter(|file| file.path != "tests/simulation/consistency.rs")
     {
         let code = file.code();
-        for (at, word) in words(code).filter(|(at, _)| *at >= file.tests_from()) {
+        if !code.contains("sleep") {
+            continue;
+        }
+        let tests_from = file.tests_from();
+        for (at, word) in words(code).filter(|(at, _)| *at >= tests_from) {
             let call = after(code, at, word).starts_with('(') && !before(code, at).ends_with("fn");
             if matches!(word, "sleep" | "sleep_until") && call && !may_sleep(code, at) {
                 let text = "a test sleeps: wait for a condition with a deadline, or use `start_paused = true`";

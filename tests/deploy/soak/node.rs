@@ -1,6 +1,5 @@
 //! The program of the soak test: a fixed rate of work, most of it under names that never repeat.
 
-use std::alloc::System;
 use std::error::Error;
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
@@ -12,11 +11,9 @@ use akt::crdt::{Consistency, Key, ORSet, Replicator};
 use akt::prelude::*;
 use akt::pubsub::PubSub;
 use akt::saga::{Saga, SagaCtx};
-use cap::Cap;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-#[global_allocator]
-static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
+use crate::ALLOCATOR;
 
 const ROUND_INTERVAL: Duration = Duration::from_millis(250);
 const ROUND_TIMEOUT: Duration = Duration::from_secs(20);

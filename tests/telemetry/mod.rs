@@ -11,10 +11,3 @@ mod prometheus;
 mod providers;
 mod receiver;
 mod subsystems;
-
-use std::alloc::System;
-
-use cap::Cap;
-
-#[global_allocator]
-static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);

@@ -7,5 +7,5 @@ mod cluster;
 mod data;
 mod fixtures;
 mod health;
-mod http;
-mod webdriver;
+pub mod http;
+pub mod webdriver;

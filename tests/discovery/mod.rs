@@ -13,5 +13,5 @@ mod kubernetes;
 mod manifests;
 mod mdns;
 mod nats;
-mod server;
+pub mod server;
 mod watch;

@@ -1,0 +1,15 @@
+//! Deployment, discovery, telemetry and the HTTP servers.
+
+mod admin;
+mod datacenter;
+mod deploy;
+mod discovery;
+mod http;
+mod telemetry;
+
+use std::alloc::System;
+
+use cap::Cap;
+
+#[global_allocator]
+static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
