@@ -5,5 +5,6 @@
 
 mod delivery_queue;
 mod in_flight;
+mod orders;
 mod queue_contents;
 mod workload;

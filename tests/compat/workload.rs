@@ -1,17 +1,17 @@
 //! A durable application whose exact state follows from the number of rounds that it has run.
 //!
 //! Shared with `.ci/fixtures/1c411a0f/node.rs`, which runs it in a rolling upgrade and writes the
-//! `in-flight-1c411a0f` stores. It may only use the API of 1c411a0f. Do not change the types or
+//! `in-flight-*` stores. It may only use the API of 1c411a0f. Do not change the types or
 //! what a round does: they describe data that is already on disk.
 
 use std::collections::BTreeSet;
 use std::env;
 use std::error::Error;
-use std::fmt::Debug;
+use std::fmt::{Debug, Display};
 use std::time::Duration;
 
 use akt::Node;
-use akt::actor::AskFault;
+use akt::actor::{AskError, AskFault};
 use akt::node::NodeBuilder;
 use akt::persistence::StoreError;
 use akt::persistence::encryption::{Encryption, MasterKey, PostgresKeyStore, SqliteKeyStore};
@@ -22,7 +22,7 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, timeout};
 
 /// How long to retry a call, and to wait for background work.
-const DEADLINE: Duration = Duration::from_secs(90);
+pub const DEADLINE: Duration = Duration::from_secs(90);
 
 const SENDS_PER_ROUND: u64 = 2;
 
@@ -35,12 +35,12 @@ pub fn host() -> String {
 }
 
 #[message(name = "compat.Deposited")]
-struct Deposited(i64);
+pub(super) struct Deposited(i64);
 
 /// Event sourced, with a snapshot after every fourth event.
 #[grain(key = u64, name = "compat.Account", durable(events = Deposited, snapshot_every = 4))]
 #[derive(Default)]
-struct Account {
+pub(super) struct Account {
     balance: i64,
 }
 
@@ -157,7 +157,7 @@ impl Inbox {
 /// A strict counter.
 #[grain(key = u64, name = "compat.Sequence", durable, consistency = strict)]
 #[derive(Default)]
-struct Sequence {
+pub(super) struct Sequence {
     value: u64,
 }
 
@@ -382,7 +382,7 @@ impl Workload<'_> {
 }
 
 /// Each round deposits its own number.
-fn balance_after(rounds: u64) -> i64 {
+pub fn balance_after(rounds: u64) -> i64 {
     (1..=rounds.cast_signed()).sum()
 }
 
@@ -394,9 +394,9 @@ fn poll_timer() -> Interval {
 }
 
 /// Repeats a call while it fails with a transient error.
-async fn retry<T, C>(call: impl Fn() -> C) -> T
+pub async fn retry<T, E: Display, C>(call: impl Fn() -> C) -> T
 where
-    C: IntoFuture<Output = Result<T, AskFault>>,
+    C: IntoFuture<Output = Result<T, AskError<E>>>,
 {
     let deadline = Instant::now() + DEADLINE;
     let mut timer = poll_timer();
@@ -413,7 +413,7 @@ where
 }
 
 /// Repeats a call until it returns the expected value.
-async fn wait_for<T: PartialEq + Debug, C>(what: &str, expected: &T, call: impl Fn() -> C)
+pub async fn wait_for<T: PartialEq + Debug, C>(what: &str, expected: &T, call: impl Fn() -> C)
 where
     C: IntoFuture<Output = Result<T, AskFault>>,
 {
