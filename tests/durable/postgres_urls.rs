@@ -185,6 +185,52 @@ async fn variables_apply_where_the_url_is_silent() {
     assert_mentions(connect_with(&url, &[verify]).unwrap_err(), "certificate");
 }
 
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn missing_tls_files_are_skipped_as_in_psql() {
+    let url = database("missing_files").await;
+    let expected = id(&url).await;
+    let root = env::var("AKT_TEST_POSTGRES_CA").unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let missing = format!("{}/missing.pem", folder.path().display());
+    let connects = |url: &str, variables: &[(&str, &str)]| {
+        assert!(psql_connects(url, variables), "{url} {variables:?}");
+        let result = connect_with(url, variables);
+        assert_eq!(result, Ok(expected), "{url} {variables:?}");
+    };
+    let fails = |url: &str, variables: &[(&str, &str)], reason: &str| {
+        assert!(!psql_connects(url, variables), "{url} {variables:?}");
+        assert_mentions(connect_with(url, variables).unwrap_err(), reason);
+    };
+
+    let no_roots = [("PGSSLROOTCERT", &*missing)];
+    for mode in ["disable", "allow", "prefer", "require"] {
+        let url = format!("{url}?sslmode={mode}");
+        connects(&url, &no_roots);
+        connects(&url, &[("PGSSLCERT", &missing)]);
+    }
+    for mode in ["verify-ca", "verify-full"] {
+        let url = format!("{url}?sslmode={mode}");
+        fails(&url, &no_roots, &missing);
+        connects(&url, &[("PGSSLROOTCERT", &root), ("PGSSLCERT", &missing)]);
+    }
+
+    let url = format!("{url}?sslmode=require");
+    connects(&url, &[("PGSSLKEY", &missing), ("PGSSLCRL", &missing)]);
+    connects(&url, &[("PGSSLCERT", &format!("{root}/below-a-file"))]);
+    connects(&format!("{url}&sslcert={missing}&sslkey={missing}"), &[]);
+    let no_key = [("PGSSLCERT", &*root), ("PGSSLKEY", &missing)];
+    fails(&url, &no_key, &missing);
+    let empty = private_file(&folder, "empty.pem", "");
+    fails(&url, &[("PGSSLCERT", &empty)], &empty);
+    fails(&url, &[("PGSSLROOTCERT", &empty)], &empty);
+
+    // Unlike psql, akt takes a root file in the URL as a request to check the server.
+    let url = format!("{url}&sslrootcert={missing}");
+    assert!(psql_connects(&url, &[]));
+    assert_mentions(open_error(&url).await, &missing);
+}
+
 /// An earlier release ignores the variables, and may have been using other tables.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]

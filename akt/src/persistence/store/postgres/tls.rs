@@ -3,6 +3,7 @@
 //! The files are read for each connection, so that they can be renewed while a node runs.
 
 use std::fmt::Display;
+use std::io::ErrorKind::{NotADirectory, NotFound};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -47,6 +48,8 @@ enum Trust {
     Anything,
     System(Arc<Roots>),
     File(PathBuf),
+    /// A file that was missing at the start. Any certificate is accepted while it still is.
+    OptionalFile(PathBuf),
 }
 
 pub(super) struct Tls {
@@ -77,9 +80,20 @@ impl Tls {
         let roots = file("sslrootcert", "root.crt").filter(|_| !wants_system);
         let certificate = file("sslcert", "postgresql.crt");
         let key = file("sslkey", "postgresql.key");
+        if let Some(file) = &certificate
+            && mode != Mode::Disable
+            && is_missing(file)
+        {
+            tracing::warn!("sslcert {file:?} not found; connecting without a client certificate");
+        }
         // In the optional modes, libpq falls back to plain text if a check fails, and akt does not.
         // So a root file that the URL does not name, perhaps another server's, must not apply.
         let trust = match roots.filter(|_| url_has_roots || mode >= Mode::Require) {
+            // libpq also skips a file that the URL names, but a typo there must not end the checks.
+            Some(file) if mode == Mode::Require && !url_has_roots && !file.exists() => {
+                tracing::warn!("sslrootcert {file:?} not found; the server is not verified");
+                Trust::OptionalFile(file)
+            }
             Some(file) => Trust::File(file),
             None if wants_system || mode >= Mode::VerifyCa => {
                 // A public CA signs a certificate for anyone, so only the name means anything.
@@ -137,7 +151,10 @@ impl Tls {
             roots: match &self.trust {
                 Trust::Anything => None,
                 Trust::System(roots) => Some(Arc::clone(roots)),
-                Trust::File(file) => Some(Arc::new(roots_of(read("sslrootcert", file)?, true)?)),
+                Trust::OptionalFile(file) if !file.exists() => None,
+                Trust::File(file) | Trust::OptionalFile(file) => {
+                    Some(Arc::new(roots_of(read("sslrootcert", file)?, true)?))
+                }
             },
             host,
             name_check: self.name_check,
@@ -159,7 +176,7 @@ impl Tls {
     }
 
     fn identity(&self, provider: &CryptoProvider) -> Result<Option<SingleCertAndKey>, StoreError> {
-        let Some(certificate) = &self.certificate else {
+        let Some(certificate) = self.certificate.as_ref().filter(|file| !is_missing(file)) else {
             return Ok(None);
         };
         let chain = read("sslcert", certificate)?;
@@ -178,6 +195,12 @@ impl Tls {
         // `with_client_auth_cert` would parse the certificate, and refuse X.509 version 1.
         Ok(Some(CertifiedKey::new(chain, key).into()))
     }
+}
+
+/// libpq skips a client certificate that does not exist, but not one that it may not read.
+fn is_missing(file: &Path) -> bool {
+    file.metadata()
+        .is_err_and(|error| matches!(error.kind(), NotFound | NotADirectory))
 }
 
 fn read(parameter: &str, file: &Path) -> Result<Vec<CertificateDer<'static>>, StoreError> {
