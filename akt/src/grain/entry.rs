@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use once_cell::race::OnceBox;
 use parking_lot::Mutex;
 
 use crate::actor::cell::services::{AnyFactory, Handoff, Owner};
@@ -31,6 +32,13 @@ use crate::wire::{KeyBytes, KindId};
 /// shares the field so that the check before each message reads only one.
 const SUPERSEDED: u32 = u32::MAX;
 
+#[derive(Clone)]
+struct MigratingState {
+    bytes: Bytes,
+    /// The fence's generation when the state arrived. A later one makes it obsolete.
+    generation: u32,
+}
+
 pub(super) struct Entry {
     pub(super) slot: Slot<Live, Parcel>,
     pub(super) key: BoxedKey,
@@ -38,7 +46,8 @@ pub(super) struct Entry {
     pub(super) host: Weak<Host>,
     fence: Arc<Fence>,
     is_strict: bool,
-    pub(super) shard: Mutex<Option<Arc<ShardLock>>>,
+    /// Allocated only for a strict grain.
+    pub(super) shard: OnceBox<Mutex<Option<Arc<ShardLock>>>>,
     current: Mutex<Option<AnyRef>>,
     /// The fence's generation when the activation was created, 0 if it is strict, or [`SUPERSEDED`].
     pub(super) generation: AtomicU32,
@@ -51,8 +60,8 @@ pub(super) struct Entry {
     pub(super) is_passivating: AtomicBool,
     pub(super) last_use: LastUse,
     pub(super) admission: EntryAdmission,
-    /// Migrating state and its generation, boxed to keep idle entries small.
-    state: Mutex<Option<Box<(Bytes, u32)>>>,
+    /// Allocated on first use, to keep idle entries small.
+    state: OnceBox<Mutex<Option<MigratingState>>>,
 }
 
 impl Entry {
@@ -70,15 +79,16 @@ impl Entry {
             is_passivating: AtomicBool::new(false),
             last_use: LastUse::default(),
             admission: EntryAdmission::default(),
-            state: Mutex::new(None),
+            state: OnceBox::new(),
             is_strict: host.is_strict(),
-            shard: Mutex::new(None),
+            shard: OnceBox::new(),
             current: Mutex::new(None),
         }
     }
 
-    pub(super) fn set_state(&self, state: Bytes) {
-        *self.state.lock() = Some(Box::new((state, self.fence.generation())));
+    pub(super) fn set_state(&self, bytes: Bytes) {
+        let generation = self.fence.generation();
+        *self.state.get_or_init(Box::default).lock() = Some(MigratingState { bytes, generation });
     }
 
     pub(super) fn bytes(&self) -> KeyBytes {
@@ -174,7 +184,7 @@ impl Entry {
 
     /// Keeps a strict grain on this node until the entry is removed.
     pub(super) fn shard_lock(&self) -> &Mutex<Option<Arc<ShardLock>>> {
-        &self.shard
+        self.shard.get_or_init(Box::default)
     }
 
     /// Returns `true` if there is an activation that is not stopping.
@@ -263,12 +273,14 @@ impl Entry {
 
     /// Returns the serialized state that waits for the next activation.
     pub(super) fn state(&self) -> Option<Bytes> {
-        let (state, generation) = self.state.lock().as_deref().cloned()?;
-        (generation == self.fence.generation()).then_some(state)
+        let state = self.state.get()?.lock().clone()?;
+        (state.generation == self.fence.generation()).then_some(state.bytes)
     }
 
     pub(super) fn clear_state(&self) {
-        *self.state.lock() = None;
+        if let Some(state) = self.state.get() {
+            *state.lock() = None;
+        }
     }
 
     /// Activates the grain for its held calls. Returns `false` if they are still held.

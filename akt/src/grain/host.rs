@@ -182,7 +182,9 @@ impl Host {
     }
 
     pub(super) fn forget(&self, entry: &Entry) {
-        *entry.shard.lock() = None;
+        if let Some(shard) = entry.shard.get() {
+            *shard.lock() = None;
+        }
         self.entries
             .remove_if(&entry.bytes(), |_, found| std::ptr::eq(&**found, entry));
     }
@@ -200,7 +202,7 @@ impl Host {
         let mut grant = None;
         if self.is_strict() {
             let sessions = &self.router.coordinator.sessions;
-            let mut own = entry.shard.lock();
+            let mut own = entry.shard_lock().lock();
             // The shard's lock comes first, so that the fencing token never decreases.
             let lock = sessions
                 .held(Shard::containing(entry.kind(), entry.hash))

@@ -114,8 +114,8 @@ async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<Entry
     if activate(None) {
         return true;
     }
-    let is_locked = (entry.shard_lock().lock().as_deref()).is_some_and(ShardLock::admits_grain);
-    if entry.is_strict() && !is_locked {
+    let is_locked = || (entry.shard_lock().lock().as_deref()).is_some_and(ShardLock::admits_grain);
+    if entry.is_strict() && !is_locked() {
         let shard = Shard::containing(entry.kind(), entry.hash());
         let Ok(lock) = Box::pin(coordinator.sessions.acquire(shard, entry.hash())).await else {
             entry.reject(&SendFault::NoQuorum);
