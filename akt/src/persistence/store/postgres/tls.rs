@@ -6,6 +6,7 @@ use std::fmt::Display;
 use std::io::ErrorKind::{NotADirectory, NotFound};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustls::crypto::{self, CryptoProvider};
 use rustls::pki_types::pem::PemObject;
@@ -48,8 +49,23 @@ enum Trust {
     Anything,
     System(Arc<Roots>),
     File(PathBuf),
-    /// A file that was missing at the start. Any certificate is accepted while it still is.
-    OptionalFile(PathBuf),
+    /// A file that was missing at the start. Any certificate is accepted until it appears.
+    OptionalFile(OptionalFile),
+}
+
+struct OptionalFile {
+    path: PathBuf,
+    was_found: AtomicBool,
+}
+
+impl OptionalFile {
+    /// Once the file has been there, its removal must not turn verification off again.
+    fn is_required(&self) -> bool {
+        if !is_missing(&self.path) {
+            self.was_found.store(true, Ordering::Relaxed);
+        }
+        self.was_found.load(Ordering::Relaxed)
+    }
 }
 
 pub(super) struct Tls {
@@ -90,9 +106,12 @@ impl Tls {
         // So a root file that the URL does not name, perhaps another server's, must not apply.
         let trust = match roots.filter(|_| url_has_roots || mode >= Mode::Require) {
             // libpq also skips a file that the URL names, but a typo there must not end the checks.
-            Some(file) if mode == Mode::Require && !url_has_roots && !file.exists() => {
+            Some(file) if mode == Mode::Require && !url_has_roots && is_missing(&file) => {
                 tracing::warn!("sslrootcert {file:?} not found; the server is not verified");
-                Trust::OptionalFile(file)
+                Trust::OptionalFile(OptionalFile {
+                    path: file,
+                    was_found: AtomicBool::new(false),
+                })
             }
             Some(file) => Trust::File(file),
             None if wants_system || mode >= Mode::VerifyCa => {
@@ -151,8 +170,8 @@ impl Tls {
             roots: match &self.trust {
                 Trust::Anything => None,
                 Trust::System(roots) => Some(Arc::clone(roots)),
-                Trust::OptionalFile(file) if !file.exists() => None,
-                Trust::File(file) | Trust::OptionalFile(file) => {
+                Trust::OptionalFile(file) if !file.is_required() => None,
+                Trust::File(file) | Trust::OptionalFile(OptionalFile { path: file, .. }) => {
                     Some(Arc::new(roots_of(read("sslrootcert", file)?, true)?))
                 }
             },
@@ -197,7 +216,7 @@ impl Tls {
     }
 }
 
-/// libpq skips a client certificate that does not exist, but not one that it may not read.
+/// A file that the process may not read is not missing, and so is an error.
 fn is_missing(file: &Path) -> bool {
     file.metadata()
         .is_err_and(|error| matches!(error.kind(), NotFound | NotADirectory))
@@ -226,4 +245,21 @@ fn roots_of(
     }
     let private = if is_private { certificates } else { Vec::new() };
     Ok(Roots { anchors, private })
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn optional_root_file_stays_required_once_found() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = super::OptionalFile {
+            path: folder.path().join("root.crt"),
+            was_found: false.into(),
+        };
+        assert!(!file.is_required());
+        std::fs::write(&file.path, "").unwrap();
+        assert!(file.is_required());
+        std::fs::remove_file(&file.path).unwrap();
+        assert!(file.is_required());
+    }
 }
