@@ -1,7 +1,6 @@
 //! Tokens, cross-site requests, invalid input, and mounting in another router.
 
 use std::env;
-use std::process::Command;
 
 use akt::admin::{Admin, AdminError};
 use akt_tests::nodes::Node;

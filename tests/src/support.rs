@@ -25,10 +25,17 @@ pub fn soon<F: IntoFuture>(future: F) -> impl Future<Output = F::Output> {
 
 /// Returns a command that runs the current test again, alone in a new process.
 pub fn rerun_test() -> Command {
+    const IS_RERUN: &str = "AKT_TEST_IS_RERUN";
+    // A test that does not recognize its child's role would start processes until memory runs out.
+    assert!(
+        std::env::var_os(IS_RERUN).is_none(),
+        "a rerun of a test started another one"
+    );
     let mut command = Command::new(std::env::current_exe().expect("the test binary"));
     // The test harness names each thread after its test.
     let thread = std::thread::current();
     command.args(["--exact", thread.name().expect("a test's thread")]);
+    command.env(IS_RERUN, "1");
     command
 }
 

@@ -2,7 +2,7 @@
 
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use akt::actor::StreamError;
 use akt::base::limits::{REMOTE_STREAM_CLAIM, STREAM_BUFFER};

@@ -109,8 +109,12 @@ struct Process {
 impl Process {
     fn start(case: &str) -> Self {
         let (reader, writer) = std::io::pipe().unwrap();
-        let child = akt_tests::support::rerun_test()
-            .arg("--nocapture")
+        let child = Command::new(std::env::current_exe().unwrap())
+            .args([
+                "--exact",
+                "system::blocked_exit::sigterm_ends_a_process_with_a_blocked_actor",
+                "--nocapture",
+            ])
             .env(CASE, case)
             .env("TOKIO_WORKER_THREADS", WORKERS.to_string())
             .stdin(Stdio::piped())

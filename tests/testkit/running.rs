@@ -1,6 +1,5 @@
 //! The test runner: virtual time, teardown and reports of stuck tests.
 
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;

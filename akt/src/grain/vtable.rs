@@ -1,7 +1,7 @@
 //! The per-kind half of the grain engine: a kind's constants, and its keys with the type erased.
 //!
-//! Only this file, `kind.rs` and `target.rs` are compiled for each kind, in the user's crate, so keep
-//! their generic functions short.
+//! A function that is generic over the kind is compiled for each one, in the user's crate. Keep such
+//! functions short, and have them call erased code.
 
 use std::any::{Any, TypeId};
 use std::fmt;

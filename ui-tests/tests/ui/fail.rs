@@ -46,13 +46,15 @@ fn files(folder: &Path, prefix: &str, suffix: &str) -> Vec<PathBuf> {
 }
 
 /// The target directory can hold many builds of a crate, with other features or from older sources.
-/// The newest build of this package's library is current, and its metadata names the ones that it uses.
+/// Cargo has built this package's library just before this test, and its metadata names the right ones.
 fn dependency_flags() -> Vec<String> {
     let test = env::current_exe().unwrap();
     let folder = test.parent().unwrap();
     let builds = |name: &str| files(folder, &format!("lib{name}-"), ".rlib").into_iter();
-    let own =
-        builds("akt_ui_tests").max_by_key(|path| path.metadata().unwrap().modified().unwrap());
+    let modified = |path: &PathBuf| path.metadata().unwrap().modified().unwrap();
+    let own = builds("akt_ui_tests")
+        .filter(|path| modified(path) <= modified(&test))
+        .max_by_key(modified);
     let metadata = fs::read(own.expect("cargo builds the library first")).unwrap();
     let metadata = String::from_utf8_lossy(&metadata);
     let mut flags = vec![format!("-Ldependency={}", folder.display())];

@@ -261,7 +261,7 @@ pub(super) struct AskExtras {
     limit: Option<Deadline>,
     /// Set for an ask to a durable grain that has a deadline of any kind.
     budget: Option<TimeBudget>,
-    /// Replaces `Ask::target` for an actor that can be reactivated.
+    /// Replaces `AskState::target` for an actor that can be reactivated.
     slot: Option<Arc<dyn Activations>>,
 }
 

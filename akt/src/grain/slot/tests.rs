@@ -99,6 +99,32 @@ fn the_first_message_activates_and_the_next_ones_do_not() {
 }
 
 #[test]
+fn direct_delivery_never_overtakes_a_backlog() {
+    let slot = Slot::new();
+    let is_direct = || slot.deliver_if_active(|_: &Recorder| ()).is_some();
+    assert!(!is_direct());
+    delivered(&slot, 1);
+    assert!(is_direct());
+    assert!(slot.close().is_some());
+    for _ in 0..=PORTION {
+        assert_eq!(kind(&send_far(&slot, 10)), "waiting");
+    }
+    assert!(!is_direct());
+    assert!(matches!(
+        slot.ended(|| Err("held"), |_| {}, || {}),
+        Aftermath::Held
+    ));
+    assert!(!is_direct());
+    assert!(matches!(
+        slot.ended(|| Ok(Recorder::default()), |_| {}, || {}),
+        Aftermath::Activated
+    ));
+    assert!(!is_direct());
+    assert!(slot.feed(ROOM, |_| {}));
+    assert!(is_direct());
+}
+
+#[test]
 fn a_failed_activation_removes_the_slot() {
     let slot = Slot::new();
     assert!(matches!(
