@@ -105,7 +105,7 @@ async fn the_second_actor_type_of_a_name_does_not_start() -> TestResult {
     let error = taken(here.system.spawn(billing::Worker).name("three").await);
     assert_eq!(
         error.to_string(),
-        "`dsl::wire_names::orders::Worker` and `dsl::wire_names::billing::Worker` have the same wire name `akt-tests.Worker`; \
+        "`local::dsl::wire_names::orders::Worker` and `local::dsl::wire_names::billing::Worker` have the same wire name `akt-tests.Worker`; \
          rename one with `name = \"billing.Worker\"` in its attribute"
     );
     // The failed spawn did not reserve the name, and the fix that the error suggests works.
@@ -128,8 +128,8 @@ async fn the_second_protocol_of_a_name_does_not_start() -> TestResult {
     assert_eq!(
         (error.holder, error.newcomer),
         (
-            "dyn dsl::wire_names::orders::Ledger",
-            "dyn dsl::wire_names::billing::Ledger"
+            "dyn local::dsl::wire_names::orders::Ledger",
+            "dyn local::dsl::wire_names::billing::Ledger"
         )
     );
     Ok(())

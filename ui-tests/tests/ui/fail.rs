@@ -35,6 +35,10 @@ fn diagnostics_match_snapshots() {
     assert!(report.is_empty(), "{report}");
 }
 
+fn workspace() -> &'static Path {
+    Path::new(PACKAGE).parent().unwrap()
+}
+
 fn files(folder: &Path, prefix: &str, suffix: &str) -> Vec<PathBuf> {
     let names = fs::read_dir(folder)
         .unwrap()
@@ -70,9 +74,10 @@ fn dependency_flags() -> Vec<String> {
 }
 
 fn check(program: &Path, flags: &[String]) -> Result<(), String> {
-    let name = program.strip_prefix(PACKAGE).unwrap();
+    let name = program.strip_prefix(workspace()).unwrap();
     let output = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()))
-        .current_dir(PACKAGE)
+        // rustc finds akt's sources, which it quotes, relative to this folder.
+        .current_dir(workspace())
         .env("CARGO_CRATE_NAME", name.file_stem().unwrap())
         .args(["--edition=2024", "--emit=metadata", "-Adead_code"])
         // Otherwise rustc would shorten long types, depending on the terminal.
@@ -108,13 +113,13 @@ fn rendered(json: &str) -> Option<String> {
     let text = diagnostic["rendered"].as_str()?;
     let is_summary =
         diagnostic["level"] == "failure-note" || text.starts_with("error: aborting due to");
-    (!is_summary).then(|| normalized(text))
+    (!is_summary).then(|| normalized(&text.replace("ui-tests/fail/", "fail/")))
 }
 
 /// Removes what depends on the machine or on unrelated changes to akt: the paths and line numbers of
 /// other crates, and the number of a trait's implementations.
 fn normalized(diagnostic: &str) -> String {
-    let workspace = Path::new(PACKAGE).parent().unwrap().to_str().unwrap();
+    let workspace = workspace().to_str().unwrap();
     let mut lines = Vec::new();
     let mut is_foreign = false;
     for line in diagnostic.trim_end().lines() {
@@ -136,12 +141,31 @@ fn normalized(diagnostic: &str) -> String {
             is_foreign = false;
         } else if is_foreign && after_number.starts_with(" |") {
             line = format!("{after_number:>width$}", width = line.chars().count());
-        } else if text.starts_with("and ") && text.ends_with(" others") {
-            line = format!("{indent}and $N others");
         }
         lines.push(line);
     }
-    without_margin(&lines)
+    without_margin(&with_short_lists(lines))
+}
+
+/// Cuts each list of a trait's implementations short, as rustc does without `--verbose`.
+fn with_short_lists(lines: Vec<String>) -> Vec<String> {
+    const SHOWN: usize = 8;
+    let mut kept = Vec::new();
+    let mut lines = lines.into_iter().peekable();
+    while let Some(line) = lines.next() {
+        let heading = line.find("the following other types implement");
+        kept.push(line);
+        let Some(column) = heading else { continue };
+        let indent = " ".repeat(column);
+        let mut list: Vec<_> =
+            std::iter::from_fn(|| lines.next_if(|line| line.starts_with(&indent))).collect();
+        if list.len() > SHOWN + 1 {
+            list.truncate(SHOWN);
+            list.push(format!("{indent}and $N others"));
+        }
+        kept.extend(list);
+    }
+    kept
 }
 
 /// Narrows the margin to the line numbers that are left.
