@@ -296,7 +296,9 @@ where
         let key = self.key.clone();
         self.inbox.close();
         self.hub.forget(&key, |link: &Link<M>| link.is_closed());
-        while let Ok(left) = self.inbox.try_recv() {
+        // Unlike `try_recv`, this waits for a sender that reserved its place before the channel closed.
+        // Its request would otherwise stay in the channel, and never be answered or dropped.
+        while let Some(left) = self.inbox.recv().await {
             // Unless the consumer has terminated, leave new connections to the next endpoint.
             if is_gone {
                 self.take(left);

@@ -99,6 +99,8 @@ impl<M: Send + Sync + 'static> ProducerTask<M> {
         }
         // Close the channel so that the endpoint does not block on it.
         drop(self.answers);
+        // A closing endpoint also waits for any place that this future has been given.
+        drop(self.room);
         self.front.end(fault).await;
     }
 
