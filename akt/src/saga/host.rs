@@ -106,7 +106,9 @@ impl<S: Saga> Host<S> {
             return Ok(());
         };
         let now = ctx.entity().now();
-        let buffered = self.state.buffer(Buffered::new(name, value), now);
+        let buffered = self
+            .state
+            .buffer(Buffered::new(name, value), S::SIGNAL_CAPACITY, now);
         self.update(ctx, |_, _| {});
         buffered
     }

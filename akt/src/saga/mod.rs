@@ -50,7 +50,7 @@ pub use self::status::{SagaError, SagaStatus};
 use std::time::Duration;
 
 use crate::base::backoff::Backoff;
-use crate::base::limits::{SAGA_ATTEMPTS, SAGA_STEP_TIMEOUT};
+use crate::base::limits::{SAGA_ATTEMPTS, SAGA_SIGNALS, SAGA_STEP_TIMEOUT};
 use crate::wire::{Schema, Wire};
 
 /// A kind of saga. The implementing type is its input, and must be a `#[message]`.
@@ -84,6 +84,9 @@ pub trait Saga: Schema {
     /// How long a saga that has ended is kept, together with its steps. Its ID can be started again
     /// afterwards. With `None`, only its result is kept, until it is deleted.
     const RETENTION: Option<Duration> = None;
+
+    /// The number of unread signals at which further ones get [`SignalError::Full`].
+    const SIGNAL_CAPACITY: usize = SAGA_SIGNALS;
 
     /// The signals that an operator can send as JSON, with `akt sagas signal`.
     const SIGNALS: &'static [SignalType] = &[];

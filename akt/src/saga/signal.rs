@@ -6,7 +6,7 @@ use bytes::Bytes;
 use super::journal::{Journal, State};
 use super::obstacle::{Difference, Obstacle};
 use super::payload::{self, Payload};
-use crate::base::limits::{SAGA_SIGNAL_BYTES, SAGA_SIGNALS};
+use crate::base::limits::SAGA_SIGNAL_BYTES;
 use crate::system::ActorSystem;
 use crate::wire::{NamedError, Schema, Wire, WireType};
 
@@ -97,7 +97,12 @@ impl Buffered {
 }
 
 impl State {
-    pub(super) fn buffer(&mut self, signal: Buffered, now: u64) -> Result<(), SignalError> {
+    pub(super) fn buffer(
+        &mut self,
+        signal: Buffered,
+        capacity: usize,
+        now: u64,
+    ) -> Result<(), SignalError> {
         if matches!(self, Self::NotStarted) {
             *self = Self::Active(Journal {
                 awaits_start: true,
@@ -109,7 +114,7 @@ impl State {
         let journal = self.journal_mut().filter(is_open);
         let journal = journal.ok_or(SignalError::Ended)?;
         let bytes: usize = journal.signals.iter().map(Buffered::size).sum();
-        if journal.signals.len() >= SAGA_SIGNALS || bytes + signal.size() > SAGA_SIGNAL_BYTES {
+        if journal.signals.len() >= capacity || bytes + signal.size() > SAGA_SIGNAL_BYTES {
             return Err(SignalError::Full);
         }
         journal.signals.push(signal);
