@@ -150,8 +150,12 @@ impl WallClock {
             *anchor = (machine_wall(), at);
         }
         let (wall, since) = *anchor;
-        wall.checked_add(at.saturating_duration_since(since))
-            .unwrap_or(wall)
+        let steady = wall.checked_add(at.saturating_duration_since(since));
+        #[cfg(all(feature = "testkit", feature = "cluster"))]
+        if let Some(machine) = crate::base::sim::machine().filter(|_| !self.follows_machine) {
+            return machine.with_jumps(steady.unwrap_or(wall));
+        }
+        steady.unwrap_or(wall)
     }
 }
 

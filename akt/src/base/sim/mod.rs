@@ -11,6 +11,8 @@ mod ordered;
 
 pub(crate) trait Machine {
     fn wall_time(&self) -> SystemTime;
+    /// Applies the jumps of the wall clock to a time that a steady clock shows.
+    fn with_jumps(&self, steady: SystemTime) -> SystemTime;
     fn random(&self) -> u64;
     fn bind(&self, addr: SocketAddr) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>>;
     /// Opens a database that survives restarts.

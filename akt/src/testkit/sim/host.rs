@@ -18,7 +18,7 @@ use crate::dispatch::task;
 use crate::node::{Node, NodeBuilder, NodeError};
 
 /// The wall clock at the start of a simulation: 2030-01-01 in UTC.
-const START: Duration = Duration::from_secs(1_893_456_000);
+pub(super) const START: Duration = Duration::from_secs(1_893_456_000);
 
 pub(super) struct Hardware {
     pub(super) ip: IpAddr,
@@ -27,11 +27,38 @@ pub(super) struct Hardware {
     pub(super) disk: Disk,
     /// The time on this machine's clock since the start.
     clock: Mutex<Duration>,
+    jump: Mutex<Jump>,
+}
+
+/// How far a wall clock is from its machine's steady clock.
+enum Jump {
+    Forward(Duration),
+    Back(Duration),
+}
+
+impl Hardware {
+    fn steady_time(&self) -> SystemTime {
+        SystemTime::UNIX_EPOCH + START + *self.clock.lock()
+    }
+
+    pub(super) fn set_wall_time(&self, time: SystemTime) {
+        *self.jump.lock() = match time.duration_since(self.steady_time()) {
+            Ok(ahead) => Jump::Forward(ahead),
+            Err(behind) => Jump::Back(behind.duration()),
+        };
+    }
 }
 
 impl Machine for Hardware {
     fn wall_time(&self) -> SystemTime {
-        SystemTime::UNIX_EPOCH + START + *self.clock.lock()
+        self.with_jumps(self.steady_time())
+    }
+
+    fn with_jumps(&self, steady: SystemTime) -> SystemTime {
+        match *self.jump.lock() {
+            Jump::Forward(span) => steady + span,
+            Jump::Back(span) => steady - span,
+        }
     }
 
     fn random(&self) -> u64 {
@@ -71,6 +98,7 @@ impl Host {
             rng: Mutex::new(Rng::seeded(seed)),
             disk: Disk::default(),
             clock: Mutex::default(),
+            jump: Mutex::new(Jump::Forward(Duration::ZERO)),
         };
         Self {
             hardware: Arc::new(hardware),
@@ -89,7 +117,7 @@ impl Host {
             .build()
             .expect("a runtime without I/O always starts");
         let seed = self.hardware.random();
-        let wall_time = self.hardware.wall_time();
+        let wall_time = self.hardware.steady_time();
         let builder =
             builder.system(|system| system.watchdog(None).seed(seed).wall_clock_from(wall_time));
         let (started, node) = watch::channel(None);

@@ -27,7 +27,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 use std::sync::Arc;
 use std::task::Waker;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use futures_util::FutureExt;
 use parking_lot::Mutex;
@@ -70,6 +70,11 @@ impl SimClock {
     /// Returns the time since the start.
     pub fn elapsed(&self) -> Duration {
         self.0.lock().now
+    }
+
+    /// Returns the time of day that a correct clock shows.
+    pub fn wall_time(&self) -> SystemTime {
+        SystemTime::UNIX_EPOCH + host::START + self.elapsed()
     }
 }
 
@@ -210,6 +215,13 @@ impl Simulation {
         self.stores[node].inject(crate::persistence::Fault::Unreachable);
     }
 
+    /// Returns a node's connection to the simulation's store. All connections share their data, but
+    /// an [injected](crate::persistence::MemoryStore::inject) fault affects only one.
+    #[cfg(feature = "persistence")]
+    pub fn store(&self, node: usize) -> &crate::persistence::MemoryStore {
+        &self.stores[node]
+    }
+
     /// Makes a node slow: it stalls for this long after each step. Zero ends that.
     pub fn set_stall(&mut self, node: usize, stall: Duration) {
         self.hosts[node].stall = stall;
@@ -237,6 +249,12 @@ impl Simulation {
     /// Sets the speed of a node's clock, where 1.01 is one percent fast.
     pub fn set_clock_rate(&mut self, node: usize, rate: f64) {
         self.hosts[node].clock_rate = rate;
+    }
+
+    /// Makes a node's wall clock jump to `time`. This outlasts restarts, and does not affect timeouts
+    /// or leases. To correct the clock, set it to [`SimClock::wall_time`].
+    pub fn set_wall_clock(&mut self, node: usize, time: SystemTime) {
+        self.hosts[node].hardware.set_wall_time(time);
     }
 
     /// Sets the time step, which is also the shortest delay. Defaults to 5 ms; longer steps run faster.

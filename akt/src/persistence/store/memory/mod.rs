@@ -50,7 +50,7 @@ pub enum Fault {
     Slow(Duration),
 }
 
-#[derive(Default)]
+#[derive(Default, Clone)]
 struct Data {
     entities: BTreeMap<EntityId, Stored>,
     slices: BTreeMap<(Arc<str>, u16), Slice>,
@@ -63,14 +63,14 @@ struct Data {
     keeps_all_events: bool,
 }
 
-#[derive(Default)]
+#[derive(Default, Clone)]
 struct Slice {
     head: u64,
     events: BTreeMap<u64, Event>,
     expired: BTreeSet<u64>,
 }
 
-#[derive(Default)]
+#[derive(Default, Clone)]
 struct Stored {
     row: Activation,
     events: BTreeMap<u64, Event>,
@@ -78,6 +78,7 @@ struct Stored {
     summary: Option<Bytes>,
 }
 
+#[derive(Clone)]
 struct StoredRecord {
     record: Record,
     wake: Option<u64>,
@@ -121,6 +122,23 @@ impl MemoryStore {
     /// Ends the current fault.
     pub fn heal(&self) {
         self.fault.send_replace(None);
+    }
+
+    /// Returns an independent copy of the data, with the same ID and without faults.
+    #[must_use]
+    pub fn backup(&self) -> Self {
+        Self {
+            id: self.id,
+            data: Arc::new(Mutex::new(self.data.lock().clone())),
+            fault: watch::Sender::default(),
+        }
+    }
+
+    /// Replaces the data with that of a [`backup`](Self::backup), like a failover to a standby that
+    /// lags.
+    pub fn restore(&self, backup: &Self) {
+        let data = backup.data.lock().clone();
+        *self.data.lock() = data;
     }
 
     /// Returns the number of write transactions so far, not counting activations and offsets.
