@@ -1,0 +1,169 @@
+//! Accounts that store their state: the customers' wallets, and a strict bank.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use akt::prelude::*;
+use serde::{Deserialize, Serialize};
+
+use super::{Approval, Auction, BasketRef, Bid, Entry, Leg, Order, ShopRef, check_funds};
+use crate::plan::OpId;
+use crate::world::World;
+
+pub const PERIOD: Duration = Duration::from_secs(4);
+pub const TICKS: u32 = 3;
+
+#[message(codec = json)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Memo {
+    pub text: String,
+    /// The first release does not write this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub channel: Option<String>,
+}
+
+#[grain(key = u64, name = "market.Wallet", durable, idle = "6s")]
+#[derive(Default)]
+pub struct Wallet {
+    entries: Vec<Entry>,
+    /// The true time of each tick of a reminder.
+    ticks: BTreeMap<u32, Vec<Duration>>,
+    /// The number of entries, if this activation has added one.
+    #[transient]
+    cached_count: Option<usize>,
+}
+
+impl Wallet {
+    fn push(&mut self, entry: Entry) {
+        self.entries.push(entry);
+        self.cached_count = Some(self.entries.len());
+    }
+}
+
+#[handlers]
+impl Wallet {
+    #[handler]
+    pub fn post(&mut self, entry: Entry, ctx: &mut Ctx<Self>) -> Result<(), String> {
+        check_funds(self.entries.iter().chain([&entry]))?;
+        self.push(entry);
+        World::of(&ctx.system()).maybe_panic(entry.op);
+        Ok(())
+    }
+
+    /// Changes the state before it checks it, which only a transaction undoes.
+    #[handler]
+    pub fn pay(
+        &mut self,
+        entry: Entry,
+        _memo: Option<Memo>,
+        ctx: &mut Ctx<Self>,
+    ) -> Result<(), String> {
+        self.push(entry);
+        World::of(&ctx.system()).maybe_panic(entry.op);
+        check_funds(&self.entries)
+    }
+
+    /// Cancels every reminder that the wallet could have, and then declines.
+    #[handler]
+    pub fn close(&mut self, ctx: &mut Ctx<Self>) -> Result<(), String> {
+        for op in std::mem::take(&mut self.ticks).keys() {
+            ctx.cancel_reminder(&op.to_string());
+        }
+        ctx.delete_state();
+        Err("the wallet is not empty".to_owned())
+    }
+
+    #[handler]
+    pub fn tip(&mut self, op: OpId, shop: ShopRef, amount: i64, ctx: &mut Ctx<Self>) {
+        self.push(Leg::Debit.of(op, -amount));
+        ctx.send_durable(shop.post(Leg::Credit.of(op, amount)));
+        ctx.send_durable(shop.post(Leg::Receipt.of(op, 0)));
+    }
+
+    #[handler]
+    pub fn prepay(&mut self, op: OpId, basket: BasketRef, amount: i64, ctx: &mut Ctx<Self>) {
+        self.push(Leg::Debit.of(op, -amount));
+        ctx.send_durable_or(basket.prepay(op), |me| me.post(Leg::Refund.of(op, amount)));
+    }
+
+    /// Returns the true time.
+    #[handler]
+    pub fn remind(&mut self, op: OpId, repeats: bool, ctx: &mut Ctx<Self>) -> Duration {
+        let now = World::of(&ctx.system()).now();
+        self.ticks.entry(op).or_default();
+        let name = op.to_string();
+        if repeats {
+            ctx.reminder(&name).every(PERIOD, |me| me.tick(op));
+        } else {
+            ctx.reminder(&name).once(PERIOD, |me| me.tick(op));
+        }
+        now
+    }
+
+    #[handler]
+    pub fn tick(&mut self, op: OpId, ctx: &mut Ctx<Self>) {
+        let world = World::of(&ctx.system());
+        let ticks = self.ticks.entry(op).or_default();
+        ticks.push(world.now());
+        let count = ticks.len() as u32;
+        self.push(Leg::Tick(count).of(op, 0));
+        world.maybe_panic(op);
+        if count == TICKS {
+            ctx.cancel_reminder(&op.to_string());
+        }
+    }
+
+    #[handler]
+    pub fn order(&mut self, order: Order, ctx: &mut Ctx<Self>) {
+        let saga = ctx.saga::<Order>(order.op.to_string());
+        ctx.send_durable(saga.start(order));
+    }
+
+    #[handler]
+    pub fn approve(&mut self, op: OpId, ctx: &mut Ctx<Self>) {
+        let saga = ctx.saga::<Order>(op.to_string());
+        ctx.send_durable(saga.signal(Approval));
+    }
+
+    #[handler]
+    pub fn bid(&mut self, op: OpId, bid: u32, ctx: &mut Ctx<Self>) {
+        let saga = ctx.saga::<Auction>(op.to_string());
+        ctx.send_durable(saga.signal(Bid(bid)));
+    }
+
+    #[handler]
+    pub fn ticks(&self, op: OpId) -> Vec<Duration> {
+        self.ticks.get(&op).cloned().unwrap_or_default()
+    }
+
+    #[handler]
+    pub fn entries(&self) -> Vec<Entry> {
+        let is_current = self
+            .cached_count
+            .is_none_or(|count| count == self.entries.len());
+        assert!(
+            is_current,
+            "a transient field has kept a change that was undone"
+        );
+        self.entries.clone()
+    }
+}
+
+#[grain(key = u64, name = "market.Bank", durable, consistency = strict)]
+#[derive(Default)]
+pub struct Bank {
+    entries: Vec<Entry>,
+}
+
+#[handlers]
+impl Bank {
+    #[handler]
+    pub fn post(&mut self, entry: Entry) {
+        self.entries.push(entry);
+    }
+
+    #[handler]
+    pub fn entries(&self) -> Vec<Entry> {
+        self.entries.clone()
+    }
+}

@@ -1,0 +1,160 @@
+//! Compares what is stored after a full restart with what the users were told.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use akt::Node;
+use akt::persistence::{MemoryStore, Store};
+use futures_util::TryStreamExt;
+
+use crate::app::{Bank, Basket, Entry, Member, Report, Shop, Wallet, projection_names};
+use crate::plan::{Feature, OpId};
+use crate::user::{Checked, User, ensure};
+use crate::world::{Mark, Outcome, SECOND, World, pass};
+
+/// Covers the work for which no user waits, such as a postponed call or a saga that a restore revived.
+const SETTLING: Duration = Duration::from_secs(45);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Account {
+    Wallet(u64),
+    Shop(u64),
+    Bank,
+}
+
+type Ledgers = BTreeMap<Account, Vec<Entry>>;
+
+pub async fn audit(node: Node) {
+    let auditor = User::new(node, OpId::MAX, 0);
+    while let Err(violation) = check(&auditor).await {
+        if auditor.world.is_overdue(auditor.began, SETTLING) {
+            return auditor.world.report(violation);
+        }
+        pass(3 * SECOND).await;
+    }
+}
+
+async fn check(auditor: &User) -> Checked {
+    let User { node, world, .. } = auditor;
+    let mut ledgers = Ledgers::new();
+    let mut sales = Vec::new();
+    for key in 0..world.plan.keys {
+        let wallet = node.grain::<Wallet>(key);
+        ledgers.insert(
+            Account::Wallet(key),
+            auditor.ask(|| wallet.entries()).await?,
+        );
+        let shop = node.grain::<Shop>(key);
+        let entries = auditor.ask(|| shop.entries()).await?;
+        sales.extend(&entries);
+        ledgers.insert(Account::Shop(key), entries);
+    }
+    if world.has(Feature::Strict) {
+        let bank = node.grain::<Bank>(0);
+        ledgers.insert(Account::Bank, auditor.ask(|| bank.entries()).await?);
+    }
+    for operation in &world.plan.operations {
+        check_operation(world, operation.id, &ledgers)?;
+    }
+    let baskets = || node.stored::<Basket>().check().try_collect::<Vec<_>>();
+    let members = || node.stored::<Member>().check().try_collect::<Vec<_>>();
+    let mut problems = auditor.ask(baskets).await?;
+    problems.extend(auditor.ask(members).await?);
+    ensure(problems.is_empty(), "stored data is readable", problems)?;
+    check_projections(auditor, sales).await
+}
+
+fn check_operation(world: &World, op: OpId, ledgers: &Ledgers) -> Checked {
+    let mut own = ledgers.clone();
+    own.retain(|_, entries| {
+        entries.retain(|entry| entry.op == op);
+        !entries.is_empty()
+    });
+    let mut legs: Vec<_> = own.values().flatten().map(|entry| entry.leg).collect();
+    legs.sort();
+    ensure(
+        legs.is_sorted_by(|a, b| a < b),
+        "nothing takes effect twice",
+        &own,
+    )?;
+
+    let is_lost = world.is_marked(Mark::Lost(op));
+    let keys = world.facts().charges.get(&op).cloned();
+    let keys = BTreeSet::from_iter(keys.unwrap_or_default());
+    ensure(
+        keys.len() <= 1 || is_lost,
+        "the provider sees one key per charge",
+        keys,
+    )?;
+
+    let changes = || {
+        own.values()
+            .map(|entries| entries.iter().map(|entry| entry.amount).sum::<i64>())
+    };
+    let outcome = world.facts().outcomes.get(&op).cloned();
+    match outcome.filter(|_| !is_lost).unwrap_or(Outcome::Unknown) {
+        Outcome::Posted(mut expected) => {
+            expected.sort();
+            let detail = format!("#{op} has {legs:?} instead of {expected:?}");
+            ensure(legs == expected, "what was acknowledged is stored", detail)?;
+        }
+        Outcome::Declined => {
+            let has_effect = !legs.is_empty() || world.is_marked(Mark::Effect(op));
+            ensure(!has_effect, "a declined transaction has no effect", op)?;
+        }
+        Outcome::Undone => ensure(
+            changes().all(|change| change == 0),
+            "a failed saga is undone",
+            &own,
+        )?,
+        // Nobody waited to be told whether a deploy has suspended its saga.
+        Outcome::Unknown if is_lost && world.has(Feature::Deploy) => return Ok(()),
+        Outcome::Unknown => {}
+        Outcome::Suspended => return Ok(()),
+    }
+    ensure(changes().sum::<i64>() == 0, "money is conserved", &own)
+}
+
+async fn check_projections(auditor: &User, mut sales: Vec<Entry>) -> Checked {
+    let world = &auditor.world;
+    let report = auditor.node.grain::<Report>(0);
+    sales.sort();
+    for name in projection_names(world) {
+        let mut copied = auditor.ask(|| report.entries((*name).to_owned())).await?;
+        copied.sort();
+        // A handler that a fault has delayed can finish after the setup of the next build.
+        if world.has(Feature::Rebuild) && !world.plan.faults.is_empty() {
+            copied.dedup();
+        }
+        let count = |entries: &[Entry], entry| entries.iter().filter(|one| *one == entry).count();
+        let wrong = sales
+            .iter()
+            .chain(&copied)
+            .find(|entry| count(&sales, *entry) != count(&copied, *entry));
+        let detail =
+            wrong.map(|entry| format!("{name} has {} of {entry:?}", count(&copied, entry)));
+        ensure(
+            wrong.is_none(),
+            "a projection applies each event once",
+            detail,
+        )?;
+    }
+    Ok(())
+}
+
+/// Checks that nothing of the application is left, once everything has expired.
+pub async fn check_empty(store: MemoryStore) -> Checked {
+    let store = store.inspectable().unwrap();
+    for usage in store.usage().await.unwrap() {
+        if usage.kind.starts_with("market.") {
+            let rows = store.list(&usage.kind, &[], 1000).await.unwrap().len();
+            let is_empty = rows == 0 && usage.events == 0 && usage.records == 0;
+            ensure(
+                is_empty,
+                "expired data leaves nothing behind",
+                format!("{rows} rows: {usage:?}"),
+            )?;
+        }
+    }
+    Ok(())
+}

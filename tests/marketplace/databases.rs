@@ -1,0 +1,90 @@
+//! Runs the operations on real databases, with two nodes on loopback and in real time.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use akt::Node;
+use akt::remote::Identity;
+use akt_tests::support::{Seeded, quiet_planned_panics};
+use futures_util::future::join_all;
+
+use crate::app::{Process, Release, configure};
+use crate::audit::audit;
+use crate::key_store::FakeKeyStore;
+use crate::plan::{Feature, Plan, USAGE};
+use crate::user::perform;
+use crate::world::{SECOND, World, pass};
+
+async fn start(world: &Arc<World>, url: &str, keys: &FakeKeyStore, seed: Option<&Node>) -> Node {
+    let node = Node::builder("market")
+        .read_env(false)
+        .handle_signals(false)
+        .listen("127.0.0.1:0")
+        .seeds(seed.map(|seed| seed.cluster().local_node().addr))
+        .identity(Identity::development("marketplace").unwrap())
+        .store(url);
+    let process = Process {
+        world: Arc::clone(world),
+        release: Release::First,
+    };
+    configure(node, process, keys.clone())
+        .start()
+        .await
+        .unwrap()
+}
+
+async fn check(url: &str) {
+    quiet_planned_panics();
+    let mut features: BTreeSet<_> = USAGE.iter().copied().collect();
+    // A call that panics is postponed for half a minute.
+    features.remove(&Feature::Panics);
+    for combination in crate::KNOWN_TO_FAIL {
+        if combination.iter().all(|one| features.contains(one)) {
+            features.remove(&combination[0]);
+        }
+    }
+    let plan = Plan::with(0, features, 3 * SECOND, Seeded::new());
+    let world = World::new(plan, 60 * SECOND, SystemTime::now);
+    let keys = FakeKeyStore::default();
+    let first = start(&world, url, &keys, None).await;
+    let second = start(&world, url, &keys, Some(&first)).await;
+    // A busy machine can pause a node, so work that is only in memory may always be lost.
+    world.end_fault();
+    let nodes = [first, second];
+    let operations = world.plan.operations.iter().zip(nodes.iter().cycle());
+    join_all(operations.map(|(operation, node)| async {
+        pass(operation.at).await;
+        perform(node.clone(), *operation).await;
+    }))
+    .await;
+    join_all(nodes.iter().map(|node| node.shutdown())).await;
+
+    let node = start(&world, url, &keys, None).await;
+    audit(node.clone()).await;
+    node.shutdown().await;
+    let facts = world.facts();
+    assert!(facts.violations.is_empty(), "{}", facts.history.join("\n"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_keeps_every_rule() {
+    let folder = tempfile::tempdir().unwrap();
+    check(&format!("sqlite:{}/market.db", folder.path().display())).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_keeps_every_rule() {
+    let url = std::env::var("AKT_TEST_POSTGRES").unwrap();
+    let schema = format!("market_{}", std::process::id());
+    let (client, connection) = tokio_postgres::connect(&url, tokio_postgres::NoTls)
+        .await
+        .unwrap();
+    tokio::spawn(connection);
+    client
+        .batch_execute(&format!("CREATE SCHEMA {schema}"))
+        .await
+        .unwrap();
+    check(&format!("{url}?schema={schema}")).await;
+}

@@ -1,0 +1,47 @@
+//! A small marketplace that uses the durable features together, under faults that a seed chooses.
+//!
+//! `CONTRIBUTING.md` explains how to run it, and how to add a feature.
+
+mod app;
+mod audit;
+mod coverage;
+mod databases;
+mod key_store;
+mod operations;
+mod plan;
+mod runner;
+mod simulated;
+mod user;
+mod world;
+
+use self::plan::Feature;
+
+/// The combinations under which akt breaks a rule. Runs leave them out unless `AKT_KNOWN` is set.
+const KNOWN_TO_FAIL: &[&[Feature]] = &[
+    // An abort restarts its grains.
+    &[Feature::Declines],
+    // The idle sweep blocks a grain that has a pipe, and eviction drops a kept reply.
+    &[Feature::Pipes],
+    &[Feature::DeferredReplies],
+    // Deleting one grain deletes the key of a transaction.
+    &[Feature::Transactions, Feature::Expiry],
+    &[Feature::Transactions, Feature::Purge],
+    &[Feature::Transactions, Feature::Erase],
+    // Projections share their idempotency keys.
+    &[Feature::SecondProjection],
+    // A full signal buffer drops durable signals, and stores its refusal.
+    &[Feature::SignalBursts],
+    // A cancellation overtakes a durable start.
+    &[Feature::Cancellation, Feature::DurableSends],
+    // A failed tick shifts a reminder.
+    &[Feature::Panics, Feature::Reminders],
+    // Reminders and timeouts trust one node's clock.
+    &[Feature::ClockJump],
+    // An erasure runs the start hook.
+    &[Feature::StartHooks, Feature::Erase],
+    // A deletion drops a waiting send without telling its sender.
+    &[Feature::Purge, Feature::DurableSends],
+    &[Feature::Erase, Feature::DurableSends],
+    // Expired grains leave their rows.
+    &[Feature::Cleanup],
+];

@@ -1,0 +1,193 @@
+//! Sagas, with their signals, deadlines, children and cancellation.
+
+use std::time::Duration;
+
+use akt::prelude::*;
+use akt::saga::{Saga, SagaError, SagaRef, SignalError};
+
+use super::stored_calls::TOLERANCE;
+use crate::app::{APPROVAL_TIME, Approval, Auction, BIDS, Bid, DEADLINE, Leg, NOT_APPROVED, Order};
+use crate::coverage::Rare;
+use crate::plan::Feature;
+use crate::user::{Checked, User, ensure, violation};
+use crate::world::{Mark, Outcome, SECOND, pass};
+
+/// Covers a saga's waits and retries, and the minute after which it tries newer code.
+const LENGTH: Duration = Duration::from_secs(70);
+
+/// What the user did while the order ran, with the true times.
+#[derive(Debug, Clone, Copy)]
+enum Action {
+    None,
+    Approved {
+        sent: Duration,
+        acknowledged: Duration,
+    },
+    Canceled {
+        acknowledged: Duration,
+    },
+}
+
+async fn result<S: Saga>(
+    user: &User,
+    saga: &SagaRef<S>,
+) -> Checked<Result<S::Output, SagaError<S::Error>>> {
+    let since = user.world.now();
+    loop {
+        match tokio::time::timeout(5 * SECOND, saga.result()).await {
+            Ok(Err(SagaError::Ask(fault))) => user.log(format_args!("retries: {fault:?}")),
+            Ok(result) => return Ok(result),
+            Err(_) => {}
+        }
+        user.check_progress("every saga ends", since, LENGTH)?;
+        pass(SECOND / 10).await;
+    }
+}
+
+pub async fn order(user: &mut User) -> Checked<Outcome> {
+    let order = Order {
+        op: user.op,
+        wallet: user.keys.wallet,
+        shop: user.keys.shop,
+        amount: user.price(),
+        lost_responses: user.below(10).saturating_sub(4),
+        needs_approval: user.sometimes(Feature::Signals),
+        has_deadline: user.sometimes(Feature::Deadlines),
+        shipments: 2 * u32::from(user.sometimes(Feature::Children)),
+        is_unpatched: user.sometimes(Feature::Deploy),
+    };
+    let uses_wallet = user.sometimes(Feature::DurableSends);
+    let cancels = user.sometimes(Feature::Cancellation);
+    let delay = user.seconds_up_to(12).saturating_sub(3 * SECOND);
+    user.log(format_args!("{order:?}, through the wallet: {uses_wallet}"));
+
+    let saga = user.node.saga::<Order>(user.key());
+    if uses_wallet {
+        user.ask(|| user.wallet.order(order)).await?;
+    } else {
+        user.ask(|| saga.start(order)).await?;
+    }
+    if !delay.is_zero() {
+        pass(delay).await;
+    }
+    let action = if cancels {
+        user.ask(|| saga.cancel()).await?;
+        let acknowledged = user.world.now();
+        Action::Canceled { acknowledged }
+    } else if order.needs_approval {
+        approve(user, &saga, uses_wallet).await?
+    } else {
+        Action::None
+    };
+    let result = result(user, &saga).await?;
+    user.log(format_args!("{action:?}: {result:?}"));
+    check_races(user, order, action, &result)?;
+    match result {
+        Ok(_) => {
+            let mut legs = vec![Leg::Debit, Leg::Credit];
+            legs.extend((0..order.shipments).map(Leg::Postage));
+            legs.extend((0..order.shipments).map(Leg::Carrier));
+            Ok(Outcome::Posted(legs))
+        }
+        Err(SagaError::Failed(_) | SagaError::TimedOut | SagaError::Canceled) => {
+            user.world.reach(Rare::CompensatedSaga);
+            Ok(Outcome::Undone)
+        }
+        Err(SagaError::Suspended(_)) if order.is_unpatched => Ok(Outcome::Suspended),
+        Err(error) => Err(violation("a valid saga needs no operator", error)),
+    }
+}
+
+async fn approve(user: &User, saga: &SagaRef<Order>, uses_wallet: bool) -> Checked<Action> {
+    let sent = user.world.mark(Mark::SignalSent(user.op));
+    if uses_wallet {
+        user.ask(|| user.wallet.approve(user.op).idempotency_key(user.key()))
+            .await?;
+    } else {
+        let reply = user
+            .try_ask(|| saga.signal(Approval).idempotency_key(user.key()))
+            .await?;
+        let is_valid = matches!(reply, Ok(()) | Err(AskError::Handler(SignalError::Ended)));
+        ensure(
+            is_valid,
+            "a signal is accepted unless its saga has ended",
+            reply,
+        )?;
+    }
+    let acknowledged = user.world.now();
+    Ok(Action::Approved { sent, acknowledged })
+}
+
+/// Checks the result against the races that have a clear winner.
+fn check_races(
+    user: &User,
+    order: Order,
+    action: Action,
+    result: &Result<Duration, SagaError<String>>,
+) -> Checked {
+    // A saga's waits begin no earlier than its operation.
+    let is_within = |time: Duration, limit: Duration| time + TOLERANCE < user.began + limit;
+    let is_unapproved = *result == Err(SagaError::Failed(NOT_APPROVED.to_owned()));
+    let is_timed_out = *result == Err(SagaError::TimedOut);
+    let now = user.world.now();
+    let is_early = (is_unapproved && is_within(now, APPROVAL_TIME))
+        || (is_timed_out && is_within(now, DEADLINE));
+    ensure(!is_early, "a saga's timeout is never early", result)?;
+    match action {
+        Action::None => Ok(()),
+        Action::Canceled { acknowledged } => {
+            let ran_on = is_unapproved || (is_timed_out && order.needs_approval);
+            let is_dropped = ran_on && is_within(acknowledged, DEADLINE);
+            ensure(!is_dropped, "a cancellation takes effect", result)
+        }
+        Action::Approved { sent, acknowledged } => {
+            let is_dropped = is_unapproved && is_within(acknowledged, APPROVAL_TIME);
+            ensure(!is_dropped, "a signal that is in time is received", action)?;
+            let is_late = result.as_ref().is_ok_and(|wait_began| {
+                sent > *wait_began + APPROVAL_TIME + user.world.patience / 4
+            });
+            // A wrong clock may make a timeout late.
+            let is_excused = user.world.has(Feature::ClockJump);
+            ensure(
+                !is_late || is_excused,
+                "a late signal is not received",
+                action,
+            )
+        }
+    }
+}
+
+pub async fn auction(user: &mut User) -> Checked<Outcome> {
+    let uses_wallet = user.sometimes(Feature::DurableSends);
+    let saga = user.node.saga::<Auction>(user.key());
+    user.ask(|| saga.start(Auction)).await?;
+    for bid in 0..BIDS {
+        let key = format!("{}-{bid}", user.op);
+        if uses_wallet {
+            user.ask(|| user.wallet.bid(user.op, bid).idempotency_key(&key))
+                .await?;
+            continue;
+        }
+        let since = user.world.now();
+        while user
+            .try_ask(|| saga.signal(Bid(bid)).idempotency_key(&key))
+            .await?
+            .is_err()
+        {
+            user.world.reach(Rare::FullSignalBuffer);
+            user.check_progress(
+                "a signal is accepted once there is capacity",
+                since,
+                3 * SECOND,
+            )?;
+            pass(SECOND / 2).await;
+        }
+    }
+    let bids = result(user, &saga).await?;
+    ensure(
+        bids == Ok((0..BIDS).collect()),
+        "signals arrive once and in order",
+        bids,
+    )?;
+    Ok(Outcome::NOTHING)
+}

@@ -1,0 +1,194 @@
+//! What a seed chooses: features, operations and faults.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use akt_tests::support::Seeded;
+
+use crate::operations::{KINDS, Kind};
+
+macro_rules! features {
+    ($($group:ident: [$($name:ident),* $(,)?])*) => {
+        /// Something that a run may use or leave out.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Feature {
+            $($($name,)*)*
+        }
+
+        $(pub const $group: &[Feature] = &[$(Feature::$name),*];)*
+    };
+}
+
+features! {
+    USAGE: [
+        Strict, Retries, Transactions, Declines, Rushes, DurableSends, Reminders, Behaviors, Timers,
+        Pipes, DeferredReplies, Sagas, Signals, SignalBursts, Deadlines, Children, Cancellation,
+        Projections, SecondProjection, Encryption, Eviction, Expiry, KeptGrains, StartHooks, Panics,
+        Purge, Erase, Repair, Rebuild, Cleanup, Latency, Cluster,
+    ]
+    FAULTS: [
+        Deploy, Crash, Outage, Pause, Partition, BrokenLink, PacketLoss, StoreCut, LostAcks, Restore,
+        KeyStoreCut, ClockJump,
+    ]
+}
+
+/// Identifies an operation, and everything that it stores.
+pub type OpId = u32;
+
+#[derive(Clone, Copy)]
+pub struct Operation {
+    pub id: OpId,
+    pub at: Duration,
+    pub kind: &'static Kind,
+    /// Determines its arguments, so they stay the same when other operations are dropped.
+    pub seed: u64,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct PlannedFault {
+    pub kind: Feature,
+    /// The time since the end of the previous fault.
+    pub after: Duration,
+    pub length: Duration,
+    pub node: usize,
+    /// Selects the second form of a fault that has two.
+    pub is_variant: bool,
+}
+
+#[derive(Clone)]
+pub struct Plan {
+    pub seed: u64,
+    pub features: BTreeSet<Feature>,
+    /// The number of grains of each kind that the operations share.
+    pub keys: u64,
+    /// In the order of their times.
+    pub operations: Vec<Operation>,
+    pub faults: Vec<PlannedFault>,
+}
+
+const OPERATIONS: OpId = 60;
+
+pub fn up_to(random: &mut Seeded, limit: Duration) -> Duration {
+    Duration::from_millis(random.below(limit.as_millis() as u64))
+}
+
+fn pick<T: Copy>(random: &mut Seeded, items: &[T]) -> T {
+    items[random.below(items.len() as u64) as usize]
+}
+
+impl Plan {
+    /// Chooses features that include none of the `excluded` combinations.
+    pub fn random(seed: u64, excluded: &[&[Feature]]) -> Self {
+        // Consecutive seeds would otherwise begin with similar choices.
+        let mut random = Seeded::from(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(32));
+        let percent = pick(&mut random, &[40, 60, 85]);
+        let mut features: BTreeSet<_> = USAGE.iter().copied().collect();
+        features.retain(|_| random.below(100) < percent);
+        // A fault excuses delays and lost timers, so many runs have none.
+        for _ in 0..pick(&mut random, &[0, 0, 1, 2, 3]) {
+            features.insert(pick(&mut random, FAULTS));
+        }
+        for combination in excluded {
+            if combination.iter().all(|one| features.contains(one)) {
+                features.remove(&pick(&mut random, combination));
+            }
+        }
+        Self::with(seed, features, Duration::from_secs(30), random)
+    }
+
+    /// Spreads operations over `length`.
+    pub fn with(
+        seed: u64,
+        features: BTreeSet<Feature>,
+        length: Duration,
+        mut random: Seeded,
+    ) -> Self {
+        let kinds = KINDS.iter().filter(|kind| kind.is_possible(&features));
+        let kinds: Vec<_> = kinds.flat_map(|kind| vec![kind; kind.weight]).collect();
+        let mut at = Duration::ZERO;
+        let mut operations = Vec::new();
+        for id in 0..OPERATIONS {
+            // Half of them start together with another.
+            if random.below(2) == 0 {
+                at += up_to(&mut random, 4 * length / OPERATIONS);
+            }
+            let kind = pick(&mut random, &kinds);
+            let seed = random.below(1 << 31);
+            operations.push(Operation { id, at, kind, seed });
+        }
+        let mut faults = Vec::new();
+        for &kind in FAULTS.iter().filter(|kind| features.contains(kind)) {
+            let fault = PlannedFault {
+                kind,
+                after: up_to(&mut random, length / 3),
+                length: up_to(&mut random, Duration::from_secs(12)),
+                node: random.below(3) as usize,
+                is_variant: random.below(2) == 0,
+            };
+            faults.insert(random.below(faults.len() as u64 + 1) as usize, fault);
+        }
+        let keys = pick(&mut random, &[2, 3, 12]);
+        Self {
+            seed,
+            features,
+            keys,
+            operations,
+            faults,
+        }
+    }
+
+    pub fn nodes(&self) -> usize {
+        if self.features.contains(&Feature::Cluster) {
+            3
+        } else {
+            1
+        }
+    }
+
+    fn without(&self, feature: Feature) -> Self {
+        let mut plan = self.clone();
+        plan.features.remove(&feature);
+        plan.operations
+            .retain(|operation| operation.kind.is_possible(&plan.features));
+        plan.faults.retain(|fault| fault.kind != feature);
+        plan
+    }
+
+    /// Drops the features and operations without which the plan still `fails`.
+    pub fn shrink(mut self, mut fails: impl FnMut(&Self) -> bool) -> Self {
+        // Faults and the cluster come last in the list, and take the longest to simulate.
+        for feature in self.features.clone().into_iter().rev() {
+            let smaller = self.without(feature);
+            if fails(&smaller) {
+                self = smaller;
+            }
+        }
+        let mut chunk = self.operations.len();
+        while chunk > 1 {
+            chunk = chunk.div_ceil(2);
+            for start in (0..self.operations.len()).step_by(chunk).rev() {
+                let mut smaller = self.clone();
+                let end = self.operations.len().min(start + chunk);
+                smaller.operations.drain(start..end);
+                if fails(&smaller) {
+                    self = smaller;
+                }
+            }
+        }
+        self
+    }
+}
+
+#[test]
+fn shrinking_keeps_only_what_the_failure_needs() {
+    let features = USAGE.iter().chain(FAULTS).copied().collect();
+    let plan = Plan::with(1, features, Duration::from_secs(30), Seeded::from(1));
+    let needed = plan.operations[17];
+    let shrunk = plan.shrink(|plan| {
+        let has_crash = plan.faults.iter().any(|fault| fault.kind == Feature::Crash);
+        has_crash && plan.operations.iter().any(|one| one.id == needed.id)
+    });
+    assert_eq!(shrunk.operations.len(), 1);
+    assert_eq!(shrunk.faults.len(), 1);
+    assert_eq!(shrunk.features.len(), needed.kind.needs.len() + 1);
+}
