@@ -96,6 +96,23 @@ impl StoredSchema {
     }
 }
 
+/// Counts an activation's steps, from 1.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct StepNumber(u64);
+
+impl StepNumber {
+    /// Precedes the first step.
+    pub(crate) const NONE: Self = Self(0);
+
+    pub(crate) fn next(self) -> Self {
+        Self(self.0 + 1)
+    }
+
+    fn previous(self) -> Self {
+        Self(self.0 - 1)
+    }
+}
+
 /// How a step may use the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
@@ -162,7 +179,7 @@ pub(crate) trait Gate: Any + Send + Sync {
     fn is_flushed(&self) -> bool;
 
     /// Returns the number of the step that is running or is about to run.
-    fn step(&self) -> u64;
+    fn step(&self) -> StepNumber;
 
     /// Records the state before a step that may change it, if the commit needs to compare them.
     fn before_change(&self, state: &dyn StoredState, access: Access);
@@ -215,8 +232,8 @@ pub(crate) trait Gate: Any + Send + Sync {
     fn open_reply(&self) -> Option<OpenReply>;
 
     /// Holds `output` until the outcome of `step` is known.
-    fn hold(self: Arc<Self>, step: u64, output: Output);
+    fn hold(self: Arc<Self>, step: StepNumber, output: Output);
 
     /// Returns `true` if `step` is committed and its outputs have been released.
-    fn is_released(&self, step: u64) -> bool;
+    fn is_released(&self, step: StepNumber) -> bool;
 }

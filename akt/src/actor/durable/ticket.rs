@@ -8,8 +8,8 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
-use super::Gate;
 use super::output::{Output, Verdict};
+use super::{Gate, StepNumber};
 use crate::actor::call::message_context;
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
@@ -25,7 +25,7 @@ thread_local! {
 #[derive(Clone)]
 pub struct Ticket {
     pub(crate) gate: Arc<dyn Gate>,
-    pub(crate) step: u64,
+    pub(crate) step: StepNumber,
 }
 
 /// Completes when the outcome of a step is known.
@@ -55,7 +55,7 @@ impl Ticket {
         let Self { gate, step } = Self::current()?;
         Self {
             gate,
-            step: step - 1,
+            step: step.previous(),
         }
         .unless_released()
     }

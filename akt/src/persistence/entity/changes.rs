@@ -28,6 +28,11 @@ impl Changes {
         self.snapshot.is_none() && self.bytes == 0
     }
 
+    /// Makes the step write even if it changes nothing, so that the store checks its activation.
+    pub(super) fn force_write(&mut self) {
+        self.bytes += OVERHEAD;
+    }
+
     pub(super) fn push_event(&mut self, event: Bytes) {
         self.bytes += event.len() + OVERHEAD;
         self.events.push(event);

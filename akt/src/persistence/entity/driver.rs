@@ -14,13 +14,16 @@ use tokio::sync::oneshot;
 use super::changes::Changes;
 use super::idle::StateGuard;
 use super::keys::Counter;
+use super::outputs::Decided;
 use super::reminders::KeepsTick;
+use super::row::NO_ROW;
 use super::transaction::{Part, Phase};
-use super::{Entity, NO_ROW, State, Verification};
+use super::{Entity, State, Verification};
 use crate::actor::admission::Operation;
 use crate::actor::call::message_context::Scope;
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::StepNumber;
+use crate::actor::durable::output::Output;
 use crate::actor::durable::ticket::Gated;
 use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
@@ -36,7 +39,7 @@ use crate::persistence::store::{Activation, EntityId, Write, WriteOutcome};
 const RECLAIMS: usize = 3;
 
 enum Job {
-    Release(Output, Verdict),
+    Release(Decided),
     Write(PendingWrite),
     Transact(Box<Part>),
     ReadDue(u64),
@@ -49,7 +52,7 @@ pub(super) struct PendingWrite {
     pub(super) write: Box<Write>,
     bytes: usize,
     unsettled: BTreeMap<Bytes, KeepsTick>,
-    last_step: u64,
+    last_step: StepNumber,
     budget: Option<TimeBudget>,
 }
 
@@ -107,7 +110,7 @@ impl Entity {
         let mut has_written = false;
         while let Some(job) = self.next_job(has_written) {
             match job {
-                Job::Release(output, verdict) => self.release(output, verdict).await,
+                Job::Release(decided) => self.release(decided).await,
                 Job::Write(pending) => {
                     let start = time::now();
                     let last_step = pending.last_step;
@@ -126,7 +129,7 @@ impl Entity {
                 }
                 Job::CheckAbsent => {
                     if let Err(error) = Box::pin(self.check_absent()).await {
-                        self.written(Err(error.unwritten()), 0);
+                        self.written(Err(error.unwritten()), StepNumber::NONE);
                     }
                 }
                 Job::ReadDue(now) => {
@@ -146,28 +149,23 @@ impl Entity {
         }
         let is_clean = state.pending.is_empty();
         // No write is in flight here, so steps without changes depend only on confirmed ones.
-        if is_clean && state.failure.is_none() {
-            state.committed = state.ended;
+        if is_clean && state.steps.failure().is_none() {
+            let ended = state.steps.last_ended();
+            state.steps.commit_to(ended);
         }
-        let verdict = state
-            .outputs
-            .front()
-            .and_then(|(step, _)| state.verdict(*step));
-        state.is_releasing = verdict.is_some();
-        if let Some(verdict) = verdict
-            && let Some((_, output)) = state.outputs.pop_front()
-        {
-            return Some(Job::Release(output, verdict));
+        let State { outputs, steps, .. } = &mut *state;
+        if let Some(decided) = outputs.next_decided(steps) {
+            return Some(Job::Release(decided));
         }
         // Later changes build on the failed write, so they must never reach the store.
-        let job = if state.failure.is_some() {
+        let job = if state.steps.failure().is_some() {
             None
         } else if state.verification == Verification::Wanted {
             Some(self.take_verification(&mut state))
-        } else if is_clean && state.phase == Phase::Staged && state.rolled_back.is_none() {
+        } else if is_clean && state.phase == Phase::Staged && !state.steps.is_rolled_back() {
             Some(Job::Transact(self.take_part(&mut state)))
         } else if (is_clean || has_written)
-            && state.rolled_back.is_none()
+            && !state.steps.is_rolled_back()
             && let Some(now) = state.inbox.take_wake()
         {
             Some(Job::ReadDue(now))
@@ -191,7 +189,7 @@ impl Entity {
     /// Any write verifies the activation, because a load by another one has raised the epoch.
     fn take_verification(&self, state: &mut State) -> Job {
         state.verification = Verification::Running;
-        if state.write_epoch == NO_ROW && state.pending.is_empty() {
+        if !state.row.exists() && state.pending.is_empty() {
             return Job::CheckAbsent;
         }
         self.take_write(state)
@@ -210,7 +208,7 @@ impl Entity {
 
     fn take_write(&self, state: &mut State) -> Job {
         let changes = std::mem::take(&mut state.pending);
-        let last_event = state.last_event;
+        let last_event = state.events.last;
         let counter = state.keys.counter;
         Job::Write(self.pending_write(state, changes, last_event, counter))
     }
@@ -228,6 +226,7 @@ impl Entity {
             .as_ref()
             .and_then(|snapshot| snapshot.state.as_ref());
         let bytes = changes.bytes + snapshot.map_or(0, |state| state.len());
+        let empty = state.row.empty_write(self.id.clone());
         let mut write = Write {
             snapshot: changes.snapshot,
             events: changes.events,
@@ -235,9 +234,9 @@ impl Entity {
             delete_events_to: changes.delete_events_to,
             time: self.now(),
             summary: counter
-                .and_then(|counter| counter.summary(state.sequence + 1))
+                .and_then(|counter| counter.summary(empty.sequence + 1))
                 .filter(|_| self.journal.is_indexed()),
-            ..Write::new(self.id.clone(), state.write_epoch, state.sequence)
+            ..empty
         };
         for (name, record) in changes.records {
             match record {
@@ -249,7 +248,7 @@ impl Entity {
             write: Box::new(write),
             bytes,
             unsettled: changes.unsettled,
-            last_step: state.ended,
+            last_step: state.steps.last_ended(),
             budget: state.turn.budget.take(),
         }
     }
@@ -292,7 +291,7 @@ impl Entity {
         } else if self.actor.is_stopped() || self.actor.base().is_superseded() {
             "the activation ended before its first write"
         } else {
-            self.state.lock().write_epoch = stored.epoch;
+            self.state.lock().row.adopt_epoch(&stored);
             return Ok(stored.epoch);
         };
         Err(StoreError::new(StoreErrorKind::Superseded, detail))
@@ -318,7 +317,7 @@ impl Entity {
                 return Err(conflict);
             }
             write.epoch = stored.epoch;
-            self.state.lock().write_epoch = stored.epoch;
+            self.state.lock().row.adopt_epoch(&stored);
         }
         self.write(write, bytes).await
     }
@@ -376,7 +375,7 @@ impl Entity {
 
     /// Records the outcome of the write that ends with `last_step`, which decides the held outputs of
     /// the steps up to it.
-    pub(super) fn written(&self, result: Result<(), StoreError>, last_step: u64) {
+    pub(super) fn written(&self, result: Result<(), StoreError>, last_step: StepNumber) {
         if let Err(error) = result {
             let error = self.named(&error);
             if error.kind() == StoreErrorKind::Superseded {
@@ -389,13 +388,13 @@ impl Entity {
                 self.warn_of_dropped_tells(last_step);
             }
             // Any failure is final. After an unknown outcome, only a new load can tell what the row holds.
-            self.state.lock().failure = Some((error, last_step));
+            self.state.lock().steps.fail(error, last_step);
             return self.actor.wake();
         }
         let mut guard = self.state.lock();
         let state = &mut *guard;
-        state.sequence += 1;
-        state.committed = last_step;
+        state.row.written();
+        state.steps.commit_to(last_step);
         state.inbox.written();
         state.turn.written();
         let unwritten = [&state.pending.records, &state.open.changes.records];
@@ -411,13 +410,8 @@ impl Entity {
         }
     }
 
-    fn warn_of_dropped_tells(&self, last_step: u64) {
-        let state = self.state.lock();
-        let outputs = state.outputs.iter();
-        let tells = outputs
-            .filter(|(step, output)| *step <= last_step && matches!(output, Output::Send(_)))
-            .count();
-        drop(state);
+    fn warn_of_dropped_tells(&self, last_step: StepNumber) {
+        let tells = self.state.lock().outputs.count_tells_to(last_step);
         if tells > 0 {
             tracing::warn!(
                 entity = %self.path(),
@@ -428,8 +422,8 @@ impl Entity {
         }
     }
 
-    async fn release(&self, output: Output, verdict: Verdict) {
-        match (output, verdict) {
+    async fn release(&self, decided: Decided) {
+        match (decided.output, decided.verdict) {
             (Output::Run(run), verdict) => drop(contain(|| run(verdict))),
             (Output::Send(send), Err(fault)) => drop(refused(fault, || drop(send))),
             (Output::Send(send), Ok(())) => {

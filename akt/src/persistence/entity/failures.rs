@@ -125,7 +125,7 @@ impl Entity {
         }
         // Only an indexed store can delete the record again.
         if self.journal.is_indexed() {
-            let unique = [state.epoch, state.inbox.next()];
+            let unique = [state.row.loaded_epoch(), state.inbox.next()];
             records.extend(expiry::failure_records(&self.id, unique, time, data));
         }
         Ok(records)
@@ -210,7 +210,7 @@ impl ReplySink for ErrorSink {
     fn fault(self: Box<Self>, fault: AskFault) {
         let mut state = self.tracker.entity.state.lock();
         // Any other fault belongs to a handler that ran, and its step decides about the call.
-        if state.ended < self.tracker.step
+        if !state.steps.has_ended(self.tracker.step)
             && !matches!(fault, AskFault::NoReply | AskFault::Panicked)
         {
             state.open.refusal = Some(fault.to_string());

@@ -11,8 +11,11 @@ use parking_lot::{Mutex, MutexGuard};
 use super::admission::Turn;
 use super::inbox::{Inbox, InboxCounters};
 use super::keys::{IdleKeys, Keys};
+use super::row::{EventCounts, Row};
+use super::steps::Steps;
 use super::transaction::Phase;
 use super::{State, Verification};
+use crate::actor::durable::StepNumber;
 
 pub(super) struct StateCell(Mutex<Form>);
 
@@ -23,13 +26,10 @@ enum Form {
 
 /// The fields of a [`State`] that has no work in progress.
 struct IdleState {
-    epoch: u64,
-    write_epoch: u64,
-    sequence: u64,
-    last_event: u64,
-    snapshot_event: u64,
+    row: Row,
+    events: EventCounts,
     /// Both the last step that ended and the last that is committed.
-    step: u64,
+    step: StepNumber,
     contests: u32,
     keys: IdleKeys,
     inbox: InboxCounters,
@@ -41,20 +41,13 @@ impl IdleState {
         // There is no `..`, so that a new field cannot be forgotten.
         let State {
             previous: None,
-            epoch,
-            write_epoch,
-            sequence,
-            last_event,
-            snapshot_event,
-            ended,
-            committed,
+            row,
+            events,
+            steps,
             open,
             pending,
             outputs,
-            rolled_back: None,
-            failure: None,
             is_driving: false,
-            is_releasing: false,
             is_awaited: false,
             driver_done: None,
             wakes_successor: false,
@@ -68,21 +61,17 @@ impl IdleState {
         else {
             return None;
         };
-        let is_idle = ended == committed
-            && open.is_empty()
+        let is_idle = open.is_empty()
             && pending.is_empty()
-            && outputs.is_empty()
+            && outputs.is_idle()
             && turn.is_idle()
             // A compact entity counts as ready, so the actor would not wait for the lookup.
             && !keys.is_looking_up;
         let inbox = inbox.counters_if_empty().filter(|_| is_idle)?;
         Some(Self {
-            epoch: *epoch,
-            write_epoch: *write_epoch,
-            sequence: *sequence,
-            last_event: *last_event,
-            snapshot_event: *snapshot_event,
-            step: *ended,
+            row: *row,
+            events: *events,
+            step: steps.settled()?,
             contests: *contests,
             keys: std::mem::take(keys).into(),
             inbox,
@@ -91,13 +80,9 @@ impl IdleState {
 
     fn expand(&mut self) -> State {
         State {
-            epoch: self.epoch,
-            write_epoch: self.write_epoch,
-            sequence: self.sequence,
-            last_event: self.last_event,
-            snapshot_event: self.snapshot_event,
-            ended: self.step,
-            committed: self.step,
+            row: self.row,
+            events: self.events,
+            steps: Steps::settled_at(self.step),
             contests: self.contests,
             turn: Turn::default(),
             keys: Keys::from(std::mem::take(&mut self.keys)),

@@ -284,8 +284,12 @@ impl Entity {
         call.sent = Some(self.now());
         // The names of one sender sort in the order of its sends, and a write inserts its records
         // in the order of their names.
-        let numbers =
-            [stable_id(&self.id.kind), state.epoch, state.inbox.next()].map(u64::to_be_bytes);
+        let numbers = [
+            stable_id(&self.id.kind),
+            state.row.loaded_epoch(),
+            state.inbox.next(),
+        ]
+        .map(u64::to_be_bytes);
         let name = [&[SEND_PREFIX], numbers.as_flattened(), &self.id.key];
         Ok(Record {
             entity: to,

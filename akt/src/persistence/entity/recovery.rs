@@ -3,6 +3,7 @@
 use super::Entity;
 use super::inbox::Kept;
 use super::keys::Keys;
+use super::row::Row;
 use crate::actor::admission::Operation;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{STORE_PAGE, STORE_RECOVERY_WAIT};
@@ -99,14 +100,12 @@ impl Entity {
         }
 
         let mut state = self.state.lock();
-        state.epoch = stored.epoch;
-        state.sequence = stored.sequence;
+        state.row = Row::loaded(&stored);
         state.keys = keys;
         state.turn.begin();
         state.inbox.activation = Rng::fresh().next_u64();
-        state.write_epoch = stored.epoch;
-        state.last_event = stored.last_event;
-        state.snapshot_event = snapshot_event;
+        state.events.last = stored.last_event;
+        state.events.snapshot = snapshot_event;
         Ok(())
     }
 

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use super::{Entity, State};
-use crate::actor::durable::Gate;
+use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::reply::Handover;
 use crate::actor::{AskFault, InboundCall};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES};
@@ -30,7 +30,7 @@ pub(super) enum ReplyUse {
 /// Follows the reply to a stored call until it is sent or dropped.
 pub(super) struct ReplyTracker {
     pub(super) entity: Arc<Entity>,
-    pub(super) step: u64,
+    pub(super) step: StepNumber,
     pub(super) method: MethodId,
 }
 
@@ -46,7 +46,7 @@ impl ReplyTracker {
     pub(super) fn passes(&self, handover: Handover) {
         if matches!(handover, Handover::Away) {
             let mut state = self.entity.state.lock();
-            if state.ended < self.step {
+            if !state.steps.has_ended(self.step) {
                 state.open.reply = ReplyUse::Attached;
             }
         }
@@ -54,7 +54,7 @@ impl ReplyTracker {
 
     pub(super) fn is_stashed(&self) -> bool {
         let state = self.entity.state.lock();
-        state.ended < self.step && state.open.reply == ReplyUse::Stashed
+        !state.steps.has_ended(self.step) && state.open.reply == ReplyUse::Stashed
     }
 }
 

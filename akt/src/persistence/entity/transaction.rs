@@ -17,11 +17,12 @@ use bytes::Bytes;
 use super::changes::Changes;
 use super::driver::{PendingWrite, WriteNotice};
 use super::keys::{Counter, Key};
+use super::row::EventCounts;
 use super::{Entity, State};
 use crate::actor::admission::Operation;
-use crate::actor::durable::Gate;
 use crate::actor::durable::methods::Canonical;
 use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::{
     AskFault, Caller, InboundCall, MessageContext, ReplySink, StoreError, StoreErrorKind,
 };
@@ -100,8 +101,7 @@ pub(crate) struct Part {
 struct Prepared {
     /// The write's summary, if that [identifies it](Part::mark).
     mark: Option<Bytes>,
-    last_event: u64,
-    snapshot_event: Option<u64>,
+    events: EventCounts,
     counter: Option<Counter>,
     notice: WriteNotice,
 }
@@ -140,21 +140,19 @@ impl Part {
             entity.add_key(key, owner, response.cloned());
         }
         let mut changes = std::mem::take(&mut self.changes);
-        let snapshot_event = changes.snapshot.as_ref().map(|snapshot| snapshot.event);
+        let events = entity.state.lock().events.after(&changes);
         let counter;
         let mut pending: PendingWrite = {
             let mut state = entity.state.lock();
             let with_key = std::mem::take(&mut state.open);
             changes.append(with_key.changes);
             counter = with_key.counter.or(state.keys.counter);
-            let last_event = state.last_event + changes.events.len() as u64;
-            entity.pending_write(&mut state, changes, last_event, counter)
+            entity.pending_write(&mut state, changes, events.last, counter)
         };
         entity.complete(&mut pending).await?;
         self.prepared = Some(Prepared {
             mark: self.mark(&mut pending.write),
-            last_event: pending.write.last_event,
-            snapshot_event,
+            events,
             counter,
             notice: entity.notice(&pending.write),
         });
@@ -186,9 +184,7 @@ impl Part {
     /// Returns `true` if the step holds anything besides the response to the call that began it.
     fn holds_messages(&self) -> bool {
         let step = self.entity.step();
-        let state = self.entity.state.lock();
-        let outputs = state.outputs.iter();
-        outputs.filter(|(of, _)| *of == step).count() > 1
+        self.entity.state.lock().outputs.count_of(step) > 1
     }
 
     /// Appends a random ID to the summary of a write that may have to be recognized later, and returns
@@ -226,15 +222,15 @@ impl Part {
         };
         let row = loaded.activation;
         let mut state = entity.state.lock();
-        if row.sequence == state.sequence {
+        if state.row.writes_until(&row) == Some(0) {
             return Err(error.unwritten());
         }
         // The activation continues, so nothing else may have been written or loaded since.
-        let is_latest = row.sequence == state.sequence + 1 && row.epoch == state.write_epoch + 1;
+        let is_latest = state.row.writes_until(&row) == Some(1) && state.row.precedes(&row);
         if !is_latest || loaded.summary.as_ref() != mark {
             return Err(error);
         }
-        state.write_epoch = row.epoch;
+        state.row.adopt_epoch(&row);
         Ok(())
     }
 
@@ -253,7 +249,7 @@ impl Part {
         let ended = {
             let mut state = entity.state.lock();
             state.keys.counter = counter;
-            state.ended
+            state.steps.last_ended()
         };
         entity.written(Ok(()), ended);
         Ok(())
@@ -374,9 +370,8 @@ impl Entity {
         match (resolution, part.prepared) {
             (Resolution::Committed, Some(prepared)) => {
                 let mut state = self.state.lock();
-                state.ended = step;
-                state.last_event = prepared.last_event;
-                state.snapshot_event = prepared.snapshot_event.unwrap_or(state.snapshot_event);
+                state.steps.end_current();
+                state.events = prepared.events;
                 state.keys.counter = prepared.counter;
                 drop(state);
                 self.announce(prepared.notice);
@@ -387,7 +382,7 @@ impl Entity {
             }
             // The state has the handler's changes, so the actor reloads it.
             (Resolution::Aborted(fault), _) => {
-                self.state.lock().rolled_back.get_or_insert(fault);
+                self.state.lock().steps.roll_back(fault);
             }
             (Resolution::Failed(error), _) => self.written(Err(error), step),
         }
@@ -410,14 +405,14 @@ fn respond(caller: Box<dyn ReplySink>, response: Option<&Bytes>, verdict: Verdic
 /// Receives the result of a handler that runs in a transaction.
 struct HandlerSink {
     entity: Arc<Entity>,
-    step: u64,
+    step: StepNumber,
 }
 
 impl HandlerSink {
     fn set(self, reply: Result<Bytes, AskFault>) {
         let mut state = self.entity.state.lock();
         // A reply that was deferred finds the step rolled back.
-        let is_running = state.ended + 1 == self.step;
+        let is_running = state.steps.current() == self.step;
         if let Some(joined) = state.open.transaction.as_mut().filter(|_| is_running) {
             joined.reply.get_or_insert(reply);
         }

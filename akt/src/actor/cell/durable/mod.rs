@@ -18,7 +18,7 @@ use super::turn::{Next, Turn};
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, Ticket};
-use crate::actor::durable::{Access, Gate, Status, StoredState};
+use crate::actor::durable::{Access, Gate, Status, StepNumber, StoredState};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
 use crate::actor::refs::any::AnyRef;
@@ -36,7 +36,7 @@ use crate::supervision::Failure;
 pub(super) struct Session {
     gate: Arc<dyn Gate>,
     /// The step that is running.
-    open: Option<(u64, Access)>,
+    open: Option<(StepNumber, Access)>,
     /// Why a named actor's state could not be reloaded. It rejects messages until the next attempt.
     outage: Option<StoreError>,
     /// Set if the running step is traced and may change the state.

@@ -5,8 +5,8 @@ use std::sync::{Arc, OnceLock};
 use tracing::Span;
 use tracing::field::{Empty, display};
 
-use crate::actor::durable::Gate;
 use crate::actor::durable::output::Output;
+use crate::actor::durable::{Gate, StepNumber};
 
 /// The span of a commit that has not started.
 pub(super) struct CommitTrace {
@@ -15,7 +15,7 @@ pub(super) struct CommitTrace {
 }
 
 impl CommitTrace {
-    pub(super) fn new(parent: &Span, gate: Arc<dyn Gate>, step: u64) -> Self {
+    pub(super) fn new(parent: &Span, gate: Arc<dyn Gate>, step: StepNumber) -> Self {
         let span = Arc::new(OnceLock::<Span>::new());
         let held = Arc::clone(&span);
         // As the step's first output, this ends the span before its messages are released.

@@ -22,7 +22,7 @@ impl Entity {
     /// Returns the key of a call that may still be handled.
     fn key_in(&self, state: &mut State, envelope: &InboundCall) -> Option<Key> {
         match Envelope::decode(envelope)? {
-            _ if envelope.is_late() || state.failure.is_some() => None,
+            _ if envelope.is_late() || state.steps.failure().is_some() => None,
             Envelope::Keyed { method, key, .. } => self.key(state, method, key),
             Envelope::Transaction(call) => self.key(state, TRANSACTION_METHOD, call.key?),
             _ => None,

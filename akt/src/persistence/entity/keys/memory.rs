@@ -8,6 +8,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::Key;
 use crate::actor::StoreError;
+use crate::actor::durable::StepNumber;
 use crate::actor::durable::methods::{Handler, MethodTable};
 use crate::base::limits::{IDEMPOTENCY_HASHES, IDEMPOTENCY_UNINDEXED_KEYS};
 use crate::persistence::format::TRANSACTION_METHOD;
@@ -94,7 +95,7 @@ pub(super) enum Known {
 pub(super) struct Handled {
     pub(super) record: KeyRecord,
     /// The step of a call whose reply is still to come.
-    pub(super) running: Option<u64>,
+    pub(super) running: Option<StepNumber>,
     /// The record was read from the store, and not written by this activation.
     pub(super) is_stored: bool,
 }

@@ -226,7 +226,7 @@ impl Entity {
             state.open.changes.put(record);
         }
         let call = Handled {
-            running: record.reply.is_none().then_some(state.ended + 1),
+            running: record.reply.is_none().then_some(state.steps.current()),
             record,
             is_stored: false,
         };

@@ -7,9 +7,9 @@ use bytes::Bytes;
 
 use super::Key;
 use super::memory::Handled;
-use crate::actor::durable::Gate;
 use crate::actor::durable::output::{OpenReply, Verdict};
 use crate::actor::durable::ticket::uncertain;
+use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::{AskFault, ReplySink};
 use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
 use crate::persistence::entity::Entity;
@@ -18,7 +18,7 @@ use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 pub(super) struct KeyedSink {
     entity: Arc<Entity>,
-    step: u64,
+    step: StepNumber,
     key: Key,
     caller: Option<Box<dyn ReplySink>>,
     _open: Option<OpenReply>,
@@ -27,7 +27,7 @@ pub(super) struct KeyedSink {
 impl KeyedSink {
     pub(super) fn new(
         entity: Arc<Entity>,
-        step: u64,
+        step: StepNumber,
         key: Key,
         caller: Option<Box<dyn ReplySink>>,
     ) -> Self {

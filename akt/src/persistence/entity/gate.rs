@@ -1,0 +1,268 @@
+//! What the actor's cell asks of its entity.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+
+use super::transaction::Phase;
+use super::{Entity, Verification};
+use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::durable::output::{OpenReply, Output};
+use crate::actor::durable::{Access, Decision, Gate, Status, StepNumber};
+use crate::actor::meter::Measure;
+use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
+use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
+use crate::base::time;
+use crate::persistence::format::{self, Envelope, MALFORMED_ENVELOPE, named_call};
+use crate::persistence::stored_call::StoredCall;
+
+impl Gate for Entity {
+    fn recover(
+        self: Arc<Self>,
+        fields: &mut dyn StoredState,
+    ) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            let start = time::now();
+            let loaded = self.load(fields).await;
+            self.time(Measure::STORE_LOAD, start);
+            loaded.map_err(|error| {
+                self.system.count(Measure::STORE_ERROR, "load", 1);
+                let error = self.named(&error).unwritten();
+                self.state
+                    .lock()
+                    .steps
+                    .fail(error.clone(), StepNumber::NONE);
+                error
+            })
+        })
+    }
+
+    fn status(&self) -> Status {
+        let Some(mut state) = self.state.lock_unless_idle(self.contests()) else {
+            return Status::Ready;
+        };
+        state.turn.release();
+        if let Some(error) = state.steps.failure() {
+            Status::Failed(error.clone().unwritten())
+        } else if state.steps.is_rolled_back() {
+            Status::RolledBack
+        } else if state.phase != Phase::None {
+            state.is_awaited = true;
+            Status::InTransaction
+        } else if state.keys.is_looking_up {
+            Status::Busy
+        } else if state.contests != self.contests() {
+            Status::Contested
+        } else if state.verification != Verification::Done
+            || state.outputs.len() >= DURABLE_PENDING_OUTPUTS
+            || state.pending.bytes >= DURABLE_PENDING_BYTES
+        {
+            state.is_awaited = true;
+            Status::Busy
+        } else if state.turn.is_queued() {
+            Status::Queued
+        } else {
+            Status::Ready
+        }
+    }
+
+    fn decide(&self, budget: Option<TimeBudget>, was_idle: bool) -> Decision {
+        self.decide_turn(budget, was_idle)
+    }
+
+    fn enqueue(self: Arc<Self>, budget: Option<TimeBudget>) -> Decision {
+        self.request_turn(budget)
+    }
+
+    fn leave_queue(&self) {
+        self.state.lock().turn.abandon();
+    }
+
+    fn verify(self: Arc<Self>) {
+        let mut state = self.state.lock();
+        state.contests = self.contests();
+        state.verification = Verification::Wanted;
+        self.drive(state);
+    }
+
+    fn open_reply(&self) -> Option<OpenReply> {
+        self.actor.base().owner().map(OpenReply::new)
+    }
+
+    fn is_flushed(&self) -> bool {
+        let mut state = self.state.lock();
+        state.is_awaited = state.is_driving;
+        !state.is_driving
+    }
+
+    fn step(&self) -> StepNumber {
+        self.state.lock().steps.current()
+    }
+
+    fn has_capacity(&self) -> bool {
+        self.state.lock().outputs.len() < DURABLE_OUTPUTS_MAX
+    }
+
+    fn before_change(&self, fields: &dyn StoredState, access: Access) {
+        if access == Access::Hook {
+            self.state.lock().open.is_hook = true;
+        }
+        if self.options.has_events || access == Access::Hook {
+            let before = format::encode_state(fields).ok();
+            self.state.lock().open.before = before;
+        }
+    }
+
+    fn check_wait(&self) -> Result<(), AskFault> {
+        let mut state = self.state.lock();
+        if state.open.transaction.is_none() {
+            return Ok(());
+        }
+        let reason = "a handler in a transaction cannot await an ask or another recipient, whose \
+                      effects an abort could not undo; use a tell or `send_durable`";
+        let fault = AskFault::Refused(reason.into());
+        state.abort_transaction(fault.clone());
+        Err(fault)
+    }
+
+    fn is_ready_for(&self, envelope: &InboundCall) -> bool {
+        self.is_key_known(envelope)
+    }
+
+    fn expect(&self, envelope: &InboundCall) {
+        self.want_key(envelope);
+    }
+
+    fn prepare(self: Arc<Self>) {
+        self.start_lookup();
+    }
+
+    fn peek(&self, envelope: &InboundCall) -> Option<InboundCall> {
+        match Envelope::decode(envelope)? {
+            Envelope::Keyed {
+                method, key, body, ..
+            } => self
+                .is_new_key(method, key)
+                .then(|| named_call(method, body, None)),
+            Envelope::Transaction(call) => call
+                .key
+                .is_none_or(|key| self.is_new_key(format::TRANSACTION_METHOD, key))
+                .then(|| named_call(call.method, call.body, None)),
+            Envelope::Due { activation, token } => self.peek_due(activation, token),
+            Envelope::Wake { .. } | Envelope::Probe => None,
+        }
+    }
+
+    fn admit(
+        self: Arc<Self>,
+        mut envelope: InboundCall,
+        decode: &mut dyn FnMut(InboundCall) -> bool,
+    ) {
+        match Envelope::decode(&envelope) {
+            _ if envelope.is_late() => return envelope.drop_late(),
+            _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
+            None => return envelope.refuse(AskFault::Decode(MALFORMED_ENVELOPE.into())),
+            Some(Envelope::Keyed {
+                method,
+                key,
+                body,
+                checks_arguments,
+            }) => {
+                let call = named_call(method, body, envelope.sink.take());
+                self.admit_keyed(key, checks_arguments, call, decode);
+            }
+            Some(Envelope::Due { activation, token }) => self.admit_due(activation, token, decode),
+            Some(Envelope::Wake { now }) => self.state.lock().inbox.wake(now),
+            Some(Envelope::Transaction(call)) => {
+                return self.admit_transaction(call, envelope, decode);
+            }
+            Some(Envelope::Probe) => return self.probe(envelope.sink.take()),
+        }
+        if let Some(sink) = envelope.sink.take() {
+            sink.reply(&mut |_| Ok(()));
+        }
+    }
+
+    fn handles_stored_call(&self) -> bool {
+        self.state.lock().open.record.is_some()
+    }
+
+    fn stash(self: Arc<Self>, call: InboundCall) -> InboundCall {
+        self.stash_stored(call)
+    }
+
+    fn note_unstored_stash(&self) {
+        let record = self.state.lock().open.record.clone();
+        if let Some(Ok(call)) = record.map(|record| StoredCall::decode(&record.data)) {
+            self.warn_of_unstored_work(call.method);
+        }
+    }
+
+    fn commit(
+        self: Arc<Self>,
+        fields: &mut dyn StoredState,
+        access: Access,
+    ) -> Result<(), StoreError> {
+        if let Some(fault) = self.transaction_obstacle()? {
+            self.roll_back(Some(fault));
+            return Ok(());
+        }
+        let snapshot = self
+            .fold(fields, access)
+            .and_then(|new| new.map(|new| self.snapshots().complete(new)).transpose())
+            .and_then(|snapshot| self.record_change(snapshot))
+            .map_err(|error| self.named(&error))?;
+        let mut state = self.state.lock();
+        let mut step = std::mem::take(&mut state.open);
+        if !state.steps.can_continue() {
+            return Ok(());
+        }
+        // The step's reply and messages were refused if the lease expired while it ran, so its
+        // changes must go too. An expired lease is never valid again, so this check covers them.
+        if let Some(fault) = self.lost_lease() {
+            state.steps.roll_back(fault);
+            self.drive(state);
+            return Ok(());
+        }
+        if let Some(snapshot) = &snapshot {
+            step.changes.delete_events_to = self.last_outdated_event(snapshot);
+        }
+        step.changes.snapshot = snapshot;
+        if step.transaction.is_some() {
+            state.open = step;
+            state.phase = Phase::Staged;
+        } else {
+            state.end_step(step);
+        }
+        self.drive_here(state);
+        Ok(())
+    }
+
+    fn roll_back(self: Arc<Self>, failure: Option<AskFault>) {
+        let mut state = self.state.lock();
+        let open = std::mem::take(&mut state.open);
+        if let (Some(record), Some(fault)) = (open.record, &failure) {
+            self.not_handled(&mut state, *record, fault);
+        }
+        // The caller of a transaction gets this fault, and its handler's reply knows of a panic.
+        let failure = open
+            .transaction
+            .and_then(|joined| joined.fault())
+            .or(failure);
+        state.steps.roll_back(failure.unwrap_or(AskFault::NoReply));
+        self.drive(state);
+    }
+
+    fn hold(self: Arc<Self>, step: StepNumber, output: Output) {
+        let mut state = self.state.lock();
+        state.outputs.hold(step, output);
+        if state.steps.verdict(step).is_some() {
+            self.drive(state);
+        }
+    }
+
+    fn is_released(&self, step: StepNumber) -> bool {
+        let state = self.state.lock();
+        state.steps.is_committed(step) && state.outputs.are_released_to(step)
+    }
+}

@@ -1,0 +1,67 @@
+//! The step that is running.
+
+use bytes::Bytes;
+
+use super::changes::Changes;
+use super::keys::Counter;
+use super::stash::ReplyUse;
+use super::transaction::Joined;
+use crate::actor::StoreError;
+use crate::base::limits::DURABLE_PENDING_BYTES;
+use crate::persistence::format::rejected;
+use crate::persistence::store::Record;
+
+/// The effects of the running step.
+#[derive(Default)]
+pub(super) struct Open {
+    pub(super) changes: Changes,
+    /// If the step deletes the state, the number of events that it had emitted by then.
+    pub(super) deleted_after: Option<usize>,
+    pub(super) is_hook: bool,
+    pub(super) error: Option<StoreError>,
+    pub(super) before: Option<Bytes>,
+    /// The due record that the step handles.
+    pub(super) record: Option<Box<Record>>,
+    /// Why no handler took that record.
+    pub(super) refusal: Option<String>,
+    pub(super) reply: ReplyUse,
+    /// The entity's counter, if the step adds an idempotency key.
+    pub(super) counter: Option<Counter>,
+    pub(super) transaction: Option<Box<Joined>>,
+}
+
+impl Open {
+    pub(super) fn is_empty(&self) -> bool {
+        matches!(
+            self,
+            Self {
+                changes,
+                deleted_after: None,
+                is_hook: false,
+                error: None,
+                before: None,
+                record: None,
+                refusal: None,
+                reply: ReplyUse::Held,
+                counter: None,
+                transaction: None,
+            } if changes.is_empty()
+        )
+    }
+
+    /// Returns the value of a change, unless it or an earlier one fails the step.
+    pub(super) fn accept<T>(&mut self, change: Result<T, StoreError>) -> Option<T> {
+        match change {
+            _ if self.error.is_some() => {}
+            Ok(_) if self.changes.bytes > DURABLE_PENDING_BYTES => {
+                let detail = format!(
+                    "one handler's events and messages exceed {DURABLE_PENDING_BYTES} bytes"
+                );
+                self.error = Some(rejected(detail));
+            }
+            Ok(value) => return Some(value),
+            Err(error) => self.error = Some(error),
+        }
+        None
+    }
+}

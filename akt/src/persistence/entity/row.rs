@@ -1,0 +1,83 @@
+//! What an activation knows about its entity's row in the store.
+
+use crate::persistence::store::{Activation, EntityId, Write};
+
+/// Lower than any epoch in a store.
+pub(super) const NO_ROW: u64 = 0;
+
+/// The condition of the activation's next write.
+#[derive(Default, Clone, Copy)]
+pub(super) struct Row {
+    /// [`NO_ROW`] if the store did not have the entity.
+    loaded_epoch: u64,
+    /// [`NO_ROW`] until the first write of such an entity.
+    epoch: u64,
+    sequence: u64,
+}
+
+impl Row {
+    pub(super) fn loaded(stored: &Activation) -> Self {
+        Self {
+            loaded_epoch: stored.epoch,
+            epoch: stored.epoch,
+            sequence: stored.sequence,
+        }
+    }
+
+    pub(super) fn exists(self) -> bool {
+        self.epoch != NO_ROW
+    }
+
+    /// Differs between the activations that commit, so it makes their record names unique.
+    pub(super) fn loaded_epoch(self) -> u64 {
+        self.loaded_epoch
+    }
+
+    pub(super) fn empty_write(self, entity: EntityId) -> Write {
+        Write::new(entity, self.epoch, self.sequence)
+    }
+
+    /// Returns how many writes `stored` has that this activation has not seen confirmed.
+    pub(super) fn writes_until(self, stored: &Activation) -> Option<u64> {
+        stored.sequence.checked_sub(self.sequence)
+    }
+
+    /// Returns `true` if `stored` is the result of the first load since this activation's last.
+    pub(super) fn precedes(self, stored: &Activation) -> bool {
+        stored.epoch == self.epoch + 1
+    }
+
+    /// Continues under an epoch that this activation has raised itself.
+    pub(super) fn adopt_epoch(&mut self, stored: &Activation) {
+        debug_assert!(
+            matches!(self.writes_until(stored), Some(0 | 1)),
+            "only this activation's own write in flight can be unread"
+        );
+        self.epoch = stored.epoch;
+    }
+
+    pub(super) fn written(&mut self) {
+        debug_assert!(self.exists(), "the first write creates the row");
+        self.sequence += 1;
+    }
+}
+
+/// The event numbers, including the changes that are not written yet.
+#[derive(Default, Clone, Copy)]
+pub(super) struct EventCounts {
+    pub(super) last: u64,
+    /// The event from which the distance to the next snapshot counts.
+    pub(super) snapshot: u64,
+}
+
+impl EventCounts {
+    pub(super) fn after(self, changes: &super::Changes) -> Self {
+        Self {
+            last: self.last + changes.events.len() as u64,
+            snapshot: changes
+                .snapshot
+                .as_ref()
+                .map_or(self.snapshot, |snapshot| snapshot.event),
+        }
+    }
+}
