@@ -32,11 +32,10 @@ impl Total {
     }
 }
 
-/// Starts a node whose projection adds each amount to a grain, with the key that `key` returns.
+/// Starts a node whose projection adds each amount to a grain.
 /// While `fails` is set, the handler fails after the call.
 async fn start_totals(
     store: impl Into<akt::persistence::StoreSource>,
-    key: fn(&AccountEvent) -> String,
     fails: &Arc<AtomicBool>,
 ) -> Node {
     let fails = fails.clone();
@@ -46,7 +45,7 @@ async fn start_totals(
             let total = system.grain::<Total>(0);
             total
                 .add(amount(&event))
-                .idempotency_key(key(&event))
+                .idempotency_key(event.idempotency_key())
                 .await?;
             Ok((!fails).then_some(()).ok_or("failed after the call")?)
         }
@@ -71,13 +70,13 @@ async fn check_totals(store: impl Into<akt::persistence::StoreSource> + Clone) {
         .await;
     };
 
-    // The first event is applied under its ID, and delivered again to a handler with the new key.
-    let node = start_totals(store.clone(), AccountEvent::id, &fails).await;
+    // The first event is applied, and delivered again on another node.
+    let node = start_totals(store.clone(), &fails).await;
     deposit(&node, "a", [10, 20]).await;
     retrying(&node).await;
     node.shutdown().await;
     fails.store(false, SeqCst);
-    let node = start_totals(store.clone(), AccountEvent::idempotency_key, &fails).await;
+    let node = start_totals(store.clone(), &fails).await;
     assert_eq!(total(&node).await, 30);
 
     for _ in 0..2 {
@@ -91,14 +90,14 @@ async fn check_totals(store: impl Into<akt::persistence::StoreSource> + Clone) {
     retrying(&node).await;
     node.shutdown().await;
     fails.store(false, SeqCst);
-    let node = start_totals(store.clone(), AccountEvent::idempotency_key, &fails).await;
+    let node = start_totals(store.clone(), &fails).await;
     assert_eq!(total(&node).await, 30);
     node.shutdown().await;
 
     let node = builder(store.clone()).start().await.unwrap();
     node.projection("p").remove().await.unwrap();
     node.shutdown().await;
-    let node = start_totals(store, AccountEvent::idempotency_key, &fails).await;
+    let node = start_totals(store, &fails).await;
     assert_eq!(total(&node).await, 30);
     node.shutdown().await;
 }
@@ -204,11 +203,30 @@ async fn released_nodes_change_the_key_only_by_rebuilding() {
     caught_up(&projection).await;
 
     let [first, rebuilt, updated, one, two] = log.all().try_into().unwrap();
-    assert_eq!(first, "");
+    assert_ne!(first, "");
     assert_ne!(rebuilt, first);
     assert_eq!(updated, rebuilt);
     assert!(one != first && one != rebuilt, "{one}");
     assert_eq!(two, one);
+}
+
+#[tokio::test(start_paused = true)]
+async fn two_projections_can_call_one_grain() {
+    let adding = |name| {
+        Projection::new(name, accounts(), |event, system| async move {
+            let total = system.grain::<Total>(0);
+            Ok(total
+                .add(amount(&event))
+                .idempotency_key(event.idempotency_key())
+                .await?)
+        })
+    };
+    let node = builder(MemoryStore::new()).grain::<Total>();
+    let node = node.projection(adding("p")).projection(adding("q"));
+    let node = node.start().await.unwrap();
+    deposit(&node, "a", [10]).await;
+    caught_up(&node.projection("q")).await;
+    assert_eq!(total(&node).await, 20);
 }
 
 /// Pins the encoding of a build and of its marker.

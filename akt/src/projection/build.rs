@@ -5,7 +5,7 @@
 //! in every update except a rebuild.
 //!
 //! A record without a build is therefore either new to this version, or was rebuilt by such a node,
-//! or was removed and created again. A [marker](mark_started) that outlives the record tells the
+//! or was removed and created again by one. A [marker](mark_started) that outlives the record tells the
 //! first case from the others.
 
 use std::collections::BTreeMap;
@@ -28,12 +28,12 @@ const FIRST_KEY: u16 = 0x8000;
 const READS_STATES: u8 = 1;
 const IS_INCOMPLETE: u8 = 2;
 
-/// Differs between the builds of a projection.
+/// Differs between projections, and between the builds of each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Generation(pub(super) u64);
 
 impl Generation {
-    /// The build before the first rebuild.
+    /// The build of a projection that version 0.1.2 or earlier created, until it is rebuilt.
     pub(super) const FIRST: Self = Self(0);
 
     /// Returns the generation that is written over this version of a record. Versions never repeat,

@@ -64,8 +64,8 @@ impl<K, T> Event<K, T> {
     ///
     /// It is the same across retries, restarts and handoffs, but changes with each
     /// [rebuild](super::ProjectionHandle::rebuild), so a grain that the setup has cleared applies the
-    /// event again. It also changes if the projection is removed and started again. Until then, and
-    /// in queries, it equals [`id`](Self::id). It has at most 82 ASCII characters.
+    /// event again. It differs between projections, so several can call one grain.
+    /// In queries, it equals [`id`](Self::id). It has at most 82 ASCII characters.
     #[must_use]
     pub fn idempotency_key(&self) -> String {
         match self.generation {

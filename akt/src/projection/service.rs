@@ -189,6 +189,12 @@ async fn create(store: &dyn Store, options: &Options) -> Result<(), StoreError> 
         offsets: [0; _],
         control: Control::default(),
     };
+    // The version is random, so no other projection has this one's idempotency keys.
+    record.control.build = Some(Build {
+        generation: Generation::replacing(record.version),
+        reads_states: options.reads_states,
+        is_incomplete: false,
+    });
     if options.starts_at_end {
         record.offsets = bounded(store.projections().heads(options.kind)).await?;
     }
