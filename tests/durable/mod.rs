@@ -1,5 +1,6 @@
 //! Durable actors and grains. The ignored tests need PostgreSQL, and `.ci/services` runs them.
 
+mod aborts;
 mod backup;
 mod cluster;
 mod coded_arguments;
@@ -37,6 +38,7 @@ mod sqlite_urls;
 mod stash;
 mod state;
 mod stores;
+mod transaction_keys;
 mod transactions;
 mod unknown_fields;
 mod unreadable;

@@ -18,17 +18,6 @@ use self::plan::Feature;
 
 /// The combinations under which akt breaks a rule. Runs leave them out unless `AKT_KNOWN` is set.
 const KNOWN_TO_FAIL: &[&[Feature]] = &[
-    // An abort restarts its grains.
-    &[Feature::Declines],
-    // The idle sweep blocks a grain that has a pipe, and eviction drops a kept reply.
-    &[Feature::Pipes],
-    &[Feature::DeferredReplies],
-    // Deleting one grain deletes the key of a transaction.
-    &[Feature::Transactions, Feature::Expiry],
-    &[Feature::Transactions, Feature::Purge],
-    &[Feature::Transactions, Feature::Erase],
-    // Projections share their idempotency keys.
-    &[Feature::SecondProjection],
     // A full signal buffer drops durable signals, and stores its refusal.
     &[Feature::SignalBursts],
     // A cancellation overtakes a durable start.

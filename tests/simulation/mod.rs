@@ -15,6 +15,7 @@ mod lease;
 mod liveness;
 mod names;
 mod partial_faults;
+mod pending_work;
 mod placement;
 mod processes;
 mod register;

@@ -157,10 +157,12 @@ pub(crate) enum HookEvent {
     Event,
     /// Sees each call before its handler, and may refuse it.
     Call,
+    /// Follows an aborted transaction, and keeps the transient fields from being rebuilt.
+    Abort,
 }
 
 impl HookEvent {
-    pub(crate) const ALL: [Self; 9] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::Start,
         Self::Started,
         Self::Stop,
@@ -170,6 +172,7 @@ impl HookEvent {
         Self::Terminated,
         Self::Event,
         Self::Call,
+        Self::Abort,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -183,6 +186,7 @@ impl HookEvent {
             Self::Terminated => "terminated",
             Self::Event => "event",
             Self::Call => "call",
+            Self::Abort => "abort",
         }
     }
 }

@@ -55,6 +55,7 @@ fn has_expected_arguments(hook: &Hook, model: &Handlers, diagnostics: &mut Diagn
         | HookEvent::Started
         | HookEvent::Stop
         | HookEvent::Restart
+        | HookEvent::Abort
         | HookEvent::Passivate => None,
     };
     match (argument, sent.as_slice()) {

@@ -49,6 +49,7 @@ pub(crate) mod stream;
 mod traits;
 #[cfg(any(feature = "crdt", feature = "persistence", feature = "pubsub"))]
 mod type_name;
+pub(crate) mod undo;
 
 pub use call::ask::{Ask, Call};
 pub use call::ask::{TimedAsk, TimedCall};

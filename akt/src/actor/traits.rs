@@ -254,6 +254,8 @@ where
     const HAS_PASSIVATE: bool = false;
     /// Whether there is a state change hook.
     const HAS_STATE_CHANGE: bool = false;
+    /// Whether there is an abort hook.
+    const HAS_ABORT: bool = false;
     /// Whether there is a call hook.
     const HAS_CALL: bool = false;
     /// The size in bytes of each async handler's future, by handler name.
@@ -294,7 +296,7 @@ where
         slot.done(Ok(()))
     }
 
-    /// Runs the restart, passivation or state change hook.
+    /// Runs the restart, passivation, state change or abort hook.
     fn moment<'a>(
         &'a mut self,
         moment: HookEvent<Self::State>,
@@ -339,6 +341,8 @@ pub enum HookEvent<S> {
     Passivate,
     /// The behavior changed from the given state.
     StateChange(S),
+    /// A transaction was aborted after the actor had run its handler.
+    Abort,
 }
 
 /// The return type of a start or stop hook: `()` or a `Result`.

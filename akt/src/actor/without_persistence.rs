@@ -42,6 +42,10 @@ pub(crate) mod ticket {
             match self.0 {}
         }
 
+        pub(crate) fn undo_flag(&self) -> &crate::actor::undo::UndoFlag {
+            match self.0 {}
+        }
+
         pub(crate) fn barrier(self) -> Barrier {
             match self.0 {}
         }

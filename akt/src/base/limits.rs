@@ -878,6 +878,29 @@ pub const EXPIRY_CLAIM: Duration = Duration::from_mins(5);
 /// Maximum size of a reply that is stored with its idempotency key.
 pub const IDEMPOTENCY_REPLY_BYTES: usize = 16 << 10;
 
+/// How long the keys of transactions outlast the deletion of their grain, at least. It exceeds the
+/// time for which a saga repeats one.
+#[cfg(feature = "persistence")]
+pub(crate) const RETIRED_KEY_TTL: Duration = Duration::from_hours(72);
+
+/// How many rows that a transaction has only read are checked at once.
+#[cfg(feature = "persistence")]
+pub(crate) const TRANSACTION_READ_CHECKS: usize = 16;
+
+/// How long a transaction locks grains one by one, before it activates the remaining ones at once.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TRANSACTION_PRELOAD_AFTER: Duration = Duration::from_millis(20);
+
+/// How long a transaction waits for another node before it pings it, and then for the response.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TRANSACTION_PING_AFTER: Duration = Duration::from_millis(200);
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TRANSACTION_PING_WAIT: Duration = Duration::from_millis(700);
+
+/// Default time for which calls wait for the pipes of a grain that is moving.
+#[cfg(feature = "cluster")]
+pub(crate) const GRAIN_PIPE_GRACE: Duration = Duration::from_millis(500);
+
 /// Maximum number of calls in a transaction.
 pub const TRANSACTION_CALLS: usize = 100;
 

@@ -57,6 +57,16 @@ impl<T> Numbered<T> {
         self.values.get_mut(self.places.of(number)?)
     }
 
+    /// Returns the keys above `number`, in order.
+    #[cfg(any(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn numbers_after(&self, number: u64) -> Vec<u64> {
+        self.places
+            .0
+            .range(number + 1..)
+            .map(|(number, _)| *number)
+            .collect()
+    }
+
     /// In any order.
     pub(crate) fn values(&self) -> impl Iterator<Item = &T> {
         self.values.iter().map(|(_, value)| value)

@@ -176,6 +176,7 @@ impl Driver {
     async fn announce_health(&mut self) {
         let health = Health {
             origins: self.view.origins().clone(),
+            unseals_replies: true,
             ..self.monitor.health().clone()
         };
         let before = self.membership.snapshot().exclusion.clone();

@@ -113,6 +113,7 @@ impl Cluster {
             exclusion: Exclusion::default(),
             is_foreign: false,
             is_outdated: false,
+            unseals_replies: true,
             metadata,
         };
         membership.publish(vec![member.clone()], [MemberEvent::Up(member)]);
@@ -266,7 +267,7 @@ impl Cluster {
 
     /// Hands off this node's grains and leaves the cluster. Remoting keeps running.
     ///
-    /// Grains get [`GRAIN_DRAIN`](crate::base::limits::GRAIN_DRAIN) to empty their mailboxes and
+    /// Grains get their drain timeout to empty their mailboxes and
     /// the system's shutdown timeout to stop. The members then have
     /// [`LEAVE_DEADLINE`](crate::base::limits::LEAVE_DEADLINE) to acknowledge. A node that has left
     /// cannot rejoin until it restarts.

@@ -54,6 +54,9 @@ pub(super) struct Entry {
     /// Consecutive activations that ended before handling a message.
     pub(super) failed_starts: AtomicU32,
     open_replies: AtomicU32,
+    open_streams: AtomicU32,
+    /// The next owner holds a call, and waits for the activation to end.
+    pub(super) is_claimed: AtomicBool,
     /// The activation is stopping for a handoff.
     pub(super) is_moving: AtomicBool,
     /// The activation is stopping because it is idle.
@@ -75,6 +78,8 @@ impl Entry {
             generation: AtomicU32::new(0),
             failed_starts: AtomicU32::new(0),
             open_replies: AtomicU32::new(0),
+            open_streams: AtomicU32::new(0),
+            is_claimed: AtomicBool::new(false),
             is_moving: AtomicBool::new(false),
             is_passivating: AtomicBool::new(false),
             last_use: LastUse::default(),
@@ -145,6 +150,14 @@ impl Owner for Entry {
     #[cfg(feature = "persistence")]
     fn stored_key(&self) -> Vec<u8> {
         self.key_bytes()
+    }
+
+    fn open_streams(&self) -> &AtomicU32 {
+        &self.open_streams
+    }
+
+    fn touch(&self) {
+        self.slot.touch();
     }
 
     fn open_replies(&self) -> &AtomicU32 {
@@ -224,7 +237,10 @@ impl Entry {
     pub(super) fn move_out(&self, how: StopKind) {
         if let Some(live) = self.slot.close() {
             self.is_moving.store(true, Ordering::Relaxed);
-            live.end(how);
+            match how {
+                StopKind::Drain => live.actor.depart(),
+                StopKind::Stop | StopKind::Kill => live.end(how),
+            }
         } else if how != StopKind::Drain
             && let Some(live) = self.slot.end()
         {
@@ -232,6 +248,15 @@ impl Entry {
         }
         // A grain is queued under the slot's lock, so one that `close` missed is seen here.
         self.release_queued();
+    }
+
+    pub(super) fn is_moving(&self) -> bool {
+        self.is_moving.load(Ordering::Relaxed)
+    }
+
+    /// Returns `true` if calls wait for the end of a move. A strict grain holds up its whole shard.
+    pub(super) fn keeps_calls_waiting(&self) -> bool {
+        self.is_strict || self.is_claimed.load(Ordering::Relaxed) || !self.slot.is_backlog_empty()
     }
 
     /// Gives the activation a turn, in which it terminates if it is stale.

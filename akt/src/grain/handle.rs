@@ -43,6 +43,8 @@ impl Grains {
                 weight: 1,
                 reactivation_rate: limits::GRAIN_REACTIVATION_RATE,
                 rebalance_rate: limits::GRAIN_REBALANCE_RATE,
+                drain_timeout: limits::GRAIN_DRAIN,
+                pipe_grace: limits::GRAIN_PIPE_GRACE,
                 ..Hosting::default()
             },
             eviction: eviction::Settings::default(),
@@ -285,6 +287,20 @@ impl GrainsBuilder {
     /// Grains that are called, strict grains and the grains of a leaving node move without delay.
     pub fn rebalance_rate(mut self, per_second: u32) -> Self {
         self.hosting.rebalance_rate = per_second.max(1);
+        self
+    }
+
+    /// Sets how long a moving grain may take to handle its mailbox and to finish its pipes and deferred
+    /// replies. Defaults to 5 seconds. The new owner holds calls for at most 30 seconds.
+    pub fn drain_timeout(mut self, limit: Duration) -> Self {
+        self.hosting.drain_timeout = limit;
+        self
+    }
+
+    /// Sets how long calls wait for the pipes of a moving grain, before those end with
+    /// [`PipeError::Interrupted`](crate::actor::PipeError::Interrupted). Defaults to 500 ms.
+    pub fn pipe_grace(mut self, limit: Duration) -> Self {
+        self.hosting.pipe_grace = limit;
         self
     }
 

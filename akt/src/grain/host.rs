@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 
 use crate::actor::admission::Admission;
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::cell::services::Owner;
+use crate::actor::cell::EvictionScope;
 use crate::actor::meter::Measure;
 use crate::actor::refs::target::Activations;
 use crate::actor::{SendFault, SpawnError, StopKind, StopReason, WireName};
@@ -221,6 +221,7 @@ impl Host {
             let grain = TimeBudget::scope(None, || self.create(kind, entry))?;
             entry.generation.store(generation, Ordering::Relaxed);
             entry.is_moving.store(false, Ordering::Relaxed);
+            entry.is_claimed.store(false, Ordering::Relaxed);
             entry.is_passivating.store(false, Ordering::Relaxed);
             match (kind.spawn)(self.router.system(), grain, Arc::clone(entry), grant) {
                 Ok(actor) => Ok(Live { actor }),
@@ -394,11 +395,9 @@ fn sweep_one(entry: &Entry) {
     if !live.is_idle() {
         // A suspended handler receives no messages, but the grain is in use.
         slot.touch();
-    } else if quiet >= SWEEPS_PER_IDLE
-        && let Some(live) = slot.close()
-    {
-        entry.mark_passivating();
-        live.end(StopKind::Drain);
+    } else if quiet >= SWEEPS_PER_IDLE {
+        // Only the activation knows of its pipes and streams. Its slot stays open unless it stops.
+        live.actor.request_eviction(EvictionScope::Idle);
     }
 }
 

@@ -24,7 +24,7 @@ use crate::grain::subscription::subscribe;
 use crate::grain::vtable::{AnyKey, KindVTable};
 use crate::remote::hash_of;
 use crate::system::ActorSystem;
-use crate::wire::{KeyBytes, KeyError};
+use crate::wire::{KeyBytes, KeyError, MethodId};
 
 /// Returns the fault for a system without a grain service. After a shutdown, another node can take the call.
 fn no_service(system: &ActorSystem) -> SendFault {
@@ -168,6 +168,15 @@ impl Route {
         }
     }
 
+    #[cold]
+    fn is_private(&self, message: &mut dyn AnyMessage) -> bool {
+        if let Some(call) = message.take_inbound() {
+            message.set_inbound(call);
+            return false;
+        }
+        (self.vtable.method_name)(MethodId::of(message.method())).is_none()
+    }
+
     /// Sends a message, or leaves it in place.
     pub(super) fn deliver(
         &self,
@@ -176,6 +185,14 @@ impl Route {
     ) -> Result<(), SendFault> {
         let (host, bytes) = self.host_and_key()?;
         if let Some(entry) = self.entry.get() {
+            // The slot would hold the message for another node, which cannot call a private handler.
+            if let Some(origin) = &self.origin
+                && entry.is_moving()
+                && self.is_private(message)
+                && origin.hand_over(message).is_ok()
+            {
+                return Ok(());
+            }
             match host.offer_message(entry, message) {
                 Ok(()) => return Ok(()),
                 Err(Rejection::Fault(fault)) => return Err(fault),

@@ -31,7 +31,7 @@ const FAILURE_NAME_BYTES: usize = 25;
 /// prefix of the list's entries, because the records of one write need distinct names.
 const SUSPENDED_PREFIX: u8 = b'u';
 
-fn task_owner(kind: &str) -> EntityId {
+pub(super) fn task_owner(kind: &str) -> EntityId {
     EntityId::new(KIND, kind.as_bytes().to_vec())
 }
 

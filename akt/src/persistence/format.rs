@@ -287,7 +287,7 @@ pub(super) fn decode_fields<T: Wire>(
 }
 
 /// Encodes the value of a [note](crate::wire::inspect).
-pub(super) fn note(value: &impl Wire) -> Bytes {
+pub(crate) fn note(value: &impl Wire) -> Bytes {
     let mut buffer = AlignedBuffer::new();
     let Ok(()) = value.encode_named(None, &mut buffer) else {
         unreachable!("invariant: a note is a number or the bytes of a record");
@@ -370,6 +370,12 @@ pub(crate) enum Envelope {
     /// Makes the activation write, which ends it if it was superseded.
     Probe,
     Transaction(TransactionCall),
+    /// Only activates a grain, whose handler `method` a transaction is about to call. It is encoded as
+    /// the start of that call, so it is authorized in the same way, and version 0.1.2 refuses it
+    /// after the activation.
+    Load {
+        method: MethodId,
+    },
 }
 
 impl Envelope {
@@ -402,6 +408,7 @@ impl Envelope {
             }
             Self::Probe => vec![3],
             Self::Transaction(call) => call.encode(),
+            Self::Load { method } => [&[TRANSACTION][..], &method.0.to_be_bytes()].concat(),
         };
         named_call(ENVELOPE, body.into(), sink)
     }
@@ -433,6 +440,9 @@ impl Envelope {
                 token: body.try_get_u64().ok()?,
             },
             3 => Self::Probe,
+            TRANSACTION if body.len() == size_of::<u32>() => Self::Load {
+                method: MethodId(body.try_get_u32().ok()?),
+            },
             TRANSACTION => Self::Transaction(TransactionCall::decode(body)?),
             _ => return None,
         })

@@ -20,6 +20,7 @@ use super::store::{
     StoreFuture, Write, WriteOutcome,
 };
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
+use crate::actor::ReplySink;
 use crate::actor::admission::Admission;
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_PAGE, STORE_RECOVERIES, STORE_TIMEOUT,
@@ -34,6 +35,8 @@ pub(crate) struct Journal {
     source: StoreSource,
     #[cfg(feature = "encryption")]
     encryption: Option<Arc<super::encryption::Encryption>>,
+    #[cfg(feature = "encryption")]
+    clock: Arc<time::WallClock>,
     connection: OnceCell<Connection>,
     pub(super) admission: Arc<Admission>,
     pub(super) recoveries: Semaphore,
@@ -63,7 +66,7 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Reads records of one entity, in a query that other entities share.
+    /// Reads records for one entity, in a query that other entities share.
     pub(super) async fn find(
         &self,
         entity: EntityId,
@@ -91,16 +94,17 @@ impl Connection {
 /// Reads a group of records for each of several distinct entities.
 fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_, Vec<Vec<Record>>> {
     Box::pin(async move {
-        let owner = |group: &Vec<RecordId>| group.first().map(|id| id.entity.clone());
-        let owners: Vec<_> = groups.iter().map(owner).collect();
-        let found = indexed(store)?.find(groups.into_iter().flatten().collect());
-        Ok(by_owner(found.await?, owners))
+        let ids = groups.iter().flatten().cloned().collect();
+        let found = indexed(store)?.find(ids).await?.into_iter();
+        let mut found: BTreeMap<_, _> = found.map(|record| (record.id(), record)).collect();
+        let take = |group: &Vec<RecordId>| group.iter().filter_map(|id| found.remove(id)).collect();
+        Ok(groups.iter().map(take).collect())
     })
 }
 
 fn read_due(store: &dyn Store, queries: Vec<DueBy>) -> StoreFuture<'_, Vec<Vec<Record>>> {
     Box::pin(async move {
-        let owners = queries.iter().map(|query| Some(query.entity.clone()));
+        let owners = queries.iter().map(|query| query.entity.clone());
         let owners = owners.collect();
         let found = indexed(store)?.due_in_order(queries, STORE_PAGE);
         Ok(by_owner(found.await?, owners))
@@ -108,12 +112,12 @@ fn read_due(store: &dyn Store, queries: Vec<DueBy>) -> StoreFuture<'_, Vec<Vec<R
 }
 
 /// Returns the records of each owner, in the order in which they were given.
-fn by_owner(records: Vec<Record>, owners: Vec<Option<EntityId>>) -> Vec<Vec<Record>> {
+fn by_owner(records: Vec<Record>, owners: Vec<EntityId>) -> Vec<Vec<Record>> {
     let mut found = BTreeMap::<_, Vec<_>>::new();
     for record in records {
         found.entry(record.entity.clone()).or_default().push(record);
     }
-    let take = |owner: Option<EntityId>| owner.and_then(|owner| found.remove(&owner));
+    let take = |owner: EntityId| found.remove(&owner);
     let groups = owners.into_iter().map(take);
     groups.map(Option::unwrap_or_default).collect()
 }
@@ -146,6 +150,9 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Takes a grain's part in a transaction to its end.
     fn transact<'a>(&'a self, part: &'a mut Part) -> BoxFuture<'a, Resolution>;
 
+    /// Wraps the caller of a repeated transaction, to decrypt the replies in its stored response.
+    fn unsealing(&self, caller: Box<dyn ReplySink>) -> Box<dyn ReplySink>;
+
     /// Stops the activation of `entity` on whichever member, because its stored data was changed.
     /// Returns the members that did not confirm.
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>>;
@@ -166,6 +173,8 @@ impl Journal {
                 source,
                 #[cfg(feature = "encryption")]
                 encryption,
+                #[cfg(feature = "encryption")]
+                clock: system.wall_clock(),
                 connection: OnceCell::new(),
                 recoveries: Semaphore::new(STORE_RECOVERIES),
                 grains: OnceLock::new(),
@@ -205,7 +214,9 @@ impl Journal {
     async fn with_encryption(&self, store: Arc<dyn Store>) -> Result<Arc<dyn Store>, StoreError> {
         #[cfg(feature = "encryption")]
         if let Some(encryption) = &self.encryption {
-            return encryption.wrap(store).await;
+            return encryption
+                .wrap_with_clock(store, Arc::clone(&self.clock))
+                .await;
         }
         let marker = EntityId::new(super::format::ENCRYPTION_KIND, Vec::new());
         if super::listing::first(&*store, &marker, 1).await?.is_empty() {
@@ -230,6 +241,11 @@ impl Journal {
     pub(crate) fn is_indexed(&self) -> bool {
         let connection = self.connection.get();
         connection.is_some_and(|connection| connection.store.indexed().is_some())
+    }
+
+    pub(super) fn is_inspectable(&self) -> bool {
+        let connection = self.connection.get();
+        connection.is_some_and(|connection| connection.store.inspectable().is_some())
     }
 
     /// Makes a write that matches nothing. A read would also succeed on a read-only replica.

@@ -25,7 +25,7 @@ const NO_REPLY: &[u8] = b"\x0d\0\0\0\0\x0c\0akt.no_reply\0\0\0\0";
 const NO_REPLY_VARIANT: &str = "akt.no_reply";
 
 /// A call that was handled.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct KeyRecord {
     /// Counts the entity's keyed calls, from 0.
     pub(super) number: u64,

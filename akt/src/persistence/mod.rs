@@ -38,6 +38,7 @@ mod keyed;
 pub(crate) mod listing;
 mod measures;
 mod restore;
+mod retired_key;
 mod source;
 pub mod store;
 pub(crate) mod stored_call;

@@ -284,7 +284,8 @@ impl<S: Saga> Host<S> {
         self.task_token = Some(token);
         // The task must not inherit the deadline of the call that started the saga.
         let _detached = Scope::enter(None);
-        let mut pipe = ctx.pipe(task.future);
+        // An interruption would count as a failure, although the attempt may have taken effect.
+        let mut pipe = ctx.pipe(task.future).uninterrupted();
         if let Some(timeout) = task.timeout {
             pipe = pipe.timeout(timeout);
         }

@@ -57,4 +57,9 @@ impl ActorSystem {
     pub(crate) fn wall_time(&self) -> SystemTime {
         self.core.schedules.wall.now()
     }
+
+    #[cfg(feature = "encryption")]
+    pub(crate) fn wall_clock(&self) -> std::sync::Arc<crate::base::time::WallClock> {
+        std::sync::Arc::clone(&self.core.schedules.wall)
+    }
 }

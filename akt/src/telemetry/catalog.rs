@@ -252,6 +252,12 @@ const PERSISTENCE: &[Definition] = metrics! {
     Counter akt_state_mismatches_total(outcome)
         "Stored states of another release: unknown fields dropped, and snapshots replayed or loaded with defaults."
         => |s| s.counts(Measure::STATE_MISMATCH, ["dropped", "replayed", "defaulted"]);
+    Counter akt_transactions_total(outcome)
+        "Transactions that this node coordinated: those committed, those aborted by cause, and those with an unknown outcome."
+        => |s| s.counts(Measure::TRANSACTION, ["committed", "declined", "timeout", "call_failed", "conflict", "store_error", "unknown"]);
+    Histogram akt_transaction_lock_wait_seconds()
+        "Time that a transaction's first grain waited for the others to run their handlers."
+        => |s| s.durations(Measure::TRANSACTION_LOCK_WAIT);
     Counter akt_idempotency_keys_reused_total(kind)
         "Calls that reused an idempotency key with other arguments."
         => |s| s.count_by_kind(Measure::KEY_REUSE);

@@ -28,6 +28,10 @@ impl Shop {
         self.entries.push(entry);
     }
 
+    /// Keeps the questions, which no transaction changes.
+    #[on(abort)]
+    fn abort(&mut self) {}
+
     #[on(stop)]
     fn stop(&mut self, ctx: &mut Ctx<Self>) {
         World::of(&ctx.system()).mark(Mark::ShopStopped(*ctx.key()));

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use akt::prelude::*;
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
 
 use super::{Approval, Auction, BasketRef, Bid, Entry, Leg, Order, ShopRef, check_funds};
 use crate::plan::OpId;
@@ -14,12 +15,24 @@ pub const PERIOD: Duration = Duration::from_secs(4);
 pub const TICKS: u32 = 3;
 
 #[message(codec = json)]
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 pub struct Memo {
     pub text: String,
-    /// The first release does not write this field.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// The first release does not have this field.
     pub channel: Option<String>,
+}
+
+/// A field that serde skips would still count as part of the type.
+impl Serialize for Memo {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut memo =
+            serializer.serialize_struct("Memo", 1 + usize::from(self.channel.is_some()))?;
+        memo.serialize_field("text", &self.text)?;
+        if let Some(channel) = &self.channel {
+            memo.serialize_field("channel", channel)?;
+        }
+        memo.end()
+    }
 }
 
 #[grain(key = u64, name = "market.Wallet", durable, idle = "6s")]

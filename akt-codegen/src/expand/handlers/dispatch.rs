@@ -318,6 +318,7 @@ fn lifecycle_method(block: &Block<'_>, hook: &Hook) -> Option<TokenStream> {
         HookEvent::Stop => (quote!(HAS_STOP), quote!(stop)),
         HookEvent::Restart
         | HookEvent::Passivate
+        | HookEvent::Abort
         | HookEvent::StateChange
         | HookEvent::Terminated
         | HookEvent::Event
@@ -368,13 +369,14 @@ fn hook_body(block: &Block<'_>, hook: &Hook) -> TokenStream {
     }
 }
 
-/// Generates `Actor::moment`, which runs the restart, passivate and state change hooks.
+/// Generates `Actor::moment`, which runs the restart, passivate, state change and abort hooks.
 fn events(block: &Block<'_>) -> TokenStream {
     let akt = block.akt;
     let hooks = block.model.hooks.iter().filter_map(|hook| {
         let (flag, event) = match hook.event {
             HookEvent::Restart => (quote!(HAS_RESTART), quote!(Restart)),
             HookEvent::Passivate => (quote!(HAS_PASSIVATE), quote!(Passivate)),
+            HookEvent::Abort => (quote!(HAS_ABORT), quote!(Abort)),
             HookEvent::StateChange => {
                 let before = hook.method.sent().map(|parameter| &parameter.ident);
                 (quote!(HAS_STATE_CHANGE), quote!(StateChange(#(#before)*)))

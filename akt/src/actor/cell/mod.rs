@@ -132,6 +132,11 @@ pub(crate) enum SystemMessage {
     /// Stop a grain's activation if it is idle.
     #[cfg(feature = "cluster")]
     Evict(Arc<EvictionRequest>),
+    /// Drain a moving grain once its pipes have ended.
+    #[cfg(feature = "cluster")]
+    Depart,
+    #[cfg(feature = "cluster")]
+    InterruptPipes,
     /// An ask failed with a deadlock error, and its queued message must be discarded.
     Refused,
     /// Metrics were turned on after the actor was spawned.
@@ -270,6 +275,8 @@ enum Activity {
     StopHook,
     RestartHook,
     PassivateHook,
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    AbortHook,
     /// The state-change hook, with the index of the previous state.
     StateHook(u8),
 }

@@ -27,6 +27,8 @@ pub(super) struct OwnedExtras {
     pub(super) watchers: Watchers,
     /// The queue position at which a drain ends.
     pub(super) drain: Option<Mark>,
+    #[cfg(feature = "cluster")]
+    pub(super) departure: Option<super::lifecycle::departure::Departure>,
     /// Takes the messages that are left when the actor ends, instead of the dead letters.
     pub(super) handoff: Option<Box<dyn Handoff>>,
     /// The wakeup for a restart backoff or hook timeout.
@@ -74,6 +76,9 @@ impl OwnedExtras {
             spawner,
             watchers,
             drain,
+            // It comes with a pipe or a drain.
+            #[cfg(feature = "cluster")]
+                departure: _,
             handoff,
             due,
             restart_asked,

@@ -74,6 +74,13 @@ pub(crate) trait Owner: Activations {
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn open_replies(&self) -> &AtomicU32;
 
+    /// Returns the number of streams that the grain has created, and whose two ends still exist.
+    fn open_streams(&self) -> &AtomicU32;
+
+    /// Restarts the grain's idle time.
+    #[cfg(feature = "cluster")]
+    fn touch(&self);
+
     /// Returns an `ActorRef` that survives passivation.
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
 

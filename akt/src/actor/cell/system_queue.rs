@@ -73,6 +73,10 @@ impl Turn {
             SystemMessage::Leave(what) => self.leave(what),
             #[cfg(feature = "cluster")]
             SystemMessage::Evict(request) => self.evict(&request),
+            #[cfg(feature = "cluster")]
+            SystemMessage::Depart => self.depart(),
+            #[cfg(feature = "cluster")]
+            SystemMessage::InterruptPipes => self.begin_interruption(),
             SystemMessage::Refused => self.expect_refused(),
             #[cfg(feature = "metrics")]
             SystemMessage::Observe => self.engine().observes(),

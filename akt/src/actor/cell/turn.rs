@@ -657,7 +657,7 @@ impl Turn {
             Activity::StopHook => self.stopped(&outcome),
             Activity::RestartHook => self.given_up(&outcome),
             Activity::PassivateHook => self.left(&outcome),
-            Activity::StateHook(_) => self.state_told(outcome),
+            Activity::StateHook(_) | Activity::AbortHook => self.state_told(outcome),
         }
     }
 

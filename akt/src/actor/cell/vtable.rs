@@ -255,6 +255,7 @@ fn hook<'a, A: Actor>(parts: Parts<'a>, activity: Activity, slot: HookSlot<'a>) 
         }
         Activity::RestartHook => HookEvent::Restart,
         Activity::PassivateHook => HookEvent::Passivate,
+        Activity::AbortHook => HookEvent::Abort,
         Activity::StateHook(before) => HookEvent::StateChange(state_at(before)),
     };
     actor.moment(event, ctx, slot)

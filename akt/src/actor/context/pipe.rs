@@ -48,7 +48,14 @@ pub enum PipeError {
     /// The future panicked with this message.
     #[error("the future {0}")]
     Panicked(Arc<str>),
+    /// The grain is moving to another node. To continue the work there, set a reminder.
+    #[error("the future was dropped, because its grain is moving to another node")]
+    Interrupted,
 }
+
+/// Takes the place of a pipe's result.
+#[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+pub(crate) struct Interrupted;
 
 /// The actor has too many requests, pipes and deferred replies in flight.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -95,6 +102,7 @@ impl<A: Actor> Ctx<A> {
             ctx: self,
             future,
             limit: None,
+            is_interruptible: true,
         }
     }
 
@@ -103,10 +111,11 @@ impl<A: Actor> Ctx<A> {
     ///
     /// A piped future is dropped. A request's message may still be handled.
     pub fn cancel(&mut self, wait: WaitId) -> bool {
-        let Some(ended) = self.work().end_wait(wait.0) else {
+        if !self.work().waits.contains(wait.0) {
             return false;
-        };
-        if let Some(timer_id) = ended.timer_id {
+        }
+        let ended = self.work().cancel_wait(wait.0);
+        if let Some(timer_id) = ended.and_then(|ended| ended.timer_id) {
             self.base().services().cancel_timer_event(timer_id);
         }
         self.look();
@@ -148,6 +157,7 @@ impl<A: Actor> Ctx<A> {
         let wait = Wait {
             then: Box::new(then),
             exclusive,
+            is_interruptible: false,
             timer_id,
             task: None,
             open: None,
@@ -236,6 +246,16 @@ pub struct Pipe<'a, A: Actor, F> {
     ctx: &'a mut Ctx<A>,
     future: F,
     limit: Option<Duration>,
+    is_interruptible: bool,
+}
+
+#[cfg(feature = "saga")]
+impl<A: Actor, F> Pipe<'_, A, F> {
+    /// Lets the future run until a moving grain's drain times out. Its callback does not run then.
+    pub(crate) fn uninterrupted(mut self) -> Self {
+        self.is_interruptible = false;
+        self
+    }
 }
 
 impl<A, F, T> Pipe<'_, A, F>
@@ -258,18 +278,25 @@ where
     where
         D: FnOnce(&mut A, &mut Ctx<A>, Result<T, PipeError>) + Send + 'static,
     {
-        let Self { ctx, future, limit } = self;
+        let Self {
+            ctx,
+            future,
+            limit,
+            is_interruptible,
+        } = self;
         let is_full = ctx.is_full();
         let until = limit.map(|limit| time::later(time::now(), limit));
         let id = ctx.wait_for(until, false, move |actor, ctx, outcome| {
-            let outcome =
-                outcome.and_then(|outcome| outcome.downcast::<Result<T, PipeError>>().ok());
-            then(
-                actor,
-                ctx,
-                outcome.map_or(Err(PipeError::Timeout), |outcome| *outcome),
-            );
+            let outcome = match outcome.map(|outcome| outcome.downcast::<Result<T, PipeError>>()) {
+                Some(Ok(outcome)) => *outcome,
+                Some(Err(other)) if other.is::<Interrupted>() => Err(PipeError::Interrupted),
+                _ => Err(PipeError::Timeout),
+            };
+            then(actor, ctx, outcome);
         });
+        if let Some(wait) = ctx.work().waits.get_mut(id) {
+            wait.is_interruptible = is_interruptible;
+        }
         if is_full {
             let outcome: Result<T, PipeError> = Err(PipeError::TooMany);
             ctx.work().answers.push_back((id, Some(Box::new(outcome))));

@@ -65,11 +65,11 @@ impl<A: Actor> Ctx<A> {
 
     /// Cancels the timer `key`. Returns `false` if there is none.
     pub fn cancel_timer(&mut self, key: &str) -> bool {
-        let Some(timer) = self.work().timers.remove(key) else {
-            return false;
-        };
-        self.base().services().cancel_timer_event(timer.timer_id);
-        true
+        let was_set = self.has_timer(key);
+        if let Some(timer) = self.work().timers.remove(key) {
+            self.base().services().cancel_timer_event(timer.timer_id);
+        }
+        was_set
     }
 
     /// Cancels all timers of this actor.

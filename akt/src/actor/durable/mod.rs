@@ -23,6 +23,7 @@ use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::store_error::StoreError;
+use crate::actor::undo::UndoFlag;
 use crate::wire::{NamedError, NamedReader, NamedWriter, Part, WireType};
 
 /// Access to the stored fields of an actor. Implemented by the `durable` option.
@@ -122,6 +123,24 @@ pub(crate) enum Access {
     Write,
     /// The state is written if it changed.
     Hook,
+    /// The same, for the start hooks.
+    Start,
+}
+
+/// What an abort does with transient fields that the transaction may have changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Transient {
+    Rebuild,
+    Keep,
+}
+
+/// The result of [`Gate::undo`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Undone {
+    InPlace,
+    /// The actor must create a new instance, and pass it to [`Gate::rebuild`].
+    NeedsRebuild,
+    NeedsRestart,
 }
 
 /// Whether an activation can run another step.
@@ -133,6 +152,8 @@ pub(crate) enum Status {
     Busy,
     /// The state has changes of a transaction that has no outcome yet. The actor is woken afterwards.
     InTransaction,
+    /// The state has changes of an aborted transaction, which must be [undone](Gate::undo).
+    Aborted,
     /// The next message waits for [admission](Gate::enqueue). The actor is woken afterwards.
     Queued,
     /// Another node may have served the grain, so the state must be [verified](Gate::verify).
@@ -228,11 +249,34 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// Discards this and all later steps. `failure` is `None` if the step was interrupted.
     fn roll_back(self: Arc<Self>, failure: Option<AskFault>);
 
+    /// Returns the running step's flag, if it is part of a transaction.
+    fn transaction(&self) -> Option<UndoFlag>;
+
+    /// Restores the stored fields after an abort.
+    fn undo(&self, state: &mut dyn StoredState, transient: Transient) -> Undone;
+
+    /// Gives a new instance the stored fields as they were before an aborted transaction.
+    fn rebuild(
+        self: Arc<Self>,
+        state: &mut dyn StoredState,
+    ) -> BoxFuture<'_, Result<(), StoreError>>;
+
+    /// Reports that the start hooks have left work running, so only a restart can run them again.
+    fn note_start_work(&self);
+
+    /// Takes the envelopes of the due records that were read during the recovery.
+    fn take_overdue(self: Arc<Self>) -> Vec<InboundCall>;
+
     /// Counts a reply as unsent. Returns `None` if the actor is not a grain.
     fn open_reply(&self) -> Option<OpenReply>;
 
     /// Holds `output` until the outcome of `step` is known.
-    fn hold(self: Arc<Self>, step: StepNumber, output: Output);
+    fn hold(self: Arc<Self>, step: StepNumber, output: Output) {
+        self.hold_unless_undone(step, &UndoFlag::default(), output);
+    }
+
+    /// Like [`hold`](Self::hold), but fails the output if its step has been `undone`.
+    fn hold_unless_undone(self: Arc<Self>, step: StepNumber, undone: &UndoFlag, output: Output);
 
     /// Returns `true` if `step` is committed and its outputs have been released.
     fn is_released(&self, step: StepNumber) -> bool;

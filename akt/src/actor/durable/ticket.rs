@@ -15,6 +15,7 @@ use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::refused;
 use crate::actor::store_error::StoreErrorKind;
+use crate::actor::undo::UndoFlag;
 
 thread_local! {
     /// The ticket and the actor that entered it. It does not apply to nested turns.
@@ -26,6 +27,7 @@ thread_local! {
 pub struct Ticket {
     pub(crate) gate: Arc<dyn Gate>,
     pub(crate) step: StepNumber,
+    pub(crate) undone: UndoFlag,
 }
 
 /// Completes when the outcome of a step is known.
@@ -52,10 +54,11 @@ impl Ticket {
     /// A handler that waits for the recipient of a message can only wait for this step: its own
     /// cannot commit until the handler returns.
     pub(crate) fn previous() -> Option<Self> {
-        let Self { gate, step } = Self::current()?;
+        let Self { gate, step, .. } = Self::current()?;
         Self {
             gate,
             step: step.previous(),
+            undone: UndoFlag::default(),
         }
         .unless_released()
     }
@@ -66,11 +69,17 @@ impl Ticket {
     }
 
     pub(crate) fn unless_released(self) -> Option<Self> {
-        (!self.gate.is_released(self.step)).then_some(self)
+        (!self.gate.is_released(self.step) || self.undone.is_set()).then_some(self)
+    }
+
+    /// Tells an abort, after which the actor continues, from the other failures of the step.
+    pub(crate) fn undo_flag(&self) -> &UndoFlag {
+        &self.undone
     }
 
     pub(crate) fn hold(self, output: Output) {
-        self.gate.hold(self.step, output);
+        self.gate
+            .hold_unless_undone(self.step, &self.undone, output);
     }
 
     pub(crate) fn barrier(self) -> Barrier {

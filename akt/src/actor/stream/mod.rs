@@ -5,6 +5,7 @@
 
 pub(super) mod adapter;
 pub(crate) mod loopback;
+mod open;
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -15,7 +16,9 @@ use futures_core::Stream;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, TryAcquireError, mpsc};
 
+use self::open::OpenStream;
 use crate::actor::durable::ticket::{Barrier, Ticket};
+use crate::actor::undo::UndoFlag;
 use crate::base::limits::STREAM_CREDIT;
 
 /// A streaming reply, which the caller reads while the actor handles other messages.
@@ -104,29 +107,49 @@ pub(crate) trait Values<T>: Send {
 struct Here<T> {
     values: mpsc::UnboundedReceiver<Item<T>>,
     /// The next value, while it waits for its barrier.
-    held: Option<Box<(Option<T>, Barrier)>>,
+    held: Option<Box<(Option<T>, Box<Commit>)>>,
     /// Bounds the values, since each takes one permit with it.
     credit: Arc<Semaphore>,
+    _open: Option<OpenStream>,
 }
 
 /// A value or the end of the stream, and the durable step that it must wait for.
-type Item<T> = (Option<T>, Option<Barrier>);
+type Item<T> = (Option<T>, Option<Box<Commit>>);
 
 impl<T> Here<T> {
     fn poll_take(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<T, StreamError>>> {
         let unfinished = Poll::Ready(Some(Err(StreamError::Unfinished)));
-        let held = match &mut self.held {
-            Some(held) => held,
-            None => match ready!(self.values.poll_recv(cx)) {
-                Some((value, None)) => return Poll::Ready(value.map(Ok)),
-                Some((value, Some(barrier))) => self.held.insert(Box::new((value, barrier))),
-                None => return unfinished,
-            },
-        };
-        match (ready!(held.1.as_mut().poll(cx)), self.held.take()) {
-            (Ok(()), Some(held)) => Poll::Ready(held.0.map(Ok)),
-            _ => unfinished,
+        loop {
+            let held = match &mut self.held {
+                Some(held) => held,
+                None => match ready!(self.values.poll_recv(cx)) {
+                    Some((value, None)) => return Poll::Ready(value.map(Ok)),
+                    Some((value, Some(commit))) => self.held.insert(Box::new((value, commit))),
+                    None => return unfinished,
+                },
+            };
+            match (ready!(held.1.barrier.as_mut().poll(cx)), self.held.take()) {
+                (Ok(()), Some(held)) => return Poll::Ready(held.0.map(Ok)),
+                // The sender continues as if it had not sent the value.
+                (Err(_), Some(held)) if held.1.undone.is_set() => self.credit.add_permits(1),
+                _ => return unfinished,
+            }
         }
+    }
+}
+
+/// The outcome of the durable step that sent a value.
+struct Commit {
+    barrier: Barrier,
+    undone: UndoFlag,
+}
+
+impl Commit {
+    fn of(step: Ticket) -> Box<Self> {
+        Box::new(Self {
+            undone: step.undo_flag().clone(),
+            barrier: step.barrier(),
+        })
     }
 }
 
@@ -201,12 +224,21 @@ impl<T> Streaming<T> {
     pub fn channel(credit: usize) -> (StreamSender<T>, Self) {
         let credit = Arc::new(Semaphore::new(credit.clamp(1, STREAM_CREDIT)));
         let (sender, values) = mpsc::unbounded_channel();
+        let (reading, sending) = OpenStream::pair().unzip();
         let stream = Self::of(Source::Here(Here {
             values,
             held: None,
             credit: Arc::clone(&credit),
+            _open: reading,
         }));
-        (StreamSender { sender, credit }, stream)
+        (
+            StreamSender {
+                sender,
+                credit,
+                _open: sending,
+            },
+            stream,
+        )
     }
 
     /// Creates a stream from a custom source.
@@ -304,6 +336,7 @@ impl<T> fmt::Debug for Streaming<T> {
 pub struct StreamSender<T> {
     sender: mpsc::UnboundedSender<Item<T>>,
     credit: Arc<Semaphore>,
+    _open: Option<OpenStream>,
 }
 
 impl<T> StreamSender<T> {
@@ -351,15 +384,13 @@ impl<T> StreamSender<T> {
 
     fn push(&self, value: T, step: Option<Ticket>) {
         // A concurrent drop of the reader is equivalent to a drop just after the send.
-        let _ = self.sender.send((Some(value), step.map(Ticket::barrier)));
+        let _ = self.sender.send((Some(value), step.map(Commit::of)));
     }
 
     /// Finishes the stream. The reader still receives all values already sent.
     pub fn finish(self) {
         // The reader may already have been dropped.
-        let _ = self
-            .sender
-            .send((None, Ticket::current().map(Ticket::barrier)));
+        let _ = self.sender.send((None, Ticket::current().map(Commit::of)));
     }
 
     /// Returns the number of values that can be sent without waiting.

@@ -72,7 +72,10 @@ impl Agent {
             config,
             wire,
             phase: Phase::Joining,
-            health: Health::default(),
+            health: Health {
+                unseals_replies: true,
+                ..Health::default()
+            },
             generation: 0,
             metadata: Known::new(),
             handle: None,

@@ -50,6 +50,8 @@ pub(crate) struct Health {
     pub(crate) reaches_store: bool,
     pub(crate) exclusion: Exclusion,
     pub(crate) origins: Origins,
+    /// It runs version 0.1.3 or later.
+    pub(crate) unseals_replies: bool,
 }
 
 impl fmt::Display for Health {
@@ -57,6 +59,9 @@ impl fmt::Display for Health {
         write!(f, "kinds={}", self.kinds)?;
         for addr in &self.unreachable {
             write!(f, " unreachable={addr}")?;
+        }
+        if self.unseals_replies {
+            f.write_str(" unseals")?;
         }
         if self.is_sole_host {
             f.write_str(" sole_host")?;
@@ -87,6 +92,7 @@ impl Health {
             match word.split_once('=').unwrap_or((word, "")) {
                 ("kinds", count) => health.kinds = count.parse().unwrap_or(0),
                 ("unreachable", addr) => health.unreachable.extend(addr.parse::<SocketAddr>()),
+                ("unseals", _) => health.unseals_replies = true,
                 ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
                 ("withdrawn", _) => health.exclusion.is_withdrawn = true,

@@ -210,6 +210,17 @@ impl DurableGrains for DurableService {
         Box::pin(self.transactions.run(part))
     }
 
+    fn unsealing(&self, caller: Box<dyn ReplySink>) -> Box<dyn ReplySink> {
+        #[cfg(feature = "encryption")]
+        if let Some(service) = self.service.upgrade() {
+            return super::transaction::sealed::unsealing(
+                service.coordinator().cluster.system(),
+                caller,
+            );
+        }
+        caller
+    }
+
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>> {
         Box::pin(async move {
             match self.service.upgrade() {

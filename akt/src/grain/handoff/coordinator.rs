@@ -82,6 +82,8 @@ pub(in crate::grain) struct Hosting {
     pub(in crate::grain) durable_actors: Vec<KindId>,
     pub(in crate::grain) has_strict: bool,
     pub(in crate::grain) rebalance_rate: u32,
+    pub(in crate::grain) drain_timeout: Duration,
+    pub(in crate::grain) pipe_grace: Duration,
     pub(in crate::grain) reactivation_rate: u32,
     /// Set if the node is in a datacenter.
     pub(in crate::grain) links: Option<Arc<crate::grain::client::Links>>,

@@ -18,6 +18,8 @@ use crate::wire::KindId;
 /// How long the last messages of a leaving node may take.
 const GRACE: Duration = Duration::from_secs(1);
 
+const KILL_WAIT: Duration = Duration::from_millis(500);
+
 /// The node stays a member meanwhile, so the others can tell a slow drain from a crash.
 pub(in crate::grain) async fn drain(service: &Service) {
     time::within(GRACE, service.firing.closed()).await;
@@ -73,8 +75,9 @@ async fn start_draining(service: &Service, kinds: &[KindId]) {
 async fn hand_off_or_kill(service: &Service, kinds: &[KindId]) -> bool {
     let coordinator = service.coordinator();
     let timeout = coordinator.cluster.system().shutdown_timeout();
+    let mut remaining = Vec::new();
     for (limit, then) in [
-        (limits::GRAIN_DRAIN, StopKind::Stop),
+        (coordinator.hosting.drain_timeout, StopKind::Stop),
         (timeout, StopKind::Kill),
     ] {
         if time::within(limit, hand_off(coordinator, kinds))
@@ -84,8 +87,15 @@ async fn hand_off_or_kill(service: &Service, kinds: &[KindId]) -> bool {
             return true;
         }
         // A stop hook must not run after the next owner has been told to proceed.
-        let grains = move_out(service, &coordinator.snapshot(), then).await.len();
-        tracing::warn!(grains, action = ?then, "grain drain timed out");
+        remaining = move_out(service, &coordinator.snapshot(), then).await;
+        tracing::warn!(grains = remaining.len(), action = ?then, "grain drain timed out");
+    }
+    // A kill takes effect when the handler next awaits, and the new owner must not start before.
+    let ended = time::poll_until(|| remaining.iter().all(|entry| entry.activation().is_none()));
+    if time::within(KILL_WAIT, ended).await.is_none() {
+        tracing::error!(
+            "leaving while a grain's handler blocks its thread; it may overlap with its next activation"
+        );
     }
     false
 }

@@ -50,6 +50,7 @@
 mod coordinator;
 mod drain;
 mod fence;
+mod pipes;
 mod resolve;
 mod round;
 mod server;

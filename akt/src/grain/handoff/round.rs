@@ -7,10 +7,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 
+use super::coordinator::Hosting;
 use crate::actor::StopKind;
 use crate::actor::meter::Measure;
 use crate::base::backoff::Backoff;
-use crate::base::{limits, time};
+use crate::base::time;
+use crate::dispatch::task::{self, TaskHandle};
 use crate::grain::entry::Entry;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View};
@@ -93,7 +95,7 @@ async fn run_epoch(service: &Service, view: &View) {
             // The calls that other nodes routed by older views have arrived, so a drain handles them.
             outgoing.begin(service, view).await;
         }
-        let is_clean = outgoing.advance(coordinator.hosting.rebalance_rate);
+        let is_clean = outgoing.advance(&coordinator.hosting);
         if is_clean {
             // Other nodes stop claiming once every node reports this. It stays true for the epoch,
             // because `admit` activates only the grains that this node owns.
@@ -119,6 +121,8 @@ struct Outgoing<'a> {
     /// When the grains that are still draining are stopped.
     drain_deadline: Option<Instant>,
     rebalance: Option<Rebalance<'a>>,
+    /// Interrupts their pipes.
+    pipes: Option<TaskHandle>,
 }
 
 impl<'a> Outgoing<'a> {
@@ -130,24 +134,32 @@ impl<'a> Outgoing<'a> {
         let entries = self.throttle.begin(service, view).await;
         self.rebalance =
             (!entries.is_empty()).then(|| Rebalance(service.coordinator(), time::now()));
-        self.entries = Some(entries);
-        self.restart_deadline();
+        self.track(service, entries);
     }
 
     /// Drains all grains at once, since no new owner waits for them.
     async fn begin_unordered(&mut self, service: &Service, view: &View) {
-        self.entries = Some(move_out(service, view, StopKind::Drain).await);
-        self.restart_deadline();
+        self.track(service, move_out(service, view, StopKind::Drain).await);
     }
 
-    fn restart_deadline(&mut self) {
-        self.drain_deadline = Some(time::now() + limits::GRAIN_DRAIN);
+    fn track(&mut self, service: &Service, entries: Vec<Arc<Entry>>) {
+        let hosting = &service.coordinator().hosting;
+        if !entries.is_empty() {
+            let limiting = task::spawn(super::pipes::limit(&entries, hosting));
+            self.pipes = Some(TaskHandle::new(&limiting));
+        }
+        self.entries = Some(entries);
+        self.restart_deadline(hosting);
+    }
+
+    fn restart_deadline(&mut self, hosting: &Hosting) {
+        self.drain_deadline = Some(time::later(time::now(), hosting.drain_timeout));
     }
 
     /// Continues the handoff, and returns `true` once all of its entries are removed.
-    fn advance(&mut self, per_second: u32) -> bool {
-        if self.throttle.advance(per_second) {
-            self.restart_deadline();
+    fn advance(&mut self, hosting: &Hosting) -> bool {
+        if self.throttle.advance(hosting.rebalance_rate) {
+            self.restart_deadline(hosting);
         }
         let Some(entries) = &mut self.entries else {
             return false;

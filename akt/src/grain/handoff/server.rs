@@ -126,6 +126,9 @@ async fn claim(service: &Service, from: NodeId, digest: u64, kind: KindId, key: 
         // An entry is removed only after its activation has ended. One that is created after this
         // lookup meets this view or a later one in `admit`, never an earlier one.
         if let Some(entry) = service.entry(kind, key) {
+            entry
+                .is_claimed
+                .store(true, std::sync::atomic::Ordering::Relaxed);
             entry.move_out(StopKind::Drain);
             entry.removed().await;
         }

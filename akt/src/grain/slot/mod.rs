@@ -255,6 +255,15 @@ impl<M, A: Activation<M>> Slot<A, M> {
         message
     }
 
+    pub(super) fn is_backlog_empty(&self) -> bool {
+        match &*self.state.lock() {
+            State::Held(backlog) | State::Fed(_, backlog) | State::Ending(_, backlog) => {
+                backlog.len() == 0
+            }
+            State::Empty | State::Active(_) | State::Removed => true,
+        }
+    }
+
     /// Returns the number of messages in a held slot, and otherwise 0.
     pub(super) fn held(&self) -> usize {
         match &*self.state.lock() {

@@ -5,27 +5,26 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{Arc, Weak};
 
-use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
+use super::decision::{Voters, decide, metric_label, refused};
+use super::liveness::{Liveness, is_member};
 use super::proto::{
-    BallotId, Decision, GrainCall, Identity, Outcome, RemoteVote, Response, Role, Vote,
+    BallotId, Change, Decision, GrainCall, Identity, Outcome, RemoteVote, Response, Role, Vote,
 };
-use crate::actor::{AskFault, SendFault, StoreError, StoreErrorKind};
+use crate::actor::meter::Measure;
+use crate::actor::{AskFault, InboundCall, SendFault, StoreError, StoreErrorKind};
 use crate::base::limits::{
-    DURABLE_RECORD_BYTES, IDEMPOTENCY_REPLY_BYTES, TRANSACTION_CALLS, TRANSACTION_DECISION_WAIT,
-    TRANSACTION_LOCK_WAIT,
+    TRANSACTION_CALLS, TRANSACTION_DECISION_WAIT, TRANSACTION_LOCK_WAIT, TRANSACTION_PRELOAD_AFTER,
 };
 use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::grain::service::Service;
-use crate::persistence::entity::transaction::{Part, Resolution};
-use crate::persistence::format::{Envelope, TransactionCall};
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::Write;
+use crate::persistence::entity::transaction::{Part, Resolution, aborted, conflict};
+use crate::persistence::format::{Envelope, OnDone, TransactionCall};
 use crate::remote::{cbor, encode_fault};
 use crate::wire::MethodId;
 
@@ -34,28 +33,13 @@ pub(in crate::grain) struct Transactions {
     service: Weak<Service>,
     /// The votes that they wait for: at most one for each active grain.
     ballots: Mutex<HashMap<BallotId, oneshot::Sender<Ballot>>>,
+    liveness: Arc<Liveness>,
 }
 
 struct Ballot {
     vote: Vote,
     /// Dropping it means [`Decision::Unknown`], which is always safe.
     voter: oneshot::Sender<Decision>,
-}
-
-/// The grains that have voted, in lock order. Each is locked until it gets a decision.
-#[derive(Default)]
-struct Voters {
-    waiting: Vec<oneshot::Sender<Decision>>,
-    writes: Vec<Write>,
-    replies: Vec<Bytes>,
-}
-
-impl Voters {
-    fn decide(&mut self, decision: Decision) {
-        for voter in self.waiting.drain(..) {
-            let _ = voter.send(decision);
-        }
-    }
 }
 
 /// Withdraws a ballot when the coordinator stops waiting for it.
@@ -67,13 +51,27 @@ impl Drop for OpenBallot<'_> {
     }
 }
 
-fn refused(reason: &str) -> AskFault {
-    AskFault::Refused(reason.into())
+fn silent() -> AskFault {
+    SendFault::Unreachable("the grain's node does not respond".into()).into()
 }
 
-/// Ends a part of an aborted transaction. Its held outputs fail with this fault.
-fn rolled_back() -> Resolution {
-    Resolution::Aborted(AskFault::Store(unavailable("the transaction was aborted")))
+/// Returns a call that is made in the name of the transaction's caller.
+fn on_behalf(part: &Part, envelope: Envelope, deadline: Instant) -> InboundCall {
+    let mut call = envelope.into_call(None);
+    call.deadline = Some(deadline);
+    call.outsider = part.request.outsider.clone();
+    if let Some(context) = &part.request.context {
+        call.extras.get_or_insert_default().context = Some(context.clone());
+    }
+    call
+}
+
+/// Activates the grain of `call`. If that fails, so does the call.
+fn preload(service: &Service, part: &Part, call: &GrainCall, deadline: Instant) {
+    let method = MethodId(call.method);
+    let mut load = on_behalf(part, Envelope::Load { method }, deadline);
+    load.sink = Some(Box::new(OnDone(|| ())));
+    service.call(service.coordinator().me, call.kind, &call.key, load);
 }
 
 impl Transactions {
@@ -81,6 +79,7 @@ impl Transactions {
         let transactions = Arc::new(Self {
             service: Arc::downgrade(service),
             ballots: Mutex::default(),
+            liveness: Arc::default(),
         });
         if let Some(remote) = service.coordinator().cluster.remote() {
             let receiving = Arc::clone(&transactions);
@@ -103,7 +102,11 @@ impl Transactions {
             Ok(Role::Vote {
                 coordinator,
                 ballot,
-            }) => self.vote(&service, part, coordinator, ballot).await,
+                checks_reads,
+            }) => {
+                self.vote(&service, part, coordinator, ballot, checks_reads)
+                    .await
+            }
             Err(reason) => Ok(Resolution::Aborted(AskFault::Decode(reason.into()))),
         };
         resolution.unwrap_or_else(Resolution::Failed)
@@ -117,28 +120,18 @@ impl Transactions {
         others: Vec<GrainCall>,
     ) -> Result<Resolution, StoreError> {
         let mut voters = Voters::default();
+        let system = service.coordinator().cluster.system();
+        let began = time::now();
         let outcome = self.collect(service, part, others, &mut voters).await?;
-        let is_ready = matches!(outcome, Outcome::Committed { .. });
-        let is_final = !matches!(outcome, Outcome::Aborted { .. });
-        let is_own_error = part.is_error();
-        let response = Response { identity, outcome }.encode()?;
-        if let Err(fault) = check_size(part, &response) {
-            voters.decide(Decision::Aborted);
-            return Ok(Resolution::Aborted(fault));
-        }
-        let resolution = if is_ready {
-            commit(part, &mut voters, &response).await?;
-            Resolution::Committed
-        } else {
-            voters.decide(Decision::Aborted);
-            if is_own_error || (is_final && part.has_key()) {
-                part.write_abort(Some(&response)).await?;
-            }
-            rolled_back()
-        };
-        // Only now is the response true.
-        let _ = part.request.response.set(response);
-        Ok(resolution)
+        system.time(Measure::TRANSACTION_LOCK_WAIT, "", began);
+        let mut response = Response { identity, outcome };
+        let resolution = decide(service, part, &mut voters, &mut response).await;
+        system.count(
+            Measure::TRANSACTION,
+            metric_label(&response.outcome, &resolution),
+            1,
+        );
+        resolution
     }
 
     /// Locks the other grains in order, and returns the outcome that the transaction can have.
@@ -149,40 +142,56 @@ impl Transactions {
         others: Vec<GrainCall>,
         voters: &mut Voters,
     ) -> Result<Outcome, StoreError> {
-        let aborted = |position, fault: AskFault| Outcome::Aborted {
+        let abort_at = |position, fault: AskFault| Outcome::Aborted {
             position,
             fault: encode_fault(&fault),
         };
+        voters.entities.push(Some(part.entity().clone()));
         if part.is_error() {
             let reply = part.reply.clone();
             return Ok(Outcome::HandlerError { position: 0, reply });
         }
         if others.len() >= TRANSACTION_CALLS {
-            return Ok(aborted(0, refused("the transaction has too many calls")));
+            return Ok(abort_at(0, refused("the transaction has too many calls")));
         }
         let store = part.store_id().await?;
-        let deadline = time::later(time::now(), TRANSACTION_LOCK_WAIT);
+        let began = time::now();
+        let deadline = time::later(began, TRANSACTION_LOCK_WAIT);
+        let mut preload_at = Some(began + TRANSACTION_PRELOAD_AFTER);
         voters.replies.push(part.reply.clone());
-        for (position, call) in (1..).zip(others) {
+        for (position, call) in (1..).zip(&others) {
+            // Inactive grains would otherwise load one by one, while the earlier ones are locked.
+            if preload_at.take_if(|at| *at <= time::now()).is_some() {
+                others
+                    .iter()
+                    .skip(position)
+                    .for_each(|later| preload(service, part, later, deadline));
+            }
             let ballot = self.ask_for_vote(service, part, call, deadline);
             let left = deadline.saturating_duration_since(time::now());
             let Ballot { vote, voter } = match time::within(left, ballot).await {
                 Some(Ok(ballot)) => ballot,
-                Some(Err(fault)) => return Ok(aborted(position, fault)),
-                None => return Ok(aborted(position, AskFault::Timeout)),
+                Some(Err(fault)) => return Ok(abort_at(position, fault)),
+                None => return Ok(abort_at(position, AskFault::Timeout)),
             };
             voters.waiting.push(voter);
             if vote.store != store {
-                return Ok(aborted(
+                return Ok(abort_at(
                     position,
                     refused("the grains use different stores"),
                 ));
             }
             let reply = vote.reply;
-            let Some(write) = vote.write else {
-                return Ok(Outcome::HandlerError { position, reply });
+            let (write, list) = match vote.change {
+                Change::Write(write) => (write, &mut voters.writes),
+                Change::Read(read) => (read, &mut voters.reads),
+                Change::Declined(entity) => {
+                    voters.entities.push(entity);
+                    return Ok(Outcome::HandlerError { position, reply });
+                }
             };
-            voters.writes.push(write);
+            voters.entities.push(Some(write.entity.clone()));
+            list.push(write);
             voters.replies.push(reply);
         }
         let replies = std::mem::take(&mut voters.replies);
@@ -194,11 +203,20 @@ impl Transactions {
         &self,
         service: &Service,
         part: &Part,
-        call: GrainCall,
+        call: &GrainCall,
         deadline: Instant,
     ) -> Result<Ballot, AskFault> {
         if service.is_in_other_datacenter(call.kind, &call.key) {
             return Err(refused("the grains are in different datacenters"));
+        }
+        let owner = service
+            .coordinator()
+            .view()
+            .layout
+            .owner(call.kind, &call.key)
+            .map(|owner| owner.addr);
+        if owner.is_some_and(|owner| self.liveness.is_silent(owner)) {
+            return Err(silent());
         }
         let ballot = BallotId(Rng::fresh().next_u64());
         let (sender, received) = oneshot::channel();
@@ -209,24 +227,24 @@ impl Transactions {
         let role = Role::Vote {
             coordinator,
             ballot,
+            checks_reads: true,
         };
         let envelope = Envelope::Transaction(TransactionCall {
             method: MethodId(call.method),
             key: None,
             plan: cbor::encode(&role).into(),
-            body: call.body,
+            body: call.body.clone(),
         });
-        let mut envelope = envelope.into_call(None);
-        envelope.deadline = Some(deadline);
-        envelope.outsider = part.request.outsider.clone();
-        if let Some(context) = &part.request.context {
-            envelope.extras.get_or_insert_default().context = Some(context.clone());
-        }
+        let envelope = on_behalf(part, envelope, deadline);
         // The grain replies only when its part has ended, so a reply before the vote is a failure.
         let ended = pin!(service.ask_encoded(call.kind, &call.key, envelope));
-        match select(received, ended).await {
+        let silence = pin!(self.liveness.silence(&service.coordinator().cluster, owner));
+        match select(received, select(ended, silence)).await {
             Either::Left((ballot, _)) => ballot.map_err(|_| AskFault::NoReply),
-            Either::Right((ended, _)) => Err(ended.err().unwrap_or(AskFault::NoReply)),
+            Either::Right((Either::Left((ended, _)), _)) => {
+                Err(ended.err().unwrap_or(AskFault::NoReply))
+            }
+            Either::Right((Either::Right(_), _)) => Err(silent()),
         }
     }
 
@@ -251,29 +269,33 @@ impl Transactions {
         part: &mut Part,
         coordinator: SocketAddr,
         ballot: BallotId,
+        checks_reads: bool,
     ) -> Result<Resolution, StoreError> {
         let cluster = &service.coordinator().cluster;
         let is_local = coordinator == cluster.local_node().addr;
         // A client can write any address here, and must not be sent the state.
-        let is_member = || {
-            let members = cluster.members();
-            members.iter().any(|member| member.node.addr == coordinator)
-        };
-        let remote = cluster.remote().filter(|_| !is_local && is_member());
+        let remote = cluster
+            .remote()
+            .filter(|_| !is_local && is_member(cluster, coordinator));
         if !is_local && remote.is_none() {
             let fault = SendFault::Unreachable("the coordinator is not a member".into());
             return Ok(Resolution::Aborted(fault.into()));
         }
-        let write = if part.is_error() {
+        let change = if part.is_error() {
             part.write_abort(None).await?;
-            None
+            Change::Declined(Some(part.entity().clone()))
+        } else if let Some(read) = part.as_read().filter(|_| checks_reads) {
+            Change::Read(read)
+        } else if is_local {
+            Change::Write(part.prepare(None).await?)
         } else {
-            Some(part.prepare(None).await?)
+            Change::Write(part.prepare_remote().await?)
         };
+        let is_read = matches!(change, Change::Read(_));
         let vote = Vote {
             store: part.store_id().await?,
             reply: part.reply.clone(),
-            write,
+            change,
         };
         let decision = match remote {
             Some(remote) => {
@@ -281,15 +303,20 @@ impl Transactions {
             }
             None => Either::Right(self.receive(ballot, vote).map(Ok)),
         };
-        match time::within(TRANSACTION_DECISION_WAIT, decision).await {
+        let silence = pin!(self.liveness.silence(cluster, Some(coordinator)));
+        let decision =
+            match time::within(TRANSACTION_DECISION_WAIT, select(pin!(decision), silence)).await {
+                Some(Either::Left((decision, _))) => Some(decision),
+                Some(Either::Right(_)) | None => None,
+            };
+        match decision {
             Some(Err(fault)) if fault.not_delivered() => Ok(Resolution::Aborted(fault)),
-            _ if part.is_error() => Ok(rolled_back()),
+            _ if part.is_error() => Ok(Resolution::Aborted(aborted())),
             Some(Ok(Decision::Committed)) => Ok(Resolution::Committed),
-            Some(Ok(Decision::Aborted)) => Ok(rolled_back()),
-            Some(Ok(Decision::Conflict)) => Err(StoreError::new(
-                StoreErrorKind::Superseded,
-                "a grain of the transaction has been loaded again or repaired",
-            )),
+            Some(Ok(Decision::Aborted)) => Ok(Resolution::Aborted(aborted())),
+            Some(Ok(Decision::Conflict)) => Err(conflict()),
+            // Its stored state is the same whatever the outcome.
+            _ if is_read => Ok(Resolution::Aborted(aborted())),
             Some(Ok(Decision::Unknown) | Err(_)) | None => {
                 let detail = "the coordinator of a transaction reported no outcome";
                 tracing::warn!(%coordinator, "{detail}; checking the store");
@@ -299,40 +326,4 @@ impl Transactions {
             }
         }
     }
-}
-
-/// Refuses a response that could not reach the caller, or a retry, after the commit.
-fn check_size(part: &Part, response: &Bytes) -> Result<(), AskFault> {
-    let limit = if part.has_key() {
-        IDEMPOTENCY_REPLY_BYTES
-    } else {
-        DURABLE_RECORD_BYTES
-    };
-    let bytes = response.len();
-    if bytes <= limit {
-        return Ok(());
-    }
-    Err(refused(&format!(
-        "the replies are too large ({bytes} bytes, limit {limit})"
-    )))
-}
-
-/// Commits the writes of all grains, and tells the others the outcome.
-async fn commit(part: &mut Part, voters: &mut Voters, response: &Bytes) -> Result<(), StoreError> {
-    let committed = async {
-        let mut writes = std::mem::take(&mut voters.writes);
-        writes.push(part.prepare(Some(response)).await?);
-        part.commit(writes).await
-    };
-    let result = match committed.await {
-        Ok(()) => Ok(()),
-        Err(error) => part.find_outcome(error).await,
-    };
-    voters.decide(match result.as_ref().map_err(StoreError::kind) {
-        Ok(()) => Decision::Committed,
-        Err(StoreErrorKind::OutcomeUnknown) => Decision::Unknown,
-        Err(StoreErrorKind::Superseded) => Decision::Conflict,
-        Err(_) => Decision::Aborted,
-    });
-    result
 }

@@ -6,14 +6,18 @@
 //! and because all transactions take grains in the same order, none waits for another in a cycle.
 //!
 //! The coordinator commits the writes in one store transaction, which checks the epoch and the
-//! sequence of each grain. That commit is the decision, so there is no log of its own.
+//! sequence of each. That commit is the decision, so there is no log of its own.
 
 mod calls;
 mod coordinator;
+mod decision;
 mod error;
+mod liveness;
 mod plan;
 mod proto;
 mod request;
+#[cfg(feature = "encryption")]
+pub(super) mod sealed;
 
 pub use self::calls::Calls;
 pub(super) use self::coordinator::Transactions;

@@ -8,17 +8,21 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::TransactionError;
 use super::calls::{Calls, ReadError, Reader};
-use super::proto::{GrainCall, Identity, Outcome, Response, Role};
+use super::proto::{GrainCall, Identity, Outcome, Response, Role, StoredDigest};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{ActorPath, ActorRef, AskFault, InboundCall, SendFault, WireProtocol};
 use crate::base::limits::TRANSACTION_CALLS;
+use crate::persistence::digest::Digest;
 use crate::persistence::format::{Envelope, TransactionCall};
 use crate::remote::{QUALIFIED, cbor, decode_fault};
 use crate::system::ActorSystem;
 use crate::wire::{Encoding, MethodId};
+
+const SEALED: &str =
+    "the stored replies are encrypted, and the first grain's node is too old to decrypt them";
 
 /// A reference to a grain of any kind.
 pub(super) trait Target: Send + Sync {
@@ -113,6 +117,7 @@ impl CallList {
         let mut identity = Identity::default();
         for ListedCall { methods, call, .. } in &self.calls {
             let Some(handler) = methods.find(MethodId(call.method)) else {
+                identity.digests.push(StoredDigest::default());
                 continue;
             };
             // The first alias is the name that the handler had before it was renamed.
@@ -120,9 +125,12 @@ impl CallList {
             let seed = identity.calls ^ call.kind.0 ^ u64::from(method.0);
             identity.calls = xxh3_64_with_seed(&call.key, seed);
             identity.types = xxh3_64_with_seed(&handler.fingerprint.to_be_bytes(), identity.types);
+            let mut digest = StoredDigest::default();
             if let Some(canonical) = system.enter(|| methods.canonical(handler.id, &call.body)) {
                 identity.arguments = xxh3_64_with_seed(&canonical.unordered, identity.arguments);
+                digest = StoredDigest::of(&Digest::new(handler.fingerprint, &canonical));
             }
+            identity.digests.push(digest);
         }
         identity
     }
@@ -215,6 +223,7 @@ impl Begin {
         let response = crate::persistence::format::payload(&stored).and_then(Response::decode);
         match response.map_err(AskFault::reply_not_sent)?.outcome {
             Outcome::Aborted { fault, .. } => Ok(Err(decode_fault(fault))),
+            Outcome::Sealed { .. } => Err(AskFault::reply_not_sent(SEALED)),
             Outcome::Committed { .. } | Outcome::HandlerError { .. } => Ok(Ok(stored)),
         }
     }
@@ -254,16 +263,15 @@ impl<T, E> EncodedTransaction<T, E> {
 
     /// Prepares for an idempotency key, and returns a hash of the grains and their handlers.
     pub(crate) fn identify(&mut self) -> u64 {
-        let identity = self.list.identity(&self.system);
-        self.identity = identity;
-        identity.calls
+        self.identity = self.list.identity(&self.system);
+        self.identity.calls
     }
 
     /// Returns `None` if there are no calls.
     pub(crate) fn begin(&self) -> Option<Begin> {
         let (first, others) = self.list.calls.split_first()?;
         let role = Role::Coordinate {
-            identity: self.identity,
+            identity: self.identity.clone(),
             others: others.iter().map(|other| other.call.clone()).collect(),
         };
         Some(Begin {
@@ -292,13 +300,22 @@ impl<T, E> EncodedTransaction<T, E> {
     /// Decodes the coordinator's response. `check` is `false` if other arguments are no error.
     pub(crate) fn read(self, response: &[u8], check: bool) -> Result<T, TransactionError<E>> {
         let Response { identity, outcome } = Response::decode(response).map_err(unreadable)?;
-        if check && identity.differs(self.identity) {
+        let has_stable_order = |position| {
+            self.list.calls.get(position).is_some_and(
+                |ListedCall { methods, call, .. }: &ListedCall| {
+                    self.system
+                        .enter(|| methods.has_stable_order(MethodId(call.method), &call.body))
+                },
+            )
+        };
+        if check && identity.differs(&self.identity, has_stable_order) {
             return Err(TransactionError::KeyReused);
         }
         let is_aborted = matches!(outcome, Outcome::HandlerError { .. });
         let (first, received) = match outcome {
             Outcome::Committed { replies } => (0, replies),
             Outcome::HandlerError { position, reply } => (position, vec![reply]),
+            Outcome::Sealed { .. } => return Err(unreadable(SEALED)),
             Outcome::Aborted { position, fault } => {
                 let index = self.index_of(position);
                 return Err(TransactionError::aborted(index, decode_fault(fault)));

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::actor::StoreError;
+use crate::persistence::digest::Digest;
 use crate::persistence::format::rejected;
 use crate::persistence::store::{EntityId, Record, Snapshot, Write};
 use crate::remote::{Request, cbor};
@@ -23,6 +24,9 @@ pub(super) enum Role {
     Vote {
         coordinator: SocketAddr,
         ballot: BallotId,
+        /// Version 0.1.2 needs a write from every grain.
+        #[serde(default)]
+        checks_reads: bool,
     },
 }
 
@@ -47,31 +51,63 @@ impl GrainCall {
 }
 
 /// Hashes that tell whether a stored response belongs to the same transaction.
-#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Identity {
     /// The grains and their handlers.
     pub(super) calls: u64,
-    /// The handlers' types. Arguments can be compared only while these are the same.
+    /// The handlers' types and all arguments, which is what version 0.1.2 writes and compares.
     pub(super) types: u64,
     pub(super) arguments: u64,
+    /// The arguments of each call, in lock order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) digests: Vec<StoredDigest>,
+}
+
+/// A [`Digest`] in its two parts. It is empty if the arguments could not be decoded.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct StoredDigest(Bytes, Option<Bytes>);
+
+impl StoredDigest {
+    pub(super) fn of(digest: &Digest) -> Self {
+        Self(digest.to_bytes(), digest.coded_to_bytes())
+    }
+
+    fn read(&self) -> Option<Digest> {
+        Digest::from_bytes(&self.0, self.1.as_deref())
+    }
 }
 
 impl Identity {
-    pub(super) fn differs(self, other: Self) -> bool {
-        self.calls != other.calls
-            || (self.types == other.types && self.arguments != other.arguments)
+    /// Returns `true` if `retry` is known to be another transaction. `has_stable_order` takes a
+    /// position in lock order.
+    pub(super) fn differs(&self, retry: &Self, has_stable_order: impl Fn(usize) -> bool) -> bool {
+        if self.calls != retry.calls {
+            return true;
+        }
+        if self.digests.is_empty() {
+            // The types say nothing about what is inside a codec, which may have gained a field.
+            let has_codec = retry.digests.iter().any(|digest| digest.1.is_some());
+            return !has_codec && self.types == retry.types && self.arguments != retry.arguments;
+        }
+        let mut pairs = self.digests.iter().zip(&retry.digests).enumerate();
+        pairs.any(|(position, (first, second))| {
+            let digests = first.read().zip(second.read());
+            digests.is_some_and(|(first, second)| {
+                first.differs(&second, || has_stable_order(position))
+            })
+        })
     }
 }
 
 /// The coordinator's response. Stores hold it with idempotency keys and in the journals of sagas.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Response {
     pub(super) identity: Identity,
     pub(super) outcome: Outcome,
 }
 
 /// A `position` counts the calls in lock order.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Outcome {
     Committed {
         replies: Vec<Bytes>,
@@ -85,6 +121,33 @@ pub(super) enum Outcome {
         position: usize,
         fault: Bytes,
     },
+    /// Each reply that has an owner is encrypted with its key. This is only stored, and never sent.
+    Sealed {
+        outcome: Box<Self>,
+        owners: Vec<Option<Owner>>,
+    },
+}
+
+/// The grain that gave a reply.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Owner {
+    kind: String,
+    key: Bytes,
+}
+
+impl From<EntityId> for Owner {
+    fn from(entity: EntityId) -> Self {
+        Self {
+            kind: entity.kind.to_string(),
+            key: entity.key,
+        }
+    }
+}
+
+impl From<Owner> for EntityId {
+    fn from(owner: Owner) -> Self {
+        Self::new(owner.kind, owner.key)
+    }
 }
 
 impl Response {
@@ -107,8 +170,15 @@ impl Response {
 pub(super) struct Vote {
     pub(super) store: u64,
     pub(super) reply: Bytes,
-    /// `None` if the handler returned an error.
-    pub(super) write: Option<Write>,
+    pub(super) change: Change,
+}
+
+pub(super) enum Change {
+    Write(Write),
+    /// The grain has changed nothing. The write is empty, and its row must only be checked.
+    Read(Write),
+    /// The handler returned an error. Version 0.1.2 does not name the grain.
+    Declined(Option<EntityId>),
 }
 
 /// The response to a vote.
@@ -129,33 +199,63 @@ pub(super) struct RemoteVote {
     store: u64,
     reply: Bytes,
     write: Option<WireWrite>,
+    #[serde(default)]
+    is_read: bool,
+    #[serde(default)]
+    declined_by: Option<Owner>,
 }
 
 impl Request for RemoteVote {
     const NAME: &'static str = "akt.transaction.vote";
     type Response = Decision;
 
-    /// Keeps large states out of the control lane, whose key is 0.
+    /// Keeps large states out of the control lane, whose key is 0. A ping must not wait for them.
     fn key(&self) -> u64 {
-        self.ballot.0 | 1
+        if self.reply.is_empty() {
+            0
+        } else {
+            self.ballot.0 | 1
+        }
     }
 }
 
 impl RemoteVote {
     pub(super) fn new(ballot: BallotId, vote: Vote) -> Self {
-        Self {
+        let mut remote = Self {
             ballot,
             store: vote.store,
             reply: vote.reply,
-            write: vote.write.map(WireWrite::from),
+            write: None,
+            is_read: matches!(vote.change, Change::Read(_)),
+            declined_by: None,
+        };
+        match vote.change {
+            Change::Write(write) | Change::Read(write) => remote.write = Some(write.into()),
+            Change::Declined(entity) => remote.declined_by = entity.map(Owner::from),
         }
+        remote
+    }
+
+    /// Returns a vote that nobody waits for, to which every release responds at once.
+    pub(super) fn ping() -> Self {
+        let vote = Vote {
+            store: 0,
+            reply: Bytes::new(),
+            change: Change::Declined(None),
+        };
+        Self::new(BallotId(0), vote)
     }
 
     pub(super) fn into_vote(self) -> Vote {
+        let change = match self.write.map(Write::from) {
+            Some(write) if self.is_read => Change::Read(write),
+            Some(write) => Change::Write(write),
+            None => Change::Declined(self.declined_by.map(EntityId::from)),
+        };
         Vote {
             store: self.store,
             reply: self.reply,
-            write: self.write.map(Write::from),
+            change,
         }
     }
 }

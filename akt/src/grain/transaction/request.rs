@@ -61,7 +61,7 @@ impl ActorSystem {
 /// }
 /// ```
 ///
-/// If a handler returns `Err` or panics, the grains that have run theirs reload their state. A
+/// If a handler returns `Err` or panics, the handlers that have run are undone. A
 /// handler must reply before it returns, and cannot await an ask. A grain can appear only once, and
 /// a durable handler cannot await a transaction. The manual's chapter on transactions has the details.
 ///

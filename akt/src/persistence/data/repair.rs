@@ -18,6 +18,7 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::PURGE_RECORDS;
 use crate::base::time;
 use crate::persistence::format::{self, SEND_PREFIX};
+use crate::persistence::retired_key;
 use crate::persistence::store::{Activation, Record, Snapshot, Write, WriteOutcome};
 
 /// How often a change is prepared again because the entity was written in between.
@@ -242,11 +243,13 @@ impl StoredEntity {
     /// Names that start with a zero byte belong to the encrypted store, which needs them as it does
     /// the row.
     pub(super) async fn with_purge(&self, write: Write) -> Result<Write, DataError> {
-        let records = self.records(1, u8::MAX - 1).take(PURGE_RECORDS);
-        Ok(Write {
-            delete: records.map_ok(|record| record.name).try_collect().await?,
-            ..self.with_deletion(write)
-        })
+        let mut write = self.with_deletion(write);
+        let mut records = self.records(1, u8::MAX - 1).take(PURGE_RECORDS);
+        while let Some(record) = records.try_next().await? {
+            write.put.extend(retired_key::retire(&record, write.time));
+            write.delete.push(record.name);
+        }
+        Ok(write)
     }
 
     /// Commits a change, and stops the live activation.

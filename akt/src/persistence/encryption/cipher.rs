@@ -142,6 +142,9 @@ pub(super) enum Place<'a> {
     State(u64),
     Event(u64),
     Record(&'a [u8]),
+    /// The entity's reply in the stored response of a transaction.
+    #[cfg(feature = "cluster")]
+    Reply,
 }
 
 impl Place<'_> {
@@ -149,6 +152,8 @@ impl Place<'_> {
         match self {
             Self::State(event) => [&b"s"[..], &event.to_be_bytes()].concat(),
             Self::Event(number) => [&b"e"[..], &number.to_be_bytes()].concat(),
+            #[cfg(feature = "cluster")]
+            Self::Reply => b"t".to_vec(),
             Self::Record(name) => [&b"r"[..], name].concat(),
         }
     }

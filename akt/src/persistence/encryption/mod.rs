@@ -9,6 +9,8 @@ mod indexed;
 mod inspect;
 mod key_store;
 mod keyring;
+#[cfg(feature = "cluster")]
+mod replies;
 mod store;
 
 use std::fmt;
@@ -21,6 +23,7 @@ pub use super::store::postgres::keys::PostgresKeyStore;
 #[cfg(feature = "sqlite")]
 pub use super::store::sqlite::keys::SqliteKeyStore;
 use super::{Store, StoreError};
+use crate::base::time::WallClock;
 use crate::system::ActorSystemBuilder;
 
 /// The keys that encrypt a store. Pass it to [`ActorSystemBuilder::encryption`] or
@@ -56,7 +59,16 @@ impl Encryption {
     /// # Errors
     /// Fails with [`Config`](super::StoreErrorKind::Config) if `store` was encrypted with other keys.
     pub async fn wrap(&self, store: Arc<dyn Store>) -> Result<Arc<dyn Store>, StoreError> {
-        let store = store::Encrypted::new(store, self.clone());
+        self.wrap_with_clock(store, Arc::new(WallClock::of_machine()))
+            .await
+    }
+
+    pub(super) async fn wrap_with_clock(
+        &self,
+        store: Arc<dyn Store>,
+        clock: Arc<WallClock>,
+    ) -> Result<Arc<dyn Store>, StoreError> {
+        let store = store::Encrypted::new(store, self.clone(), clock);
         store.check_keys().await.map_err(StoreError::unwritten)?;
         Ok(Arc::new(store))
     }

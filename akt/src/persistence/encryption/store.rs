@@ -4,8 +4,8 @@
 //! that the stored data is older, and deletes it. The epochs that this store returns contain the
 //! generation, so an earlier activation can never write its state with the new key.
 //!
-//! Only an entity's own writes use a cached key. Reads, and records for other entities, consult the
-//! key store, so every node observes an erasure at once.
+//! Only an entity's own writes use a cached key. Reads, transactions and records for other entities
+//! consult the key store, so every node observes an erasure at once.
 //!
 //! A value that cannot be decrypted is replaced by the reason, which fails only its own entity.
 
@@ -22,15 +22,15 @@ use super::keyring::Keys;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX, KEY_CACHE};
 use crate::base::rng::Rng;
-use crate::base::time;
+use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
-use crate::persistence::journal::unavailable;
-use crate::persistence::listing;
+use crate::persistence::journal::{unavailable, unix_millis};
 use crate::persistence::store::{
     Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
     SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
+use crate::persistence::{listing, retired_key};
 use crate::wire::stable_id;
 
 /// The record that holds the generation of an entity's data, unless it is 0.
@@ -57,14 +57,20 @@ pub(super) struct Encrypted {
     pub(super) inner: Arc<dyn Store>,
     pub(super) encryption: Encryption,
     pub(super) cache: Mutex<HashMap<EntityId, DataKey>>,
+    clock: Arc<WallClock>,
 }
 
 impl Encrypted {
-    pub(super) fn new(inner: Arc<dyn Store>, encryption: Encryption) -> Self {
+    pub(super) fn new(
+        inner: Arc<dyn Store>,
+        encryption: Encryption,
+        clock: Arc<WallClock>,
+    ) -> Self {
         Self {
             inner,
             encryption,
             cache: Mutex::default(),
+            clock,
         }
     }
 
@@ -153,7 +159,17 @@ impl Encrypted {
             state: None,
             event: found.last_event,
         };
-        let write = Write {
+        // The records are still encrypted, and nothing of them may be kept but their names.
+        let now = unix_millis(self.clock.now());
+        let retired = erased
+            .iter()
+            .filter_map(|record| retired_key::retire(record, now));
+        let retired = retired.map(|record| Record {
+            data: Bytes::new(),
+            ..record
+        });
+        let retired: Vec<_> = retired.filter(|_| self.inner.indexed().is_some()).collect();
+        let mut write = Write {
             snapshot: Some(found.snapshot.clone()),
             last_event: found.last_event,
             delete_events_to: found.last_event,
@@ -166,6 +182,7 @@ impl Encrypted {
             delete: erased.into_iter().map(|record| record.name).collect(),
             ..Write::new(entity.clone(), found.epoch, found.sequence)
         };
+        write.put.extend(retired);
         found.sequence += 1;
         Ok(self.inner.commit(vec![write]).await? == [WriteOutcome::Committed])
     }
@@ -350,18 +367,22 @@ impl Store for Encrypted {
         transactions: Vec<Vec<Write>>,
     ) -> StoreFuture<'_, Vec<WriteOutcome>> {
         Box::pin(async move {
-            let writes: Vec<_> = transactions.iter().flatten().collect();
-            let (cached, loaded) = self.keys_for(writes).await.map_err(StoreError::unwritten)?;
-            let mut cached = cached.into_iter();
+            // A grain of another node is never loaded here, so a cached key could be one that a restore
+            // has taken from the key store.
+            let mut needed = BTreeSet::new();
+            for write in transactions.iter().flatten() {
+                needed.insert(write.entity.clone());
+                needed.extend(write.put.iter().map(|record| record.entity.clone()));
+            }
+            let loaded = self.encryption.load_or_create(needed).await;
+            let loaded = loaded.map_err(StoreError::unwritten)?;
             let mut nonces = Nonces::new()?;
             let mut encrypted = Vec::with_capacity(transactions.len());
             let mut refusals = Vec::new();
             for writes in transactions {
-                // Taken first, because a refusal ends the transaction's loop early.
-                let keys: Vec<_> = cached.by_ref().take(writes.len()).collect();
-                let writes = writes.into_iter().zip(keys);
-                let writes =
-                    writes.map(|(write, key)| self.encrypt(write, key, &loaded, &mut nonces));
+                let writes = writes
+                    .into_iter()
+                    .map(|write| self.encrypt(write, None, &loaded, &mut nonces));
                 let result: Result<Vec<_>, _> = writes.collect();
                 refusals.push(result.map(|writes| encrypted.push(writes)).err());
             }

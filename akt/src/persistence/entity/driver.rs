@@ -17,7 +17,7 @@ use super::keys::Counter;
 use super::outputs::Decided;
 use super::reminders::KeepsTick;
 use super::row::NO_ROW;
-use super::transaction::{Part, Phase};
+use super::transaction::{Part, Phase, Refused};
 use super::{Entity, State, Verification};
 use crate::actor::admission::Operation;
 use crate::actor::call::message_context::Scope;
@@ -41,7 +41,7 @@ const RECLAIMS: usize = 3;
 enum Job {
     Release(Decided),
     Write(PendingWrite),
-    Transact(Box<Part>),
+    Transact(Result<Box<Part>, Refused>),
     ReadDue(u64),
     /// Verifies an entity that has no row, without creating one.
     CheckAbsent,
@@ -123,7 +123,8 @@ impl Entity {
                     self.written(result, last_step);
                     has_written = true;
                 }
-                Job::Transact(part) => {
+                Job::Transact(Err(refused)) => self.state.lock().refuse_part(&refused),
+                Job::Transact(Ok(part)) => {
                     Box::pin(self.transact(part)).await;
                     has_written = true;
                 }
@@ -397,10 +398,7 @@ impl Entity {
         state.steps.commit_to(last_step);
         state.inbox.written();
         state.turn.written();
-        let unwritten = [&state.pending.records, &state.open.changes.records];
-        state
-            .keys
-            .written(|name| unwritten.iter().any(|records| records.contains_key(name)));
+        state.forget_written_keys();
         // The failed record must be postponed in the store first, or it would be read again.
         let wakes_successor =
             state.pending.is_empty() && std::mem::take(&mut state.wakes_successor);

@@ -8,8 +8,20 @@ use crate::persistence::format::{self, rejected};
 use crate::persistence::store::Snapshot;
 
 impl Entity {
+    /// Brings the fields up to date with the running step, and returns the snapshot that it writes.
+    pub(super) fn next_snapshot(
+        &self,
+        fields: &mut dyn StoredState,
+        access: Access,
+    ) -> Result<Option<Snapshot>, StoreError> {
+        self.fold(fields, access)
+            .and_then(|new| new.map(|new| self.snapshots().complete(new)).transpose())
+            .and_then(|snapshot| self.record_change(snapshot))
+            .map_err(|error| self.named(&error))
+    }
+
     /// Applies the step's events, and returns the snapshot to write, if one is due.
-    pub(super) fn fold(
+    fn fold(
         &self,
         fields: &mut dyn StoredState,
         access: Access,
@@ -23,7 +35,8 @@ impl Entity {
         let deleted_after = state.open.deleted_after;
         let event = state.events.last + events.len() as u64;
         let saves = if self.options.has_events {
-            !events.is_empty() && event - state.events.snapshot >= self.options.snapshot_every
+            !events.is_empty()
+                && event.saturating_sub(state.events.snapshot) >= self.options.snapshot_every
         } else {
             access != Access::Read
         };
@@ -72,7 +85,7 @@ impl Entity {
     }
 
     /// With `durable(changes)`, also appends each saved state as an event.
-    pub(super) fn record_change(
+    fn record_change(
         &self,
         mut snapshot: Option<Snapshot>,
     ) -> Result<Option<Snapshot>, StoreError> {

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
-use super::transaction::Phase;
+use super::transaction::{Phase, Prospect, aborted};
 use super::{Entity, Verification};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::output::{OpenReply, Output};
-use crate::actor::durable::{Access, Decision, Gate, Status, StepNumber};
+use crate::actor::durable::{Access, Decision, Gate, Status, StepNumber, Transient, Undone};
 use crate::actor::meter::Measure;
+use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
 use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
 use crate::base::time;
@@ -46,6 +47,8 @@ impl Gate for Entity {
             Status::Failed(error.clone().unwritten())
         } else if state.steps.is_rolled_back() {
             Status::RolledBack
+        } else if state.phase == Phase::Aborted {
+            Status::Aborted
         } else if state.phase != Phase::None {
             state.is_awaited = true;
             Status::InTransaction
@@ -104,10 +107,12 @@ impl Gate for Entity {
     }
 
     fn before_change(&self, fields: &dyn StoredState, access: Access) {
-        if access == Access::Hook {
-            self.state.lock().open.is_hook = true;
+        match access {
+            Access::Start => self.state.lock().open.is_start_hook = true,
+            Access::Write => self.save_for_undo(fields, access),
+            Access::Read | Access::Hook => {}
         }
-        if self.options.has_events || access == Access::Hook {
+        if self.options.has_events || access != Access::Write {
             let before = format::encode_state(fields).ok();
             self.state.lock().open.before = before;
         }
@@ -149,7 +154,7 @@ impl Gate for Entity {
                 .is_none_or(|key| self.is_new_key(format::TRANSACTION_METHOD, key))
                 .then(|| named_call(call.method, call.body, None)),
             Envelope::Due { activation, token } => self.peek_due(activation, token),
-            Envelope::Wake { .. } | Envelope::Probe => None,
+            Envelope::Wake { .. } | Envelope::Probe | Envelope::Load { .. } => None,
         }
     }
 
@@ -176,6 +181,7 @@ impl Gate for Entity {
             Some(Envelope::Transaction(call)) => {
                 return self.admit_transaction(call, envelope, decode);
             }
+            Some(Envelope::Load { .. }) => {}
             Some(Envelope::Probe) => return self.probe(envelope.sink.take()),
         }
         if let Some(sink) = envelope.sink.take() {
@@ -203,15 +209,14 @@ impl Gate for Entity {
         fields: &mut dyn StoredState,
         access: Access,
     ) -> Result<(), StoreError> {
-        if let Some(fault) = self.transaction_obstacle()? {
-            self.roll_back(Some(fault));
-            return Ok(());
-        }
-        let snapshot = self
-            .fold(fields, access)
-            .and_then(|new| new.map(|new| self.snapshots().complete(new)).transpose())
-            .and_then(|snapshot| self.record_change(snapshot))
-            .map_err(|error| self.named(&error))?;
+        let snapshot = match self.prospect()? {
+            Prospect::Aborts => Ok(None),
+            Prospect::Alone => self.next_snapshot(fields, access),
+            Prospect::MayCommit => {
+                self.save_for_undo(fields, access);
+                self.next_snapshot(fields, access)
+            }
+        }?;
         let mut state = self.state.lock();
         let mut step = std::mem::take(&mut state.open);
         if !state.steps.can_continue() {
@@ -228,6 +233,9 @@ impl Gate for Entity {
             step.changes.delete_events_to = self.last_outdated_event(snapshot);
         }
         step.changes.snapshot = snapshot;
+        if step.is_start_hook {
+            state.has_start_work |= state.outputs.count_of(state.steps.current()) > 0;
+        }
         if step.transaction.is_some() {
             state.open = step;
             state.phase = Phase::Staged;
@@ -253,9 +261,39 @@ impl Gate for Entity {
         self.drive(state);
     }
 
-    fn hold(self: Arc<Self>, step: StepNumber, output: Output) {
+    fn transaction(&self) -> Option<UndoFlag> {
+        Some(self.state.lock().open.transaction.as_ref()?.undo_flag())
+    }
+
+    fn undo(&self, fields: &mut dyn StoredState, transient: Transient) -> Undone {
+        self.undo_step(fields, transient)
+    }
+
+    fn rebuild(
+        self: Arc<Self>,
+        fields: &mut dyn StoredState,
+    ) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            let rebuilt = self.rebuild_fields(fields).await;
+            rebuilt.map_err(|error| self.named(&error).unwritten())
+        })
+    }
+
+    fn note_start_work(&self) {
+        self.state.lock().has_start_work = true;
+    }
+
+    fn take_overdue(self: Arc<Self>) -> Vec<InboundCall> {
+        self.overdue_envelopes()
+    }
+
+    fn hold_unless_undone(self: Arc<Self>, step: StepNumber, undone: &UndoFlag, output: Output) {
         let mut state = self.state.lock();
         state.outputs.hold(step, output);
+        // The flag is set under this lock, so either the abort or this check sees the output.
+        if undone.is_set() {
+            state.outputs.abort(step, &aborted());
+        }
         if state.steps.verdict(step).is_some() {
             self.drive(state);
         }

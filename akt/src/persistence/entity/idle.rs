@@ -31,6 +31,7 @@ struct IdleState {
     /// Both the last step that ended and the last that is committed.
     step: StepNumber,
     contests: u32,
+    has_start_work: bool,
     keys: IdleKeys,
     inbox: InboxCounters,
 }
@@ -54,6 +55,8 @@ impl IdleState {
             contests,
             verification: Verification::Done,
             phase: Phase::None,
+            undo: None,
+            has_start_work,
             turn,
             keys,
             inbox,
@@ -73,6 +76,7 @@ impl IdleState {
             events: *events,
             step: steps.settled()?,
             contests: *contests,
+            has_start_work: *has_start_work,
             keys: std::mem::take(keys).into(),
             inbox,
         })
@@ -84,6 +88,7 @@ impl IdleState {
             events: self.events,
             steps: Steps::settled_at(self.step),
             contests: self.contests,
+            has_start_work: self.has_start_work,
             turn: Turn::default(),
             keys: Keys::from(std::mem::take(&mut self.keys)),
             inbox: Inbox::from(self.inbox),

@@ -29,6 +29,8 @@ pub(super) struct Inbox {
     pub(super) activation: u64,
     /// The tokens of the envelopes that have no record yet.
     unassigned: BTreeSet<u64>,
+    /// Those of them whose envelopes the actor has yet to take.
+    overdue: Vec<u64>,
     /// One record for each of `unassigned`, oldest first. A canceled one is `None`.
     waiting: VecDeque<Option<Record>>,
     /// The records whose envelopes the actor has dequeued but not opened, by token.
@@ -49,7 +51,7 @@ struct Queued {
 
 /// Where the envelope of a record is.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kept {
+enum Kept {
     /// It was dequeued, but its handler cannot run in the actor's current state.
     Deferred,
     /// A handler has stashed it.
@@ -78,6 +80,7 @@ impl Inbox {
         let Self {
             activation,
             unassigned: _,
+            overdue: _,
             waiting: _,
             queued: _,
             counter,
@@ -119,7 +122,7 @@ impl Inbox {
         }
     }
 
-    pub(super) fn count(&self, kept: Kept) -> usize {
+    fn count(&self, kept: Kept) -> usize {
         let queued = self.queued.values();
         queued.filter(|queued| queued.kept == kept).count()
     }
@@ -302,6 +305,35 @@ impl Entity {
     /// Puts the due records in the mailbox. No write is in flight, so the store is up to date
     /// except for the pending and open changes. After an error, the next wakeup retries.
     pub(super) async fn read_due(self: &Arc<Self>, now: u64) {
+        let tokens = self.read_page(now).await;
+        let activation = self.state.lock().inbox.activation;
+        let mut is_full = false;
+        for token in tokens {
+            let envelope = self.due_envelope(activation, token);
+            // An envelope that is not delivered is dropped here, which releases a record.
+            is_full = is_full || self.actor.deliver_inbound(envelope).is_err();
+        }
+    }
+
+    /// Reads the due records before the first step. The actor then takes their envelopes itself.
+    pub(super) async fn read_overdue(&self) {
+        let tokens = self.read_page(0).await;
+        self.state.lock().inbox.overdue = tokens;
+    }
+
+    pub(super) fn overdue_envelopes(self: &Arc<Self>) -> Vec<InboundCall> {
+        let mut state = self.state.lock();
+        let activation = state.inbox.activation;
+        let tokens = std::mem::take(&mut state.inbox.overdue);
+        drop(state);
+        tokens
+            .into_iter()
+            .map(|token| self.due_envelope(activation, token))
+            .collect()
+    }
+
+    /// Queues a page of due records, and returns the tokens of their envelopes.
+    async fn read_page(&self, now: u64) -> Vec<u64> {
         let query = DueBy {
             entity: self.id.clone(),
             now: now.max(self.now()),
@@ -310,7 +342,7 @@ impl Entity {
         let read = async { self.journal.connect().await?.due(query, limit).await };
         let Ok(records) = read.await else {
             self.state.lock().inbox.full_page = None;
-            return;
+            return Vec::new();
         };
         let bytes: usize = records.iter().map(|record| record.data.len()).sum();
         let page = Page::merge(records, limit);
@@ -319,15 +351,7 @@ impl Entity {
         let can_grow =
             page.has_more && 2 * bytes <= DURABLE_PENDING_BYTES && self.actor.has_default_mailbox();
         state.inbox.full_page = can_grow.then_some(limit);
-        let activation = state.inbox.activation;
-        let tokens = state.queue_due(page);
-        drop(state);
-        let mut is_full = false;
-        for token in tokens {
-            let envelope = self.due_envelope(activation, token);
-            // An envelope that is not delivered is dropped here, which releases a record.
-            is_full = is_full || self.actor.deliver_inbound(envelope).is_err();
-        }
+        state.queue_due(page)
     }
 
     /// Returns the envelope with a token. If it is dropped unopened, a record is read again.

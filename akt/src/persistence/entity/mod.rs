@@ -52,6 +52,7 @@ mod snapshot;
 mod stash;
 mod steps;
 pub(crate) mod transaction;
+mod undo;
 
 use std::any::Any;
 use std::sync::{Arc, OnceLock};
@@ -77,6 +78,7 @@ pub(super) use self::snapshot::Snapshots;
 pub(super) use self::snapshot::first_replayable_event;
 use self::steps::Steps;
 use self::transaction::Phase;
+use self::undo::Undo;
 use super::journal::{Journal, unix_millis};
 use super::restore::Confirmed;
 use super::store::{EntityId, Record};
@@ -85,6 +87,7 @@ use crate::actor::durable::methods::MethodTable;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::meter::Measure;
+use crate::actor::undo::UndoFlag;
 use crate::actor::{ActorPath, AnyRef, AskFault, ReplySink, Ticket};
 use crate::base::limits::GRAIN_KEY_BYTES;
 use crate::base::time;
@@ -124,6 +127,9 @@ struct State {
     contests: u32,
     verification: Verification,
     phase: Phase,
+    undo: Option<Box<Undo>>,
+    /// The start hooks have sent a message, or left a pipe or a one-shot timer running.
+    has_start_work: bool,
     turn: Turn,
     keys: Keys,
     inbox: Inbox,
@@ -139,11 +145,6 @@ enum Verification {
 }
 
 impl State {
-    /// Returns `true` during the start hook.
-    fn is_starting(&self) -> bool {
-        self.steps.last_ended() == StepNumber::NONE && self.open.is_hook
-    }
-
     /// Adds a step's changes to the next write.
     fn end_step(&mut self, step: Open) {
         self.keys.counter = step.counter.or(self.keys.counter);
@@ -295,6 +296,7 @@ impl Entity {
         Ticket {
             gate: Arc::clone(self) as _,
             step,
+            undone: UndoFlag::default(),
         }
     }
 

@@ -17,7 +17,7 @@ pub(super) struct Open {
     pub(super) changes: Changes,
     /// If the step deletes the state, the number of events that it had emitted by then.
     pub(super) deleted_after: Option<usize>,
-    pub(super) is_hook: bool,
+    pub(super) is_start_hook: bool,
     pub(super) error: Option<StoreError>,
     pub(super) before: Option<Bytes>,
     /// The due record that the step handles.
@@ -37,7 +37,7 @@ impl Open {
             Self {
                 changes,
                 deleted_after: None,
-                is_hook: false,
+                is_start_hook: false,
                 error: None,
                 before: None,
                 record: None,

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use super::steps::Steps;
+use crate::actor::AskFault;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::output::{Output, Verdict};
 
@@ -17,6 +18,8 @@ pub(super) struct Outputs {
 struct Held {
     step: StepNumber,
     output: Output,
+    /// Why its transaction was aborted. Such a step counts as committed, without any changes.
+    abort: Option<AskFault>,
 }
 
 /// An output whose step has an outcome.
@@ -36,14 +39,29 @@ impl Outputs {
 
     pub(super) fn hold(&mut self, step: StepNumber, output: Output) {
         let position = self.held.partition_point(|held| held.step <= step);
-        self.held.insert(position, Held { step, output });
+        self.held.insert(
+            position,
+            Held {
+                step,
+                output,
+                abort: None,
+            },
+        );
+    }
+
+    /// Makes the outputs of `step` fail.
+    pub(super) fn abort(&mut self, step: StepNumber, fault: &AskFault) {
+        for held in self.held.iter_mut().filter(|held| held.step == step) {
+            held.abort.get_or_insert_with(|| fault.clone());
+        }
     }
 
     /// Takes the first output if it has a verdict. It counts as unreleased until the next call.
     pub(super) fn next_decided(&mut self, steps: &Steps) -> Option<Decided> {
         self.is_releasing = false;
         let verdict = steps.verdict(self.held.front()?.step)?;
-        let output = self.held.pop_front()?.output;
+        let Held { output, abort, .. } = self.held.pop_front()?;
+        let verdict = abort.map_or(verdict, Err);
         self.is_releasing = true;
         Some(Decided { output, verdict })
     }

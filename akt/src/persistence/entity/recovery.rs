@@ -1,9 +1,8 @@
 //! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
 
-use super::Entity;
-use super::inbox::Kept;
 use super::keys::Keys;
 use super::row::Row;
+use super::{Entity, State};
 use crate::actor::admission::Operation;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{STORE_PAGE, STORE_RECOVERY_WAIT};
@@ -15,6 +14,18 @@ use crate::persistence::store::{Activation, Store, Write};
 
 fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
+}
+
+impl State {
+    fn loaded(&mut self, stored: &Activation, snapshot_event: u64, keys: Keys) {
+        debug_assert!(self.pending.is_empty(), "no step runs before the load");
+        self.row = Row::loaded(stored);
+        self.keys = keys;
+        self.turn.begin();
+        self.inbox.activation = Rng::fresh().next_u64();
+        self.events.last = stored.last_event;
+        self.events.snapshot = snapshot_event;
+    }
 }
 
 impl Entity {
@@ -49,14 +60,13 @@ impl Entity {
             .owner()
             .and_then(|owner| owner.take_permit());
         let previous = self.state.lock().previous.take();
+        let mut has_overdue = false;
         // After a restart, raising the epoch now would fence the writes of the earlier steps.
         if let Some(previous) = previous {
             previous.flushed().await;
             self.reset(fields)?;
-            // The stash returns to the mailbox, but its envelopes were for the previous activation.
-            if previous.state.lock().inbox.count(Kept::Stashed) > 0 {
-                self.state.lock().inbox.wake(0);
-            }
+            // Its envelopes are still in the mailbox or the stash, but mean nothing to this activation.
+            has_overdue = previous.state.lock().inbox.counters_if_empty().is_none();
         }
         if self.initial.get().is_none() {
             let initial = format::encode_state(fields)?;
@@ -99,17 +109,14 @@ impl Entity {
             Box::pin(self.replay(&*connection.store, &stored, fields)).await?;
         }
 
-        let mut state = self.state.lock();
-        state.row = Row::loaded(&stored);
-        state.keys = keys;
-        state.turn.begin();
-        state.inbox.activation = Rng::fresh().next_u64();
-        state.events.last = stored.last_event;
-        state.events.snapshot = snapshot_event;
+        self.state.lock().loaded(&stored, snapshot_event, keys);
+        if has_overdue {
+            Box::pin(self.read_overdue()).await;
+        }
         Ok(())
     }
 
-    async fn replay(
+    pub(super) async fn replay(
         &self,
         store: &dyn Store,
         stored: &Activation,

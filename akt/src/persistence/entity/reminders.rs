@@ -9,10 +9,12 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::changes::Changes;
+use super::inbox::Inbox;
 use super::{Entity, State};
 use crate::actor::StoreError;
 use crate::base::catch_up::next_tick_millis;
 use crate::base::limits::STORE_PAGE;
+use crate::persistence::format::REMINDER_PREFIX;
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{Record, RecordId, Write};
 use crate::persistence::stored_call::{Repeat, StoredCall};
@@ -54,10 +56,42 @@ impl KeepsTick {
     }
 }
 
+/// The reminders that a transaction's write sets and cancels.
+pub(super) struct ReminderChanges {
+    set: Vec<Record>,
+    canceled: Vec<Bytes>,
+}
+
+impl ReminderChanges {
+    pub(super) fn of(write: &Write) -> Self {
+        let set = write
+            .put
+            .iter()
+            .filter(|record| record.name.starts_with(&[REMINDER_PREFIX]));
+        Self {
+            set: set.cloned().collect(),
+            canceled: write.delete.clone(),
+        }
+    }
+
+    /// Updates the ticks that are already in the mailbox, once the write is committed.
+    pub(super) fn apply(&self, inbox: &mut Inbox) {
+        for name in &self.canceled {
+            inbox.forget(name);
+        }
+        for new in &self.set {
+            match inbox.queued_record(&new.name) {
+                Some(old) if old.due == new.due => inbox.update(new),
+                _ => inbox.forget(&new.name),
+            }
+        }
+    }
+}
+
 impl Entity {
     /// Sets or replaces a reminder in the running step.
     pub(crate) fn set_reminder(&self, name: Bytes, reminder: Result<NewReminder, StoreError>) {
-        let is_starting = self.state.lock().is_starting();
+        let is_starting = self.state.lock().open.is_start_hook;
         let keeps_tick = match &reminder {
             Ok(reminder) if reminder.call.repeat != Repeat::Never => Some(KeepsTick::SameTiming),
             _ => is_starting.then(|| KeepsTick::DueBy(self.now() + CLOCK_SKEW_MILLIS)),
@@ -77,7 +111,9 @@ impl Entity {
     }
 
     pub(crate) fn cancel_reminder(&self, name: Bytes) {
-        self.state.lock().inbox.forget(&name);
+        if let Some(inbox) = self.state.lock().inbox_for_change() {
+            inbox.forget(&name);
+        }
         self.stage(Ok(name), Changes::delete);
     }
 
@@ -124,6 +160,11 @@ impl Entity {
 }
 
 impl State {
+    /// A transaction may be aborted, so it changes the queued ticks only when it commits.
+    fn inbox_for_change(&mut self) -> Option<&mut Inbox> {
+        self.open.transaction.is_none().then_some(&mut self.inbox)
+    }
+
     fn set_reminder(&mut self, new: Record, keeps_tick: Option<KeepsTick>) {
         let name = new.name.clone();
         let latest = [&self.open.changes, &self.pending]
@@ -140,11 +181,15 @@ impl State {
                 if let Some(merged) = keeps_tick.merge(old, &new) =>
             {
                 // A tick that is already in the mailbox keeps its place.
-                self.inbox.update(&merged);
+                if let Some(inbox) = self.inbox_for_change() {
+                    inbox.update(&merged);
+                }
                 self.open.changes.put(merged);
             }
             _ => {
-                self.inbox.forget(&name);
+                if let Some(inbox) = self.inbox_for_change() {
+                    inbox.forget(&name);
+                }
                 self.open.changes.put(new);
             }
         }
@@ -153,7 +198,12 @@ impl State {
     /// Applies the unwritten steps to a due record that was read from the store. Returns `None` if
     /// they have handled, canceled or replaced it.
     pub(super) fn still_due(&mut self, mut record: Record) -> Option<Record> {
-        for changes in [&mut self.pending, &mut self.open.changes] {
+        let open = self
+            .open
+            .transaction
+            .is_none()
+            .then_some(&mut self.open.changes);
+        for changes in std::iter::once(&mut self.pending).chain(open) {
             if let Some(staged) = changes.records.get_mut(&record.name) {
                 let keeps_tick = changes.unsettled.remove(&record.name)?;
                 record = keeps_tick.merge(&record, staged.as_ref()?)?;

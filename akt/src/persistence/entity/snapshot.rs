@@ -29,7 +29,7 @@ const FIRST_EVENT: &str = "akt.first_event";
 const SNAPSHOT_VERSION: &str = "akt.snapshot_version";
 
 /// What an activation carries from the state that it loaded to those that it saves.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub(in crate::persistence) struct Carried {
     unknown: Option<Box<UnknownFields>>,
     origin: Origin,
@@ -419,7 +419,7 @@ impl<'a> Snapshots<'a> {
         let Some(unknown) = &mut carried.unknown else {
             return Ok(());
         };
-        // If this step is rolled back, the activation ends, so the fields can be updated already.
+        // A rollback ends the activation, and an abort restores a copy, so the fields can be updated already.
         let mut dropped = None;
         *state = format::rewrite(state, |value, out| {
             dropped = Some(unknown.write(value, out))

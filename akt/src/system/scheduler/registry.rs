@@ -13,7 +13,7 @@ use crate::system::scheduler::timing::Moment;
 
 /// The schedules of one system.
 pub(in crate::system) struct Schedules {
-    pub(in crate::system) wall: WallClock,
+    pub(in crate::system) wall: Arc<WallClock>,
     /// The maximum number of schedules.
     most: usize,
     next: AtomicU64,
@@ -26,7 +26,7 @@ pub(in crate::system) struct Schedules {
 impl Schedules {
     pub(in crate::system) fn new(wall: WallClock, most: usize) -> Self {
         Self {
-            wall,
+            wall: Arc::new(wall),
             most,
             next: AtomicU64::new(1),
             count: AtomicUsize::new(0),

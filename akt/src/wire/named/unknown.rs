@@ -25,7 +25,7 @@ pub(crate) fn read_noting_missing(
 }
 
 /// The unknown fields of a stored value.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct UnknownFields {
     root: Option<Node>,
     /// Fields that have no place, and have not been reported yet.
@@ -33,14 +33,14 @@ pub(crate) struct UnknownFields {
 }
 
 /// Unknown fields that could not be put back.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Dropped {
     pub(crate) count: usize,
     pub(crate) names: BTreeSet<String>,
 }
 
 /// A value that contains unknown fields.
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 enum Node {
     Record(RecordNode),
     Tuple(Vec<Option<Self>>),
@@ -55,7 +55,7 @@ enum Node {
     },
 }
 
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 struct RecordNode {
     version: u32,
     variant: Option<String>,
@@ -64,19 +64,19 @@ struct RecordNode {
     nested: Vec<Named<Node>>,
 }
 
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 struct Named<T> {
     names: String,
     value: T,
 }
 
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 struct Element {
     digest: Digest,
     node: Option<Node>,
 }
 
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Clone, PartialEq)]
 struct Entry {
     key: Option<Node>,
     value: Option<Node>,

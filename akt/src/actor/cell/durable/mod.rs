@@ -1,5 +1,6 @@
 //! Runs a durable actor's handlers as steps, and reloads its state when a step is lost.
 
+mod abort;
 mod admission;
 mod trace;
 mod vtable;
@@ -7,6 +8,7 @@ mod vtable;
 use std::sync::Arc;
 use std::time::Duration;
 
+use self::abort::{Savepoint, Stage};
 use self::trace::CommitTrace;
 pub(super) use self::vtable::DurableVTable;
 use super::authorize::Authorization;
@@ -27,6 +29,7 @@ use crate::actor::remoting::codec::decode_into;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
 use crate::actor::store_error::{StoreError, StoreErrorKind};
+use crate::actor::undo::UndoFlag;
 use crate::actor::{DeadLetter, DeadLetterReason};
 use crate::base::limits::{STORE_PAGE, STORE_RETRY};
 use crate::base::time;
@@ -43,6 +46,9 @@ pub(super) struct Session {
     trace: Option<Box<CommitTrace>>,
     /// The session was parked, and no message or step has come since.
     was_idle: bool,
+    savepoint: Option<Box<Savepoint>>,
+    /// That of the running step.
+    undone: UndoFlag,
 }
 
 impl Session {
@@ -53,6 +59,8 @@ impl Session {
             outage: None,
             trace: None,
             was_idle,
+            savepoint: None,
+            undone: UndoFlag::default(),
         })
     }
 }
@@ -90,6 +98,14 @@ pub(super) fn recover<'a>(
     let (actor, ctx) = parts.untyped();
     let me = AnyRef::borrow(ctx.base_ptr());
     let session = &mut ctx.extras_of_cell().1.session;
+    if let Some(session) = session
+        && let Some(savepoint) = &mut session.savepoint
+        && savepoint.stage == Stage::Loading
+    {
+        savepoint.stage = Stage::Starting;
+        let rebuilt = Arc::clone(&session.gate).rebuild((durability.stored)(actor));
+        return slot.run_on_any_thread(async move { Ok(rebuilt.await?) });
+    }
     let previous = session.take().map(|previous| previous.gate);
     let gate = match (durability.open)(me, &durability.methods, previous) {
         Ok(gate) => gate,
@@ -163,9 +179,11 @@ impl Turn {
     }
 
     fn ticket(&mut self) -> Option<Ticket> {
-        let (step, _) = self.session()?.open?;
+        let session = self.session()?;
+        let (step, _) = session.open?;
         Some(Ticket {
-            gate: self.gate()?,
+            gate: Arc::clone(&session.gate),
+            undone: session.undone.clone(),
             step,
         })
     }
@@ -180,6 +198,7 @@ impl Turn {
             return;
         };
         session.was_idle = false;
+        session.undone = UndoFlag::default();
         session.open = Some((session.gate.step(), access));
         if access != Access::Read {
             let gate = Arc::clone(&session.gate);
@@ -336,6 +355,13 @@ impl Turn {
         } else if !is_read_only {
             self.begin_step(Access::Write);
         }
+        if is_gated
+            && let Some(undone) = ticket.gate.transaction()
+            && let Some(session) = self.session()
+        {
+            session.undone = undone;
+            self.set_savepoint(Stage::Transaction);
+        }
         true
     }
 
@@ -416,6 +442,15 @@ impl Turn {
         if let Some(trace) = self.session().and_then(|session| session.trace.take()) {
             trace.start();
         }
+        // The gate sees the hooks' pipes and messages for itself.
+        if access == Access::Start
+            && !self.has_savepoint()
+            && self
+                .work_if_any()
+                .is_some_and(|work| work.timers.has_one_shot())
+        {
+            gate.note_start_work();
+        }
         let committed = self
             .stored()
             .map_or(Ok(()), |state| gate.commit(state, access));
@@ -450,6 +485,7 @@ impl Turn {
     /// Continues startup after the state was loaded, or failed to load.
     pub(super) fn recovered(&mut self, outcome: Outcome) {
         let Err(error) = outcome else {
+            self.queue_overdue();
             if let Some(outcome) = self.hook(Activity::StartHook) {
                 self.started(outcome);
             }
@@ -471,6 +507,22 @@ impl Turn {
         }
         self.enter(Phase::Running);
         self.wake_at(time::later(time::now(), STORE_RETRY));
+    }
+
+    /// Puts the stored calls that a restart has interrupted ahead of the mailbox. At its end, they
+    /// would starve as long as it holds a message that fails.
+    fn queue_overdue(&mut self) {
+        let new_message = self.vtable().new_message;
+        for call in self.gate().map(Gate::take_overdue).unwrap_or_default() {
+            let mut call = Some(Box::new(call));
+            new_message(None, &mut |message| {
+                if let Some(call) = call.take() {
+                    message.set_inbound(call);
+                    let kept = self.keep(message.boxed(), Origin::default());
+                    self.keep_first(kept);
+                }
+            });
+        }
     }
 
     fn stop_for(&mut self, error: StoreError) {
@@ -512,6 +564,10 @@ impl Turn {
             return Next::Phase;
         }
         match session.gate.status() {
+            Status::Ready | Status::Queued if session.savepoint.is_some() => {
+                self.release_savepoint()
+            }
+            Status::Aborted => self.undo_transaction(),
             Status::Ready => {
                 self.park_session();
                 return Next::Message;
@@ -544,7 +600,7 @@ impl Turn {
         self.gate().is_some_and(|gate| {
             matches!(
                 gate.status(),
-                Status::RolledBack | Status::Failed(_) | Status::InTransaction
+                Status::RolledBack | Status::Failed(_) | Status::InTransaction | Status::Aborted
             )
         })
     }

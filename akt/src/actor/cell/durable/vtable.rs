@@ -12,6 +12,7 @@ use crate::actor::{Actor, HandlerOptions, InboundCall, Protocol, WireProtocol};
 /// The operations that only durable actors need.
 pub(in crate::actor::cell) struct DurableVTable {
     pub(super) open: Open,
+    pub(super) has_abort_hook: bool,
     pub(super) methods: MethodTable,
     pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
     /// Makes the reply wait for the step, if one is given. Returns whether the handler takes `&self`.
@@ -26,6 +27,7 @@ impl DurableVTable {
         };
         Some(Self {
             open: durability.open,
+            has_abort_hook: A::HAS_ABORT,
             methods: MethodTable::of::<A::Protocol>(),
             stored: stored::<A>,
             admit: admit::<A::Protocol>,

@@ -1,9 +1,10 @@
-//! Stops a grain's activation to free its memory, unless it is in use or has something to lose.
+//! Stops a grain's activation because it is idle or to free memory, unless it is in use or has something to lose.
 //!
 //! Only the activation's own turn can see its timers, watchers and pending work, so eviction is a
 //! request that the activation may decline. One that accepts stops as if it had called `ctx.stop()`:
 //! its writes are flushed, and a message that arrives meanwhile goes to the next activation.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use crate::actor::cell::turn::Turn;
@@ -17,6 +18,8 @@ pub(crate) enum EvictionScope {
     /// Those without timers, subscriptions, watches, watchers or a behavior state.
     Lossless,
     All,
+    /// Those that have reached their idle timeout, even with children, stashed calls or a kept reply.
+    Idle,
 }
 
 /// An activation's response to an [`EvictionRequest`].
@@ -65,42 +68,58 @@ impl AnyRef {
 
 impl Turn {
     pub(in crate::actor::cell) fn evict(&mut self, request: &EvictionRequest) {
-        let outcome = if self.base().processed() != request.processed || self.is_in_use() {
-            EvictionOutcome::Busy
-        } else if self.is_exempt(request.scope) {
-            EvictionOutcome::Exempt
-        } else {
-            if let Some(owner) = self.base().owner() {
-                owner.mark_passivating();
-            }
-            // Unlike a drain, this handles no further message, which could set a timer.
-            self.stop_asked(StopKind::Stop);
-            EvictionOutcome::Accepted
-        };
+        let outcome =
+            if self.base().processed() != request.processed || self.is_in_use(request.scope) {
+                EvictionOutcome::Busy
+            } else if self.is_exempt(request.scope) {
+                EvictionOutcome::Exempt
+            } else {
+                if let Some(owner) = self.base().owner() {
+                    owner.mark_passivating();
+                }
+                // Unlike a drain, this handles no further message, which could set a timer.
+                self.stop_asked(StopKind::Stop);
+                EvictionOutcome::Accepted
+            };
+        if request.scope == EvictionScope::Idle
+            && outcome != EvictionOutcome::Accepted
+            && let Some(owner) = self.base().owner()
+        {
+            owner.touch();
+        }
         request.outcome.get_or_init(|| outcome);
     }
 
-    fn is_in_use(&mut self) -> bool {
+    fn is_in_use(&mut self, scope: EvictionScope) -> bool {
+        let is_early = scope != EvictionScope::Idle;
+        let has_callers = self.base().owner().is_some_and(|owner| {
+            let has_replies = owner.open_replies().load(Ordering::Relaxed) > 0;
+            owner.open_streams().load(Ordering::Relaxed) > 0 || (is_early && has_replies)
+        });
         let engine = self.engine();
         let is_running = engine.phase == Phase::Running && engine.stop.is_none() && !engine.held;
         // `parts` requires that no future is parked, so `pending` is checked before it.
         let is_busy = !is_running
+            || has_callers
             || self.pending().is_some()
             || !self.is_queue_empty()
             || self.side().is_some_and(|side| side.len() > 0)
-            || self.work_if_any().is_some_and(|work| work.holds())
+            || self
+                .work_if_any()
+                .is_some_and(|work| work.awaits() || (is_early && work.holds()))
             || self
                 .parts()
                 .is_none_or(|(parts, _)| parts.untyped().1.has_tasks());
         #[cfg(feature = "persistence")]
-        let is_busy = is_busy || (self.vtable().is_durable() && self.awaits_flush());
+        let is_busy = is_busy
+            || (self.vtable().is_durable() && (self.awaits_flush() || self.has_savepoint()));
         is_busy
     }
 
     /// No future may be parked.
     fn is_exempt(&mut self, scope: EvictionScope) -> bool {
         // Children would stop too, and the messages in their mailboxes would be lost.
-        self.base().child_count() > 0
+        (scope != EvictionScope::Idle && self.base().child_count() > 0)
             || self.idle().is_some_and(|idle| idle.paused)
             || (scope == EvictionScope::Lossless && self.has_runtime_state())
     }

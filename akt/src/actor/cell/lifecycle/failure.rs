@@ -417,7 +417,7 @@ impl Turn {
     }
 
     /// Runs the factory, if there is one. The actor must then have no state.
-    fn build_state(&mut self) {
+    pub(in crate::actor::cell) fn build_state(&mut self) {
         let rebuild = self.vtable().rebuild;
         let base = self.base_ptr();
         if let Some(factory) = self

@@ -24,6 +24,8 @@
 
 pub(super) mod alloc;
 #[cfg(feature = "cluster")]
+pub(super) mod departure;
+#[cfg(feature = "cluster")]
 pub(super) mod eviction;
 pub(super) mod failure;
 pub(super) mod hooks;
@@ -106,7 +108,8 @@ impl Turn {
         if self.vtable().is_durable()
             && (self.vtable().has_start || activity != Activity::StartHook)
         {
-            let _gated = self.open_step(Access::Hook);
+            let starts = matches!(activity, Activity::StartHook | Activity::StartedHook);
+            let _gated = self.open_step(if starts { Access::Start } else { Access::Hook });
             return self
                 .run_hook(activity)
                 .map(|outcome| self.end_step(outcome));
@@ -114,7 +117,7 @@ impl Turn {
         self.run_hook(activity)
     }
 
-    fn run_hook(&mut self, activity: Activity) -> Option<Outcome> {
+    pub(super) fn run_hook(&mut self, activity: Activity) -> Option<Outcome> {
         self.engine().activity = activity;
         let waker = waker(self.base_ptr());
         let mut result = None;
@@ -252,6 +255,10 @@ impl Turn {
 
     /// Publishes the `Restarted` event.
     pub(super) fn tell_restart(&mut self) {
+        #[cfg(feature = "persistence")]
+        if self.has_savepoint() {
+            return;
+        }
         let count = self.base().restarts();
         if count > 0 {
             self.base()
@@ -348,6 +355,8 @@ impl Turn {
         if let Some(kind) = own {
             self.stop_asked(kind);
         }
+        #[cfg(feature = "cluster")]
+        self.drain_if_pipes_ended();
         let engine = self.engine();
         match engine.stop {
             None => false,
@@ -362,7 +371,12 @@ impl Turn {
                     // Remember the result, because the mark is valid only until the queue advances.
                     self.extras().drain = None;
                 }
-                self.extras().drain.is_none() && !self.has_messages_inside() && !self.owes_answers()
+                if self.extras().drain.is_some() || self.has_messages_inside() {
+                    return false;
+                }
+                #[cfg(feature = "cluster")]
+                self.end_late_pipes();
+                !self.owes_answers()
             }
         }
     }

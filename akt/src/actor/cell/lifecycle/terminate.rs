@@ -223,7 +223,8 @@ impl Turn {
                 | SystemMessage::Leave(_)
                 | SystemMessage::Refused => {}
                 #[cfg(feature = "cluster")]
-                SystemMessage::Evict(_) => {}
+                SystemMessage::Evict(_) | SystemMessage::Depart | SystemMessage::InterruptPipes => {
+                }
                 #[cfg(feature = "metrics")]
                 SystemMessage::Observe => {}
                 // User destructors may panic.

@@ -99,6 +99,15 @@ impl<M> DeferredQueue<M> {
         }
     }
 
+    /// Removes and returns the messages whose sequence numbers are selected.
+    #[cfg(feature = "persistence")]
+    pub(in crate::actor::cell) fn extract(&mut self, selects: impl Fn(u64) -> bool) -> Self {
+        let all = std::mem::take(&mut self.0).into_iter();
+        let (selected, rest) = all.partition(|entry| selects(entry.origin.place));
+        self.0 = rest;
+        Self(selected)
+    }
+
     /// Removes and returns everything except timer ticks.
     pub(in crate::actor::cell) fn without_ticks(&mut self) -> Self {
         let all = std::mem::take(&mut self.0);

@@ -64,6 +64,9 @@ pub(crate) struct Wait {
     pub(crate) then: Then,
     /// Whether other messages have to wait for it.
     pub(crate) exclusive: bool,
+    /// It is a pipe that a moving grain need not finish.
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(crate) is_interruptible: bool,
     /// The timer for the timeout.
     pub(crate) timer_id: Option<TimerId>,
     /// The task that produces the result.
@@ -95,6 +98,8 @@ pub(crate) struct Work {
     /// The previous behavior state, until the state-change hook runs.
     pub(super) left: Option<u8>,
     pub(crate) waits: Numbered<Wait>,
+    /// During a transaction, the waits that its handler has canceled. They run until the commit.
+    pub(super) canceled: Option<Box<Numbered<Wait>>>,
     /// Results not yet passed to their callbacks. `None` is a timeout.
     pub(crate) answers: VecDeque<(u64, Option<Box<dyn Any + Send>>)>,
     /// The number of exclusive requests in flight.
@@ -129,7 +134,7 @@ impl Work {
     }
 
     /// Returns `true` if a request or pipe is outstanding.
-    fn awaits(&self) -> bool {
+    pub(super) fn awaits(&self) -> bool {
         !(self.waits.is_empty() && self.answers.is_empty())
     }
 
@@ -182,6 +187,17 @@ impl Work {
         wait.open = None;
         self.exclusive -= u32::from(wait.exclusive);
         Some(wait)
+    }
+
+    /// Cancels a wait. Returns it, unless an abort may bring it back.
+    pub(crate) fn cancel_wait(&mut self, id: u64) -> Option<Wait> {
+        let Some(canceled) = &mut self.canceled else {
+            return self.end_wait(id);
+        };
+        let wait = self.waits.remove(id)?;
+        self.exclusive -= u32::from(wait.exclusive);
+        canceled.insert(id, wait);
+        None
     }
 
     /// Returns the sequence numbers of stashed and postponed messages.
@@ -513,7 +529,7 @@ impl Turn {
     /// Queues the result or timeout of a request or pipe.
     pub(super) fn answered(&mut self, id: u64, answer: Option<Box<dyn Any + Send>>) {
         if let Some(work) = self.work_if_any()
-            && work.waits.contains(id)
+            && (work.waits.contains(id) || work.canceled.is_some())
         {
             work.answers.push_back((id, answer));
             self.engine().attention = true;
@@ -530,6 +546,7 @@ impl Turn {
         let wait = Wait {
             then: Box::new(|parts, _| job(parts.untyped().1)),
             exclusive: false,
+            is_interruptible: false,
             timer_id: None,
             task: None,
             open: None,

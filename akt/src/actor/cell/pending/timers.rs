@@ -56,6 +56,47 @@ type Key = Cow<'static, str>;
 pub(crate) struct Timers {
     by_key: BTreeMap<Key, u64>,
     by_number: Numbered<(Key, Timer)>,
+    /// During a transaction, the timers that its handler has canceled or replaced. They stay armed.
+    displaced: Option<Box<Numbered<(Key, Timer)>>>,
+}
+
+#[cfg(feature = "persistence")]
+impl Timers {
+    pub(in crate::actor::cell) fn has_one_shot(&self) -> bool {
+        self.by_number
+            .values()
+            .any(|(_, timer)| timer.interval.is_none())
+    }
+
+    pub(in crate::actor::cell) fn keep_displaced(&mut self) {
+        self.displaced = Some(Box::default());
+    }
+
+    /// Returns the displaced timers, which the caller must cancel.
+    pub(in crate::actor::cell) fn release_displaced(&mut self) -> Vec<Timer> {
+        let displaced = self.displaced.take().unwrap_or_default();
+        displaced.into_values().map(|(_, timer)| timer).collect()
+    }
+
+    /// Goes back to the timers that were set up to `last_id`. Returns the others, which the caller
+    /// must cancel.
+    pub(in crate::actor::cell) fn restore_displaced(&mut self, last_id: u64) -> Vec<Timer> {
+        let mut added = Vec::new();
+        for number in self.by_number.numbers_after(last_id) {
+            if let Some((key, timer)) = self.by_number.remove(number) {
+                self.by_key.remove(&key);
+                added.push(timer);
+            }
+        }
+        let mut displaced = self.displaced.take().unwrap_or_default();
+        for number in displaced.numbers_after(0) {
+            added.extend(match displaced.remove(number) {
+                Some((key, timer)) if number <= last_id => self.insert(number, key, timer),
+                later => later.map(|(_, timer)| timer),
+            });
+        }
+        added
+    }
 }
 
 impl Timers {
@@ -71,14 +112,22 @@ impl Timers {
     pub(crate) fn insert(&mut self, number: u64, key: Key, timer: Timer) -> Option<Timer> {
         let before = self.by_key.insert(key.clone(), number);
         self.by_number.insert(number, (key, timer));
-        before
-            .and_then(|before| self.by_number.remove(before))
-            .map(|(_, timer)| timer)
+        self.displace(before?)
+    }
+
+    /// Removes a timer. Returns it, unless an abort may bring it back.
+    fn displace(&mut self, number: u64) -> Option<Timer> {
+        let removed = self.by_number.remove(number)?;
+        let Some(displaced) = &mut self.displaced else {
+            return Some(removed.1);
+        };
+        displaced.insert(number, removed);
+        None
     }
 
     pub(crate) fn remove(&mut self, key: &str) -> Option<Timer> {
         let number = self.by_key.remove(key)?;
-        self.by_number.remove(number).map(|(_, timer)| timer)
+        self.displace(number)
     }
 
     /// Records that a tick was handled or rejected, which removes a one-shot timer. ID 0 is
@@ -95,15 +144,18 @@ impl Timers {
         }
     }
 
-    pub(crate) fn take_all(&mut self) -> impl Iterator<Item = Timer> + use<> {
-        self.by_key.clear();
-        let all = std::mem::take(&mut self.by_number);
-        all.into_values().map(|(_, timer)| timer)
+    pub(crate) fn take_all(&mut self) -> Vec<Timer> {
+        let numbers = std::mem::take(&mut self.by_key).into_values();
+        numbers.filter_map(|number| self.displace(number)).collect()
     }
 
     /// Cancels all timers.
     pub(in crate::actor::cell) fn silence(&self, services: &dyn Services) {
-        for (_, timer) in self.by_number.values() {
+        let displaced = self
+            .displaced
+            .iter()
+            .flat_map(|displaced| displaced.values());
+        for (_, timer) in self.by_number.values().chain(displaced) {
             services.cancel_timer_event(timer.timer_id);
         }
     }

@@ -16,6 +16,7 @@ use crate::persistence::entity::{Entity, State};
 use crate::persistence::format::{Envelope, TRANSACTION_METHOD};
 use crate::persistence::journal::indexed;
 use crate::persistence::key_record::{KeyRecord, key_count};
+use crate::persistence::retired_key;
 use crate::persistence::store::RecordId;
 
 impl Entity {
@@ -53,6 +54,7 @@ impl Entity {
             let mut state = self.state.lock();
             for key in keys {
                 let known = match &found {
+                    Ok(found) if key.is_of_transaction() => self.of_transaction(&key, found),
                     Ok(found) => latest(&key, found),
                     Err(error) => Known::Failed(error.clone()),
                 };
@@ -64,6 +66,15 @@ impl Entity {
         });
     }
 
+    fn of_transaction(&self, key: &Key, found: &HashMap<Bytes, Bytes>) -> Known {
+        // The entity's own record is empty while it is being erased.
+        let data = match found.get(&key.name) {
+            Some(data) if !data.is_empty() => return latest(key, found),
+            own => own.or_else(|| found.get(&retired_key::id(&self.id, &key.name).name)),
+        };
+        known(data.map(|data| retired_key::decode(data)).transpose())
+    }
+
     /// Returns the data of the records that exist, by name.
     async fn read_keys(&self, keys: &[Key]) -> Result<HashMap<Bytes, Bytes>, StoreError> {
         let _permit = self.journal.admission.force(None);
@@ -71,8 +82,10 @@ impl Entity {
         // No key is added before the count is known, so the scan misses none.
         if self.state.lock().keys.counter.is_none() {
             let count = key_count(indexed(&*connection.store)?, &self.id).await?;
-            self.state.lock().keys.counted(count);
-            if count == 0 {
+            let mut state = self.state.lock();
+            state.keys.counted(count);
+            state.keys.may_have_retired = true;
+            if count == 0 && !keys.iter().any(Key::is_of_transaction) {
                 return Ok(HashMap::new());
             }
         }
@@ -80,7 +93,9 @@ impl Entity {
             entity: self.id.clone(),
             name,
         };
-        let ids: Vec<_> = keys.iter().flat_map(Key::names).map(id).collect();
+        let mut ids: Vec<_> = keys.iter().flat_map(Key::names).map(id).collect();
+        let transactions = keys.iter().filter(|key| key.is_of_transaction());
+        ids.extend(transactions.map(|key| retired_key::id(&self.id, &key.name)));
         let found = connection.find(self.id.clone(), ids).await?;
         Ok(found
             .into_iter()
@@ -97,7 +112,11 @@ fn latest(key: &Key, found: &HashMap<Bytes, Bytes>) -> Known {
         .filter(|data| !data.is_empty())
         .map(|data| KeyRecord::decode(data))
         .collect();
-    match records.map(|records| records.into_iter().max_by_key(|record| record.number)) {
+    known(records.map(|records| records.into_iter().max_by_key(|record| record.number)))
+}
+
+fn known(record: Result<Option<KeyRecord>, String>) -> Known {
+    match record {
         Ok(Some(record)) => Known::Handled(Handled::stored(record)),
         Ok(None) => Known::Absent,
         Err(reason) => {

@@ -33,6 +33,8 @@ pub(in crate::persistence::entity) struct Keys {
     wanted: Vec<Key>,
     pub(in crate::persistence::entity) is_looking_up: bool,
     handlers: Vec<Arc<Handler>>,
+    /// The entity may have been deleted, and so may have [retired](crate::persistence::retired_key) keys.
+    pub(super) may_have_retired: bool,
 }
 
 /// The keys of an idle entity. Those of one that has handled no keyed call take no allocation.
@@ -212,6 +214,7 @@ impl Keys {
         self.known.get(&key.name).or_else(|| {
             let is_absent = match &self.rest {
                 Rest::Nothing => false,
+                Rest::Hashes(_) if self.may_have_retired && key.is_of_transaction() => false,
                 Rest::Hashes(hashes) => !hashes.contains(&xxh3_64(&key.name)),
                 Rest::Loaded(_) => true,
             };

@@ -47,12 +47,25 @@ impl Key {
         }
     }
 
+    fn is_of_transaction(&self) -> bool {
+        self.handler.id == TRANSACTION_METHOD
+    }
+
     /// Returns the record's name under each ID of the handler. It is read and written under all of
     /// them, so that a retry is recognized after a rename and also after its rollback.
     fn names(&self) -> impl Iterator<Item = Bytes> {
         let aliases = self.handler.aliases.iter();
         let aliases = aliases.map(|alias| KeyRecord::name(*alias, &self.text));
         std::iter::once(self.name.clone()).chain(aliases)
+    }
+}
+
+impl State {
+    /// Leaves it to the store to know the keys that no step has yet to write. No write may be in flight.
+    pub(super) fn forget_written_keys(&mut self) {
+        let unwritten = [&self.pending.records, &self.open.changes.records];
+        self.keys
+            .written(|name| unwritten.iter().any(|records| records.contains_key(name)));
     }
 }
 
@@ -154,7 +167,8 @@ impl Entity {
             let first = earlier.record.arguments.as_ref();
             let is_same = |owner| first.is_some_and(|first| !first.differs(owner, || false));
             let detail = "another caller has used this key";
-            if owner.is_none_or(is_same) {
+            // An erasure leaves neither the replies nor the owner.
+            if owner.is_none_or(is_same) || earlier.record.reply.is_none() {
                 return Ok(earlier);
             }
             Err(StoreError::new(StoreErrorKind::KeyReused, detail))
@@ -162,6 +176,10 @@ impl Entity {
         let caller = envelope.sink.take();
         match (earlier, caller) {
             (Ok(earlier), caller) => {
+                let caller = match self.journal.grains.get() {
+                    Some(grains) => caller.map(|caller| grains.unsealing(caller)),
+                    None => caller,
+                };
                 KeyedSink::new(Arc::clone(self), self.step(), key.clone(), caller).repeat(earlier);
             }
             (Err(error), Some(caller)) => caller.fault(AskFault::Store(error)),

@@ -1,0 +1,206 @@
+//! Undoes what the handler of an aborted transaction did to its actor, and nothing else.
+//!
+//! The gate restores the stored fields, and discards the step's messages. This module restores what
+//! the cell keeps. The actor handles nothing between the handler and the outcome, so every change
+//! since the [`Savepoint`] is the handler's.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::actor::cell::turn::Turn;
+use crate::actor::cell::{Activity, Phase, Timer, Wait};
+use crate::actor::durable::{Transient, Undone};
+use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::StopKind;
+use crate::base::panic::{catch, contain};
+use crate::supervision::Failure;
+
+/// The cell as it was before a handler or hook whose effects may be undone.
+pub(super) struct Savepoint {
+    pub(super) stage: Stage,
+    /// Later timers, waits and stashed messages have higher IDs.
+    last_id: u64,
+    state: u8,
+    states: Vec<u8>,
+    stashed: BTreeSet<u64>,
+    children: BTreeSet<u64>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// A transaction's handler runs, or waits for the outcome.
+    Transaction,
+    /// The transient fields are being rebuilt, and the new instance has no stored fields yet.
+    Loading,
+    /// The start hooks run on that instance.
+    Starting,
+}
+
+impl Turn {
+    pub(super) fn set_savepoint(&mut self, stage: Stage) {
+        let mut savepoint = Box::new(Savepoint {
+            stage,
+            last_id: self.extras().last_id,
+            state: self.engine().state,
+            states: Vec::new(),
+            stashed: BTreeSet::new(),
+            children: self.base().children().iter().map(AnyRef::uid).collect(),
+        });
+        if let Some(work) = self.work_if_any() {
+            savepoint.states.clone_from(&work.states);
+            savepoint.stashed = work.stash.places().collect();
+            work.timers.keep_displaced();
+            work.canceled = Some(Box::default());
+        }
+        if let Some(session) = self.session() {
+            debug_assert!(
+                session.savepoint.is_none(),
+                "an actor is in one transaction at a time"
+            );
+            session.savepoint = Some(savepoint);
+        }
+    }
+
+    pub(in crate::actor::cell) fn has_savepoint(&mut self) -> bool {
+        let session = self
+            .extras_if_any()
+            .and_then(|extras| extras.session.as_ref());
+        session.is_some_and(|session| session.savepoint.is_some())
+    }
+
+    /// Ends the savepoint of a committed transaction, or of start hooks that have run again.
+    pub(super) fn release_savepoint(&mut self) {
+        let Some(savepoint) = self.session().and_then(|session| session.savepoint.take()) else {
+            return;
+        };
+        // The hooks ran only for the transient fields. The activation has its timers and its state.
+        if savepoint.stage == Stage::Starting {
+            self.restore_behavior_and_timers(&savepoint);
+        }
+        if let Some(work) = self.work_if_any() {
+            let timers = work.timers.release_displaced();
+            let waits = work.canceled.take().unwrap_or_default();
+            self.discard_timers(timers);
+            self.discard_waits(waits.into_values());
+        }
+    }
+
+    pub(super) fn undo_transaction(&mut self) {
+        // There is none if the call was refused before its handler.
+        let savepoint = self.session().and_then(|session| session.savepoint.take());
+        if let Some(savepoint) = &savepoint {
+            self.restore_behavior_and_timers(savepoint);
+            self.restore_waits_and_stash(savepoint);
+            for child in self.base().children() {
+                if !savepoint.children.contains(&child.uid()) {
+                    child.stop(StopKind::Stop);
+                }
+            }
+        }
+        let has_hook = self
+            .vtable()
+            .durable
+            .as_ref()
+            .is_some_and(|durable| durable.has_abort_hook);
+        let transient = if has_hook {
+            Transient::Keep
+        } else {
+            Transient::Rebuild
+        };
+        let gate = self.gate();
+        match gate
+            .zip(self.stored())
+            .map(|(gate, state)| gate.undo(state, transient))
+        {
+            Some(Undone::InPlace) => {
+                if has_hook
+                    && savepoint.is_some()
+                    && let Some(outcome) = self.hook(Activity::AbortHook)
+                {
+                    self.state_told(outcome);
+                }
+            }
+            // The references to children are transient, so they would be orphaned.
+            Some(Undone::NeedsRebuild) if self.base().child_count() == 0 => {
+                self.rebuild_transient_fields()
+            }
+            _ => self.restart_after(Duration::ZERO),
+        }
+    }
+
+    /// Replaces the instance and runs its start hooks, as a restart does, but keeps all other work.
+    fn rebuild_transient_fields(&mut self) {
+        self.attach();
+        if self.extras().factory.is_none() {
+            return self.restart_after(Duration::ZERO);
+        }
+        self.enter(Phase::New);
+        self.drop_state();
+        if let Err(payload) = catch(|| self.build_state()) {
+            return self.failed(Failure::from_panic(payload).into());
+        }
+        self.set_savepoint(Stage::Loading);
+        if let Some(outcome) = self.run_hook(Activity::Recovery) {
+            self.recovered(outcome);
+        }
+    }
+
+    fn restore_behavior_and_timers(&mut self, savepoint: &Savepoint) {
+        // Messages that the state change has released are postponed again when they are dequeued.
+        self.engine().state = savepoint.state;
+        self.base().set_state(savepoint.state);
+        if let Some(work) = self.work_if_any() {
+            work.states.clone_from(&savepoint.states);
+            work.left = None;
+            let added = work.timers.restore_displaced(savepoint.last_id);
+            self.discard_timers(added);
+        }
+    }
+
+    fn restore_waits_and_stash(&mut self, savepoint: &Savepoint) {
+        if let Some((parts, _)) = self.parts() {
+            parts.untyped().1.take_stop();
+        }
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        let mut canceled = work.canceled.take().unwrap_or_default();
+        for id in canceled.numbers_after(0) {
+            if let Some(wait) = canceled.remove(id) {
+                work.exclusive += u32::from(wait.exclusive);
+                work.waits.insert(id, wait);
+            }
+        }
+        let added = work.waits.numbers_after(savepoint.last_id).into_iter();
+        let added: Vec<_> = added.filter_map(|id| work.end_wait(id)).collect();
+
+        let is_added = |place| savepoint.last_id < place && place < super::Origin::AHEAD;
+        let unstashed = work
+            .front
+            .extract(|place| savepoint.stashed.contains(&place) || is_added(place));
+        work.stash.merge(unstashed);
+        let stashed = work.stash.extract(is_added);
+        let count = work.stashed();
+        self.base().set_stashed(count);
+        self.publish_waiting();
+        self.discard_waits(added);
+        // User destructors may panic.
+        contain(|| drop(stashed));
+    }
+
+    fn discard_timers(&self, timers: Vec<Timer>) {
+        for timer in timers {
+            self.base().services().cancel_timer_event(timer.timer_id);
+            contain(|| drop(timer));
+        }
+    }
+
+    fn discard_waits(&self, waits: impl IntoIterator<Item = Wait>) {
+        for wait in waits {
+            if let Some(timer_id) = wait.timer_id {
+                self.base().services().cancel_timer_event(timer_id);
+            }
+            contain(|| drop(wait));
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Ends the pipes of a grain that moves to another node.
+//!
+//! A pipe may call its grain's private handlers, which no other node can run. So the activation keeps
+//! handling messages until its pipes have ended, and only then drains. Its slot is closed meanwhile.
+//! If that keeps calls waiting, the grain service has the pipes interrupted.
+
+use crate::actor::cell::SystemMessage;
+use crate::actor::cell::turn::Turn;
+use crate::actor::context::pipe::Interrupted;
+use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::StopKind;
+use crate::base::panic::contain;
+
+/// How far the activation has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Departure {
+    /// It drains once the pipes with IDs up to this one have ended.
+    AfterPipes(u64),
+    /// It drains, and then interrupts the pipes that its last messages have started.
+    Interrupting,
+    /// It cancels any further pipe, or a callback that always starts one would keep it here.
+    Canceling,
+}
+
+impl AnyRef {
+    /// Drains the activation of a grain that is moving.
+    pub(crate) fn depart(&self) {
+        self.send_system(SystemMessage::Depart);
+    }
+
+    /// Makes such an activation stop waiting for its pipes.
+    pub(crate) fn interrupt_pipes(&self) {
+        self.send_system(SystemMessage::InterruptPipes);
+    }
+}
+
+impl Turn {
+    fn pipes(&mut self) -> Vec<u64> {
+        let Some(work) = self.work_if_any() else {
+            return Vec::new();
+        };
+        let mut ids = work.waits.numbers_after(0);
+        ids.retain(|id| {
+            work.waits
+                .get(*id)
+                .is_some_and(|wait| wait.is_interruptible)
+        });
+        ids
+    }
+
+    pub(in crate::actor::cell) fn depart(&mut self) {
+        match self.pipes().last() {
+            Some(last) if !self.engine().held => {
+                self.extras()
+                    .departure
+                    .get_or_insert(Departure::AfterPipes(*last));
+            }
+            _ => self.stop_asked(StopKind::Drain),
+        }
+    }
+
+    pub(in crate::actor::cell) fn begin_interruption(&mut self) {
+        if matches!(
+            self.extras().departure,
+            None | Some(Departure::AfterPipes(_))
+        ) {
+            self.extras().departure = Some(Departure::Interrupting);
+            self.interrupt_pipes();
+            self.stop_asked(StopKind::Drain);
+        }
+    }
+
+    fn interrupt_pipes(&mut self) {
+        for id in self.pipes() {
+            if let Some(wait) = self.work_if_any().and_then(|work| work.waits.get_mut(id)) {
+                wait.task = None;
+            }
+            // A result that has already arrived is ahead of this one.
+            self.answered(id, Some(Box::new(Interrupted)));
+        }
+    }
+
+    /// Runs between messages, before the actor decides whether to stop.
+    pub(super) fn drain_if_pipes_ended(&mut self) {
+        if let Some(Departure::AfterPipes(last)) =
+            self.extras_if_any().and_then(|extras| extras.departure)
+            && self.pipes().first().is_none_or(|first| *first > last)
+        {
+            self.extras().departure = None;
+            self.stop_asked(StopKind::Drain);
+        }
+    }
+
+    /// Runs when a drain has no more messages to handle.
+    pub(super) fn end_late_pipes(&mut self) {
+        if self
+            .work_if_any()
+            .is_none_or(|work| !work.answers.is_empty())
+        {
+            return;
+        }
+        match self.extras().departure {
+            Some(Departure::Interrupting) => {
+                self.extras().departure = Some(Departure::Canceling);
+                self.interrupt_pipes();
+            }
+            Some(Departure::Canceling) => {
+                for id in self.pipes() {
+                    let wait = self.work_if_any().and_then(|work| work.end_wait(id));
+                    if let Some(timer_id) = wait.as_ref().and_then(|wait| wait.timer_id) {
+                        self.base().services().cancel_timer_event(timer_id);
+                    }
+                    // User destructors may panic.
+                    contain(|| drop(wait));
+                }
+            }
+            Some(Departure::AfterPipes(_)) | None => {}
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! Tells what outlives a handler that its transaction was aborted.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Is set when a step is undone. The default belongs to a step outside a transaction, and never is.
+#[derive(Clone, Default)]
+pub(crate) struct UndoFlag(Option<Arc<AtomicBool>>);
+
+impl UndoFlag {
+    #[cfg(feature = "persistence")]
+    pub(crate) fn of_transaction() -> Self {
+        Self(Some(Arc::default()))
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(crate) fn set(&self) {
+        if let Some(flag) = &self.0 {
+            flag.store(true, Ordering::Release);
+        }
+    }
+
+    pub(crate) fn is_set(&self) -> bool {
+        self.0
+            .as_ref()
+            .is_some_and(|flag| flag.load(Ordering::Acquire))
+    }
+}

@@ -1,0 +1,168 @@
+//! Makes erasing a grain erase its replies too, which the first grain of a transaction has stored.
+//!
+//! In an encrypted store, each reply under an idempotency key is encrypted again, with the data key
+//! of the grain that gave it. Version 0.1.2 cannot read that, so it is done only while no such node
+//! is a member.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::proto::{Outcome, Owner, Response};
+use crate::actor::{AskFault, ReplySink, StoreError};
+use crate::cluster::Cluster;
+use crate::dispatch::task;
+use crate::persistence::encryption::Encryption;
+use crate::persistence::format;
+use crate::persistence::store::EntityId;
+use crate::system::ActorSystem;
+use crate::wire::{AlignedBuffer, EncodeError};
+
+impl Outcome {
+    fn replies_mut(&mut self) -> &mut [Bytes] {
+        match self {
+            Self::Committed { replies } => replies,
+            Self::HandlerError { reply, .. } => std::slice::from_mut(reply),
+            Self::Aborted { .. } | Self::Sealed { .. } => &mut [],
+        }
+    }
+}
+
+/// Returns the form in which `response` is stored, if that differs. `owners` has the grains that
+/// have voted, in lock order.
+pub(super) async fn seal(
+    cluster: &Cluster,
+    response: &Response,
+    owners: &[Option<EntityId>],
+) -> Result<Option<Bytes>, StoreError> {
+    let is_readable = || {
+        cluster
+            .members()
+            .iter()
+            .all(|member| member.unseals_replies)
+    };
+    let Some(encryption) = cluster
+        .system()
+        .extension::<Encryption>()
+        .filter(|_| is_readable())
+    else {
+        return Ok(None);
+    };
+    let Response {
+        identity,
+        mut outcome,
+    } = response.clone();
+    let replies = outcome.replies_mut();
+    // A retry can still get a reply that says nothing.
+    let unit = format::note(&Ok::<(), ()>(()));
+    // An error is that of the last grain.
+    let owners = owners
+        .iter()
+        .skip(owners.len().saturating_sub(replies.len()));
+    let owners = owners
+        .zip(&*replies)
+        .map(|(owner, reply)| owner.clone().filter(|_| *reply != unit));
+    let owners: Vec<_> = owners.collect();
+    if owners.iter().all(Option::is_none) {
+        return Ok(None);
+    }
+    encryption
+        .seal(replies, &owners)
+        .await
+        .map_err(StoreError::unwritten)?;
+    let outcome = Outcome::Sealed {
+        outcome: Box::new(outcome),
+        owners: owners
+            .into_iter()
+            .map(|owner| owner.map(Owner::from))
+            .collect(),
+    };
+    Response { identity, outcome }.encode().map(Some)
+}
+
+async fn unseal(encryption: &Encryption, stored: Bytes) -> Result<Bytes, AskFault> {
+    let Ok(Response {
+        identity,
+        outcome: Outcome::Sealed {
+            mut outcome,
+            owners,
+        },
+    }) = Response::decode(&stored)
+    else {
+        return Ok(stored);
+    };
+    let owners: Vec<_> = owners
+        .into_iter()
+        .map(|owner| owner.map(EntityId::from))
+        .collect();
+    let replies = outcome.replies_mut();
+    let unsealed = encryption.unseal(replies, &owners).await;
+    // Any other store error would tell the caller that nothing was committed.
+    unsealed.map_err(|error| {
+        if error.is_transient() {
+            AskFault::Store(error)
+        } else {
+            AskFault::reply_not_sent(error)
+        }
+    })?;
+    if replies.iter().any(Bytes::is_empty) {
+        let reason = "this idempotency key was handled, but a grain's reply has been erased";
+        return Err(AskFault::ReplyNotSent(reason.into()));
+    }
+    let outcome = *outcome;
+    Response { identity, outcome }
+        .encode()
+        .map_err(AskFault::reply_not_sent)
+}
+
+pub(in crate::grain) fn unsealing(
+    system: &ActorSystem,
+    caller: Box<dyn ReplySink>,
+) -> Box<dyn ReplySink> {
+    match system.extension() {
+        Some(encryption) => Box::new(Unsealing {
+            system: system.clone(),
+            encryption,
+            caller,
+        }),
+        None => caller,
+    }
+}
+
+struct Unsealing {
+    system: ActorSystem,
+    encryption: Arc<Encryption>,
+    caller: Box<dyn ReplySink>,
+}
+
+impl ReplySink for Unsealing {
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let mut stored = AlignedBuffer::new();
+        if let Err(error) = encode(&mut stored) {
+            return self.fault(AskFault::reply_not_sent(error));
+        }
+        let stored = stored.into_bytes();
+        let Self {
+            system,
+            encryption,
+            caller,
+        } = *self;
+        task::spawn_on(system.runtime(), async move {
+            match unseal(&encryption, stored).await {
+                Ok(response) => caller.reply(&mut |buffer| {
+                    buffer.align();
+                    buffer.extend_from_slice(&response);
+                    Ok(())
+                }),
+                Err(fault) => caller.fault(fault),
+            }
+        });
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        self.caller.fault(fault);
+    }
+}

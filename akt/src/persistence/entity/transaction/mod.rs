@@ -1,0 +1,377 @@
+//! An entity's part in a transaction.
+//!
+//! The handler runs as an ordinary step, but the step does not end: its changes stay out of the
+//! entity's own writes, and its outputs stay held. The actor handles nothing else meanwhile, which
+//! is the transaction's lock. Once the earlier steps are committed, the driver passes the step to
+//! the grain service as a [`Part`], and applies the [`Resolution`].
+//!
+//! After an abort, the step ends without changes, its outputs fail, and the actor [undoes](super::undo)
+//! the handler. No part is logged before the commit, so an entity that does not learn the outcome
+//! raises its epoch and [reads its row](Part::find_outcome). It then either sees the commit, or has
+//! made it impossible for every participant.
+
+mod part;
+
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+
+#[cfg(feature = "cluster")]
+pub(crate) use self::part::conflict;
+use super::changes::Changes;
+use super::driver::WriteNotice;
+use super::keys::{Counter, Key};
+use super::reminders::ReminderChanges;
+use super::row::EventCounts;
+use super::{Entity, State, Verification};
+use crate::actor::durable::methods::Canonical;
+use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::undo::UndoFlag;
+use crate::actor::{
+    AskFault, Caller, InboundCall, MessageContext, ReplySink, StoreError, StoreErrorKind,
+};
+use crate::persistence::digest::Digest;
+use crate::persistence::format::{TransactionCall, named_call, note, rejected};
+use crate::persistence::journal::unavailable;
+use crate::wire::inspect::Composite;
+use crate::wire::{AlignedBuffer, EncodeError, Purpose};
+
+/// How far the entity has come with a transaction whose handler has returned.
+#[derive(Default, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Phase {
+    #[default]
+    None,
+    /// The step is still in `State::open`, and waits for the writes of earlier steps.
+    Staged,
+    /// The driver has taken the step.
+    Running,
+    /// The fields still have the changes of the aborted step.
+    Aborted,
+}
+
+/// What can become of a step that is about to end.
+pub(super) enum Prospect {
+    /// It is not part of a transaction.
+    Alone,
+    MayCommit,
+    /// Its handler has returned an error, or has done what a transaction does not allow.
+    Aborts,
+}
+
+/// A step that cannot take part in its transaction.
+pub(super) struct Refused {
+    fault: AskFault,
+    undone: UndoFlag,
+}
+
+/// The fault of the outputs of an aborted step.
+pub(crate) fn aborted() -> AskFault {
+    AskFault::Store(unavailable("the transaction was aborted"))
+}
+
+fn is_error(reply: &[u8]) -> bool {
+    Composite::result(reply).variant != Some("Ok")
+}
+
+/// The transaction that the running step belongs to.
+pub(super) struct Joined {
+    request: Request,
+    key: Option<TransactionKey>,
+    /// The handler's result, or why the step cannot take part.
+    reply: Option<Result<Bytes, AskFault>>,
+    undone: UndoFlag,
+}
+
+struct TransactionKey {
+    key: Key,
+    /// A hash of the caller, unless that is internal. It takes the place of the arguments.
+    owner: Option<Digest>,
+}
+
+/// Leaves out the claims, which may change between an attempt and its retry.
+fn owner_of(envelope: &InboundCall) -> Option<Digest> {
+    let context = envelope.context_with_caller()?;
+    let caller = Some(context.caller()).filter(|caller| !caller.is_internal())?;
+    let user = caller.user().map(str::to_owned);
+    let datacenter = caller.datacenter().map(str::to_owned);
+    let canonical = Canonical {
+        unordered: note(&(user, datacenter, caller.certificate_names().to_vec())),
+        ordered: None,
+    };
+    Some(Digest::new(0, &canonical))
+}
+
+/// What the grain service needs from the call that began a part.
+pub(crate) struct Request {
+    pub(crate) plan: Bytes,
+    pub(crate) context: Option<MessageContext>,
+    pub(crate) outsider: Caller,
+    /// The caller gets this once the part is resolved. If it is not set, the caller gets the fault
+    /// of an abort, or else an empty reply.
+    pub(crate) response: Arc<OnceLock<Bytes>>,
+}
+
+/// A step that waits for the outcome of its transaction.
+pub(crate) struct Part {
+    entity: Arc<Entity>,
+    pub(crate) request: Request,
+    /// The handler's result in the named encoding.
+    pub(crate) reply: Bytes,
+    key: Option<TransactionKey>,
+    changes: Changes,
+    /// Set by [`prepare`](Self::prepare).
+    prepared: Option<Prepared>,
+    undone: UndoFlag,
+    /// The entity has itself made sure that the prepared write is never committed.
+    is_fenced: bool,
+}
+
+/// What becomes true of the entity if its write is committed.
+struct Prepared {
+    /// The write's summary, if that [identifies it](Part::mark).
+    mark: Option<Bytes>,
+    events: EventCounts,
+    counter: Option<Counter>,
+    notice: WriteNotice,
+    reminders: ReminderChanges,
+}
+
+/// How a part ends.
+pub(crate) enum Resolution {
+    /// The transaction is committed, with the part's write if it prepared one.
+    Committed,
+    /// That write will never be committed.
+    Aborted(AskFault),
+    /// The store refused a write, or its outcome is unknown.
+    Failed(StoreError),
+}
+
+impl State {
+    /// Ends the step of an aborted transaction as one that changed nothing.
+    fn abort_step(&mut self, fault: &AskFault, undone: &UndoFlag) {
+        undone.set();
+        self.outputs.abort(self.steps.current(), fault);
+        self.steps.end_current();
+        // This drops a key or a deferred reply that only the aborted step has added.
+        self.forget_written_keys();
+        self.phase = Phase::Aborted;
+    }
+
+    pub(super) fn refuse_part(&mut self, refused: &Refused) {
+        self.abort_step(&refused.fault, &refused.undone);
+    }
+
+    /// Makes the running step's transaction abort with `fault`, unless it has an earlier one.
+    pub(super) fn abort_transaction(&mut self, fault: AskFault) {
+        if let Some(joined) = &mut self.open.transaction
+            && !matches!(joined.reply, Some(Err(_)))
+        {
+            joined.reply = Some(Err(fault));
+        }
+    }
+}
+
+impl Joined {
+    pub(super) fn undo_flag(&self) -> UndoFlag {
+        self.undone.clone()
+    }
+
+    pub(super) fn fault(&self) -> Option<AskFault> {
+        self.reply.as_ref()?.as_ref().err().cloned()
+    }
+}
+
+impl Entity {
+    pub(super) fn admit_transaction(
+        self: &Arc<Self>,
+        call: TransactionCall,
+        mut envelope: InboundCall,
+        decode: &mut dyn FnMut(InboundCall) -> bool,
+    ) {
+        let key = call.key.and_then(|text| self.transaction_key(text));
+        let key = key.map(|key| TransactionKey {
+            key,
+            owner: owner_of(&envelope),
+        });
+        if let Some(TransactionKey { key, owner }) = &key
+            && self.repeat(key, owner.as_ref(), &mut envelope)
+        {
+            return;
+        }
+        let step = self.step();
+        let response = Arc::new(OnceLock::new());
+        if let Some(caller) = envelope.sink.take() {
+            let response = Arc::clone(&response);
+            let respond = move |verdict| respond(caller, response.get(), verdict);
+            // Every way in which the step can end releases this, also a failure of an earlier one.
+            Arc::clone(self).hold(step, Output::Run(Box::new(respond)));
+        }
+        let request = Request {
+            plan: call.plan,
+            context: envelope.context(),
+            outsider: envelope.outsider.clone(),
+            response,
+        };
+        self.state.lock().open.transaction = Some(Box::new(Joined {
+            request,
+            key,
+            reply: None,
+            undone: UndoFlag::of_transaction(),
+        }));
+        let entity = Arc::clone(self);
+        let sink = Box::new(HandlerSink { entity, step });
+        decode(named_call(call.method, call.body, Some(sink)));
+    }
+
+    /// Fails for a step that ran during a transaction, because it has seen uncommitted changes.
+    pub(super) fn prospect(&self) -> Result<Prospect, StoreError> {
+        let state = self.state.lock();
+        if state.phase != Phase::None {
+            return Err(unavailable("the grain is in a transaction"));
+        }
+        Ok(
+            match state.open.transaction.as_ref().map(|joined| &joined.reply) {
+                None => Prospect::Alone,
+                Some(Some(Ok(reply))) if !is_error(reply) => Prospect::MayCommit,
+                Some(None) => {
+                    drop(state);
+                    let reason = "a handler in a transaction must reply before it returns";
+                    self.state
+                        .lock()
+                        .abort_transaction(AskFault::Refused(reason.into()));
+                    Prospect::Aborts
+                }
+                Some(_) => Prospect::Aborts,
+            },
+        )
+    }
+
+    /// Takes the staged step.
+    pub(super) fn take_part(self: &Arc<Self>, state: &mut State) -> Result<Box<Part>, Refused> {
+        debug_assert!(
+            state.steps.settled().is_some(),
+            "all earlier steps are committed"
+        );
+        let open = std::mem::take(&mut state.open);
+        let Some(Joined {
+            request,
+            key,
+            reply: Some(reply),
+            undone,
+        }) = open.transaction.map(|joined| *joined)
+        else {
+            unreachable!("invariant: only a step with a reply or a fault is staged");
+        };
+        state.phase = Phase::Running;
+        let reply = match reply {
+            Ok(reply) => reply,
+            Err(fault) => return Err(Refused { fault, undone }),
+        };
+        Ok(Box::new(Part {
+            entity: Arc::clone(self),
+            request,
+            reply,
+            key,
+            changes: open.changes,
+            prepared: None,
+            undone,
+            is_fenced: false,
+        }))
+    }
+
+    /// Runs in the driver, so the entity writes nothing else until the part is resolved.
+    pub(super) async fn transact(&self, mut part: Box<Part>) {
+        let resolution = match self.journal.grains.get() {
+            Some(grains) => grains.transact(&mut part).await,
+            None => Resolution::Aborted(AskFault::Refused("the actor is not a grain".into())),
+        };
+        // Without an index, the entity could not forget the transaction's key again.
+        let is_conflict = |error: &StoreError| {
+            error.kind() == StoreErrorKind::Superseded && self.journal.is_indexed()
+        };
+        match resolution {
+            Resolution::Committed => self.commit_part(*part),
+            Resolution::Aborted(fault) => {
+                return self.state.lock().abort_step(&fault, &part.undone);
+            }
+            Resolution::Failed(error) if part.is_fenced || is_conflict(&error) => {
+                let fault = AskFault::Store(self.named(&error));
+                let mut state = self.state.lock();
+                // The store does not say which of the grains is stale, so each finds out for itself.
+                state.verification = Verification::Wanted;
+                return state.abort_step(&fault, &part.undone);
+            }
+            Resolution::Failed(error) => self.written(Err(error), self.step()),
+        }
+        // Last, so that the actor never finds the entity free with the outcome still missing.
+        let mut state = self.state.lock();
+        state.undo = None;
+        state.phase = Phase::None;
+    }
+
+    fn commit_part(&self, part: Part) {
+        debug_assert!(
+            part.changes.is_empty() && !part.is_error(),
+            "a part with changes is prepared before its commit"
+        );
+        let mut state = self.state.lock();
+        let step = state.steps.current();
+        state.steps.end_current();
+        let Some(prepared) = part.prepared else {
+            return;
+        };
+        state.events = prepared.events;
+        state.keys.counter = prepared.counter;
+        prepared.reminders.apply(&mut state.inbox);
+        drop(state);
+        self.announce(prepared.notice);
+        self.written(Ok(()), step);
+    }
+}
+
+fn respond(caller: Box<dyn ReplySink>, response: Option<&Bytes>, verdict: Verdict) {
+    match (response, verdict) {
+        (None, Err(fault)) => caller.fault(fault),
+        (response, _) => caller.reply(&mut |buffer| {
+            buffer.align();
+            buffer.extend_from_slice(response.map_or(&[], |response| response));
+            Ok(())
+        }),
+    }
+}
+
+/// Receives the result of a handler that runs in a transaction.
+struct HandlerSink {
+    entity: Arc<Entity>,
+    step: StepNumber,
+}
+
+impl HandlerSink {
+    fn set(self, reply: Result<Bytes, AskFault>) {
+        let mut state = self.entity.state.lock();
+        // A reply that was deferred finds the step aborted.
+        let is_running = state.steps.current() == self.step;
+        if let Some(joined) = state.open.transaction.as_mut().filter(|_| is_running) {
+            joined.reply.get_or_insert(reply);
+        }
+    }
+}
+
+impl ReplySink for HandlerSink {
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let mut buffer = AlignedBuffer::new().with_purpose(Purpose::Storage);
+        let reply = match self.entity.system.enter(|| encode(&mut buffer)) {
+            Ok(()) => Ok(Bytes::copy_from_slice(buffer.as_slice())),
+            Err(error) => Err(AskFault::Store(rejected(error))),
+        };
+        self.set(reply);
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        self.set(Err(fault));
+    }
+}

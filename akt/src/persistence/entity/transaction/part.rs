@@ -1,0 +1,228 @@
+//! The reads and writes of a transaction's part.
+//!
+//! A part that only reads writes nothing, since a write would create its row and postpone its expiry.
+//! Instead, its row is [checked](Part::check_reads) after all parts are prepared and before the commit.
+//! The transaction then takes effect as of the first check. Each row that it read was current until
+//! then, and no row that it writes can be loaded after that without making the commit fail.
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+
+use super::{Part, Prepared, TransactionKey, is_error};
+use crate::actor::admission::Operation;
+use crate::actor::durable::Gate;
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::limits::TRANSACTION_READ_CHECKS;
+use crate::base::rng::Rng;
+use crate::persistence::entity::changes::Changes;
+use crate::persistence::entity::driver::{PendingWrite, no_key};
+use crate::persistence::entity::reminders::ReminderChanges;
+use crate::persistence::entity::row::NO_ROW;
+use crate::persistence::journal::{bounded, inspectable};
+use crate::persistence::store::{EntityId, Write, WriteOutcome};
+
+/// A summary of version 0, which says nothing about the entity's keys.
+const EMPTY_SUMMARY: &[u8] = &[0];
+
+pub(crate) fn conflict() -> StoreError {
+    let detail = "a grain of the transaction has been loaded again or repaired";
+    StoreError::new(StoreErrorKind::Superseded, detail)
+}
+
+impl Part {
+    /// Returns `true` if the handler returned `Err`.
+    pub(crate) fn is_error(&self) -> bool {
+        is_error(&self.reply)
+    }
+
+    pub(crate) fn has_key(&self) -> bool {
+        self.key.is_some()
+    }
+
+    pub(crate) async fn store_id(&self) -> Result<u64, StoreError> {
+        Ok(self.entity.journal.connect().await?.store.id())
+    }
+
+    pub(crate) fn entity(&self) -> &EntityId {
+        &self.entity.id
+    }
+
+    /// If the step has nothing to write, returns an empty write with the row that it has read.
+    pub(crate) fn as_read(&self) -> Option<Write> {
+        // Only a write of its own can tell an entity whether to send its messages after all.
+        let has_effects = !self.changes.is_empty() || self.holds_messages();
+        self.row_to_check().filter(|_| !has_effects)
+    }
+
+    fn row_to_check(&self) -> Option<Write> {
+        let entity = &self.entity;
+        let can_check = !self.has_key() && entity.journal.is_inspectable();
+        can_check.then(|| entity.state.lock().row.empty_write(entity.id.clone()))
+    }
+
+    /// Fails unless each row is as its write expects it.
+    pub(crate) async fn check_reads(&self, reads: Vec<Write>) -> Result<(), StoreError> {
+        let store = &*self.entity.journal.connect().await?.store;
+        let check = |read: Write| async move {
+            let EntityId { kind, key } = &read.entity;
+            let rows = bounded(inspectable(store)?.list(kind, key, 1)).await?;
+            let is_current = match rows.first().filter(|row| row.key == key) {
+                Some(row) => row.epoch == read.epoch && row.sequence == read.sequence,
+                None => read.epoch == NO_ROW,
+            };
+            if is_current { Ok(()) } else { Err(conflict()) }
+        };
+        let checks = stream::iter(reads)
+            .map(check)
+            .buffer_unordered(TRANSACTION_READ_CHECKS);
+        checks.try_collect().await.map_err(StoreError::unwritten)
+    }
+
+    /// Returns the write of a part whose coordinator is on another node, and so may fail alone.
+    pub(crate) async fn prepare_remote(&mut self) -> Result<Write, StoreError> {
+        let mut write = self.prepare(None).await?;
+        self.mark(&mut write);
+        Ok(write)
+    }
+
+    /// Returns the step's write. With an idempotency key, it also stores `response` under that.
+    pub(crate) async fn prepare(&mut self, response: Option<&Bytes>) -> Result<Write, StoreError> {
+        let entity = &self.entity;
+        if let Some(TransactionKey { key, owner }) = self.key.take() {
+            entity.add_key(key, owner, response.cloned());
+        }
+        let mut changes = std::mem::take(&mut self.changes);
+        let events = entity.state.lock().events.after(&changes);
+        let counter;
+        let mut pending: PendingWrite = {
+            let mut state = entity.state.lock();
+            let with_key = std::mem::take(&mut state.open);
+            changes.append(with_key.changes);
+            counter = with_key.counter.or(state.keys.counter);
+            entity.pending_write(&mut state, changes, events.last, counter)
+        };
+        entity.complete(&mut pending).await?;
+        self.prepared = Some(Prepared {
+            mark: None,
+            events,
+            counter,
+            notice: entity.notice(&pending.write),
+            reminders: ReminderChanges::of(&pending.write),
+        });
+        if self.holds_messages() {
+            self.mark(&mut pending.write);
+        }
+        Ok(*pending.write)
+    }
+
+    /// Commits the writes of all parts, or none of them.
+    pub(crate) async fn commit(&self, writes: Vec<Write>) -> Result<(), StoreError> {
+        if writes.is_empty() {
+            return Ok(());
+        }
+        let entity = &self.entity;
+        let transactions = &entity.journal.connect().await?.transactions;
+        let bytes = writes.iter().map(size).sum();
+        let permit = entity.journal.admission.force(None);
+        match transactions
+            .submit(entity.id.clone(), writes, bytes)
+            .await?
+        {
+            WriteOutcome::Committed => {
+                permit.succeed(Operation::Write);
+                Ok(())
+            }
+            WriteOutcome::Conflict => Err(conflict()),
+            WriteOutcome::NoKey => Err(no_key()),
+        }
+    }
+
+    /// Returns `true` if the step holds anything besides the response to the call that began it.
+    fn holds_messages(&self) -> bool {
+        let step = self.entity.step();
+        self.entity.state.lock().outputs.count_of(step) > 1
+    }
+
+    /// Appends a random ID to the summary of a write that may have to be recognized later. The epoch
+    /// and sequence cannot identify a write, because a repair changes them in the same way.
+    fn mark(&mut self, write: &mut Write) {
+        if let Some(prepared) = &mut self.prepared
+            && prepared.mark.is_none()
+            && self.entity.journal.is_indexed()
+        {
+            let id = Rng::fresh().next_u64().to_be_bytes();
+            let summary = write.summary.as_deref().unwrap_or(EMPTY_SUMMARY);
+            write.summary = Some([summary, &id].concat().into());
+            prepared.mark.clone_from(&write.summary);
+        }
+    }
+
+    /// Returns `Ok` if the prepared write was committed although `error` leaves that open.
+    pub(crate) async fn find_outcome(&mut self, error: StoreError) -> Result<(), StoreError> {
+        let entity = &self.entity;
+        let prepared = self.prepared.as_ref();
+        let mark = prepared.and_then(|prepared| prepared.mark.as_ref());
+        // A former owner must not fence the new one.
+        let is_owner = entity.is_exclusive() != Some(false)
+            && !entity.actor.is_stopped()
+            && !entity.actor.base().is_superseded();
+        if error.kind() != StoreErrorKind::OutcomeUnknown || mark.is_none() || !is_owner {
+            return Err(error);
+        }
+        // This raises the epoch, so the write can no longer be applied afterwards.
+        let load = async {
+            let loads = &entity.journal.connect().await?.loads;
+            loads.submit(entity.id.clone(), entity.id.clone(), 0).await
+        };
+        let Ok(Some(loaded)) = load.await else {
+            return Err(error);
+        };
+        let row = loaded.activation;
+        let mut state = entity.state.lock();
+        if state.row.writes_until(&row) == Some(0) {
+            self.is_fenced = state.row.precedes(&row);
+            if self.is_fenced {
+                state.row.adopt_epoch(&row);
+            }
+            return Err(error.unwritten());
+        }
+        // The activation continues, so nothing else may have been written or loaded since.
+        let is_latest = state.row.writes_until(&row) == Some(1) && state.row.precedes(&row);
+        if !is_latest || loaded.summary.as_ref() != mark {
+            return Err(error);
+        }
+        state.row.adopt_epoch(&row);
+        Ok(())
+    }
+
+    /// Discards the handler's changes, and writes the idempotency key, or else only checks the row.
+    ///
+    /// This shows that the state which the handler saw is current. And once an error is stored, a
+    /// delayed attempt with the same key cannot commit after the caller was told of the abort.
+    pub(crate) async fn write_abort(&mut self, response: Option<&Bytes>) -> Result<(), StoreError> {
+        if let Some(read) = self.row_to_check() {
+            return self.check_reads(vec![read]).await;
+        }
+        self.changes = Changes::default();
+        let write = self.prepare(response).await?;
+        let counter = self.prepared.take().and_then(|prepared| prepared.counter);
+        let entity = &self.entity;
+        let bytes = size(&write);
+        let written = entity.write_as_owner(Box::new(write), bytes).await;
+        written.map_err(StoreError::unwritten)?;
+        let ended = {
+            let mut state = entity.state.lock();
+            state.keys.counter = counter;
+            state.steps.last_ended()
+        };
+        entity.written(Ok(()), ended);
+        Ok(())
+    }
+}
+
+fn size(write: &Write) -> usize {
+    let state = write.snapshot.iter().flat_map(|snapshot| &snapshot.state);
+    let records = write.put.iter().map(|record| &record.data);
+    let values = state.chain(&write.events).chain(records);
+    values.map(Bytes::len).sum()
+}

@@ -1,0 +1,111 @@
+//! Takes the changes of an aborted transaction out of the stored fields.
+
+use bytes::Bytes;
+
+use super::transaction::Phase;
+use super::{Carried, Entity};
+use crate::actor::durable::{Access, Transient, Undone};
+use crate::actor::{StoreError, StoreErrorKind, StoredState};
+use crate::persistence::format::{self, rejected};
+use crate::persistence::journal::{bounded, inspectable};
+
+/// The entity before a transaction's step changed its fields.
+pub(super) struct Undo {
+    /// `None` if they cannot be encoded.
+    fields: Option<Bytes>,
+    carried: Carried,
+    /// A handler or the event hook had `&mut self`, and so may have changed transient fields too.
+    ran_mutable_code: bool,
+}
+
+impl Entity {
+    /// Saves the fields if the running step is in a transaction and is about to change them.
+    pub(super) fn save_for_undo(&self, fields: &dyn StoredState, access: Access) {
+        let state = self.state.lock();
+        let open = &state.open;
+        let ran_mutable_code = access != Access::Read || !open.changes.events.is_empty();
+        let changes_fields = ran_mutable_code || open.deleted_after.is_some();
+        if open.transaction.is_none() || state.undo.is_some() || !changes_fields {
+            return;
+        }
+        // Encoding runs user code.
+        drop(state);
+        let undo = Undo {
+            fields: format::encode_state(fields).ok(),
+            carried: self.carried.lock().clone(),
+            ran_mutable_code,
+        };
+        self.state.lock().undo = Some(Box::new(undo));
+    }
+
+    /// Implements [`Gate::undo`](crate::actor::durable::Gate::undo).
+    pub(super) fn undo_step(&self, fields: &mut dyn StoredState, transient: Transient) -> Undone {
+        let state = self.state.lock();
+        debug_assert!(
+            state.phase == Phase::Aborted,
+            "only an aborted step is undone"
+        );
+        let needs_rebuild = transient == Transient::Rebuild
+            && self.options.has_transient_fields
+            && state
+                .undo
+                .as_ref()
+                .is_some_and(|undo| undo.ran_mutable_code);
+        let can_rebuild =
+            !state.has_start_work && (!self.options.has_events || self.journal.is_inspectable());
+        drop(state);
+        match needs_rebuild {
+            true if can_rebuild => Undone::NeedsRebuild,
+            false if self.restore_fields(fields).is_ok() => Undone::InPlace,
+            _ => Undone::NeedsRestart,
+        }
+    }
+
+    fn restore_fields(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
+        let undo = self.state.lock().undo.take();
+        if let Some(undo) = undo {
+            let saved = undo
+                .fields
+                .ok_or_else(|| rejected("the state cannot be encoded"))?;
+            format::load_state(fields, &saved).map_err(rejected)?;
+            *self.carried.lock() = undo.carried;
+        }
+        self.finish_undo();
+        Ok(())
+    }
+
+    /// Implements [`Gate::rebuild`](crate::actor::durable::Gate::rebuild).
+    pub(super) async fn rebuild_fields(
+        &self,
+        fields: &mut dyn StoredState,
+    ) -> Result<(), StoreError> {
+        if !self.options.has_events && self.restore_fields(fields).is_ok() {
+            return Ok(());
+        }
+        // The event hook may maintain transient fields, so it must see the events that a load replays.
+        // All earlier steps were committed before the transaction, so the store has them.
+        let store = &*self.journal.connect().await?.store;
+        let stored = bounded(inspectable(store)?.read(&self.id))
+            .await?
+            .unwrap_or_default();
+        if stored.last_event != self.state.lock().events.last {
+            let detail = "another activation or a repair has changed the entity";
+            return Err(StoreError::new(StoreErrorKind::Superseded, detail));
+        }
+        self.reset(fields)?;
+        self.snapshots()
+            .load(store, &stored.snapshot, fields)
+            .await?;
+        self.replay(store, &stored, fields).await?;
+        self.finish_undo();
+        Ok(())
+    }
+
+    /// Until this is called, the fields count as lost, so no hook can save them.
+    fn finish_undo(&self) {
+        let mut state = self.state.lock();
+        state.undo = None;
+        state.phase = Phase::None;
+        state.compact();
+    }
+}
