@@ -88,6 +88,44 @@ impl Saga for Refund {
     }
 }
 
+#[message]
+struct Approval {
+    by: String,
+}
+
+impl akt::saga::SagaSignal for Approval {
+    const NAME: &'static str = "approval";
+}
+
+#[message]
+struct Review {
+    title: String,
+    has_appendix: bool,
+}
+
+impl Saga for Review {
+    const NAME: &'static str = "shop.Review";
+    const RETENTION: Option<std::time::Duration> = Some(std::time::Duration::from_hours(1));
+    const SIGNALS: &'static [akt::saga::SignalType] = &[akt::saga::SignalType::of::<Approval>()];
+    type Output = String;
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<String, String> {
+        ctx.step("count pages", |_| async { Ok(12_u32) }).await;
+        if self.has_appendix {
+            let appendix = Self {
+                title: "Appendix".into(),
+                has_appendix: false,
+            };
+            ctx.start_child("appendix", appendix).await;
+        }
+        let approval = ctx
+            .receive_within::<Approval>(std::time::Duration::from_hours(1))
+            .await;
+        Ok(format!("approved by {}", approval.ok_or("too late")?.by))
+    }
+}
+
 struct Shop {
     node: akt::Node,
     store: MemoryStore,
@@ -376,5 +414,48 @@ fn browses_stored_grains_and_renders_markup_as_text() {
     check_page("calls");
     browser.click("#failing");
     browser.expect("#waiting-calls tbody tr:only-child", "charge");
+    assert_eq!(browser.errors(), Vec::<Value>::new());
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn saga_page_signals_cancels_and_links_to_children() {
+    let browser = Browser::start();
+    let runtime = Runtime::new().unwrap();
+    let node = runtime.block_on(async {
+        let node = node(&MemoryStore::new(), with_tokens())
+            .saga::<Review>()
+            .start()
+            .await
+            .unwrap();
+        let saga = node.saga::<Review>("report");
+        saga.start(Review {
+            title: MARKUP.into(),
+            has_appendix: true,
+        })
+        .await
+        .unwrap();
+        akt_tests::support::eventually("it waits", async || {
+            saga.history().await.unwrap().steps().len() == 3
+        })
+        .await;
+        node
+    });
+    browser.open(&node.admin().unwrap().dashboard_url().unwrap());
+    browser.click("nav a[href='#data']");
+    browser.enter("#data-token", WRITE);
+    browser.expect("#stored-kinds", "shop.Review");
+    browser.eval("(window.confirm = () => true) && null");
+    browser.eval("location.hash = '#sagas?kind=shop.Review&id=report'");
+    for text in ["<img", "count pages", "Waits until"] {
+        browser.expect("#saga-steps", text);
+    }
+    browser.screenshot("saga-waiting");
+    browser.enter("#signal-value", r#"{"by": "the editor"}"#);
+    browser.expect("#saga-steps", "approved by the editor");
+    browser.screenshot("saga-completed");
+    browser.click("#saga-steps dd a");
+    browser.click("#saga-cancel");
+    browser.expect("#saga-steps", "canceled");
     assert_eq!(browser.errors(), Vec::<Value>::new());
 }

@@ -208,12 +208,64 @@ impl Lazy {
     }
 }
 
+#[message(codec = json)]
+#[derive(Default, serde::Serialize, serde::Deserialize)]
+pub struct Job {
+    is_running: bool,
+    results: u32,
+    #[serde(skip)]
+    is_prepared: bool,
+}
+
+/// Its start hook fills a cache inside a stored field, resumes a job and sets a reminder.
+#[grain(key = u64, durable, states(Open, Frozen))]
+#[derive(Default)]
+struct Resuming(Job);
+
+#[handlers]
+impl Resuming {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        self.0.is_prepared = true;
+        match ctx.key::<u64>() {
+            _ if self.0.is_running => self.begin(ctx),
+            1 => ctx.reminder("finish").once(secs(10), |me| me.finish()),
+            2 => ctx.grain::<Room>(0).note("started".into()).tell().unwrap(),
+            _ => {}
+        }
+    }
+
+    #[handler]
+    pub fn begin(&mut self, ctx: &mut Ctx<Self>) {
+        self.0.is_running = true;
+        ctx.pipe(pass(10)).tell(|me, _| me.finish());
+    }
+
+    #[handler]
+    pub fn finish(&mut self, ctx: &mut Ctx<Self>) {
+        self.0.is_running = false;
+        self.0.results += 1;
+        ctx.become_(ResumingState::Frozen);
+    }
+
+    #[handler]
+    pub fn decline(&mut self) -> Result<(), ()> {
+        Err(())
+    }
+
+    #[handler(in = Frozen)]
+    pub fn results(&self) -> Option<u32> {
+        self.0.is_prepared.then_some(self.0.results)
+    }
+}
+
 fn hosting(store: impl Into<StoreSource>, latch: &Latch) -> NodeBuilder {
     let latch = latch.clone();
     let node = builder(store).system(|system| system.extension::<Latch>(latch));
     node.grain::<Room>()
         .grain::<Hooked>()
         .grain::<Lazy>()
+        .grain::<Resuming>()
         .grain::<Account>()
 }
 
@@ -497,4 +549,43 @@ async fn outcomes_are_counted() {
         );
     }
     assert_eq!(metric(&node, "akt_transaction_lock_wait_seconds_count"), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn start_hooks_that_run_again_neither_repeat_nor_put_off_work() {
+    let (_, node) = alone().await;
+    let [piping, reminded, telling] = [0, 1, 2].map(|key| node.grain::<Resuming>(key));
+    piping.begin().await.unwrap();
+    declined(&node, piping.decline()).await;
+    telling.finish().await.unwrap();
+    for _ in 0..15 {
+        declined(&node, reminded.decline()).await;
+        declined(&node, telling.decline()).await;
+        pass(1).await;
+    }
+    for grain in [piping, reminded, telling] {
+        assert_eq!(
+            grain.results().timeout(secs(1)).await,
+            Ok(Some(1)),
+            "{grain:?}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_rebuild_passes_the_mailbox_on() {
+    let (store, node) = alone().await;
+    let [account, empty] = ["a", "b"].map(|key| node.grain::<Account>(key.into()));
+    account.emit(vec![Change::Deposited(4)]).await.unwrap();
+    let other = hosting(store, &Latch::default()).start().await.unwrap();
+    other
+        .grain::<Account>("a".into())
+        .emit(vec![Change::Deposited(5)])
+        .await
+        .unwrap();
+    let (_, read) = tokio::join!(
+        declined(&node, (account.withdraw(1), empty.withdraw(1))),
+        async { account.read().await }
+    );
+    assert_eq!(read, Ok((9, 2)));
 }

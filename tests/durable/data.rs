@@ -409,7 +409,10 @@ async fn calls_hide_redacted_arguments() {
     pass(1).await;
     let (id, failed) = all(stored.failed_calls()).await.remove(0);
     assert_eq!(failed.arguments(), expected);
-    assert!(stored.retry_call(id).await.is_err());
+    stored.retry_call(id).await.unwrap();
+    pass(1).await;
+    let (id, again) = all(stored.failed_calls()).await.remove(0);
+    assert!(again.arguments() == expected && again.time() > failed.time());
     stored.drop_call(id).await.unwrap();
     assert!(all(stored.failed_calls()).await.is_empty());
 }

@@ -55,6 +55,22 @@ fn result_that_does_not_exist_yet_is_pending() {
 }
 
 #[test]
+fn missing_saga_is_not_found_if_sagas_must_exist() {
+    let server = Server::single(|api| api.existing_sagas_only().public());
+    let approve = || {
+        server.post(
+            "/Review/1/signals/approval",
+            json!({ "is_granted": true, "notes": {} }),
+        )
+    };
+    assert_eq!(server.get("/Review/1/result").status, 404);
+    assert_eq!(approve().status, 404);
+    server.post("/Review/1/start", json!({ "pages": 3 }));
+    assert_eq!(approve().status, 204);
+    assert_eq!(reply(server.get("/Review/1/result")), "3");
+}
+
+#[test]
 fn saga_times_out_in_virtual_time() {
     TestKit::builder().saga::<Review>().run(async |kit| {
         let saga = kit.saga::<Review>("1");

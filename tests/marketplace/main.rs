@@ -18,14 +18,6 @@ use self::plan::Feature;
 
 /// The combinations under which akt breaks a rule. Runs leave them out unless `AKT_KNOWN` is set.
 const KNOWN_TO_FAIL: &[&[Feature]] = &[
-    // A full signal buffer drops durable signals, and stores its refusal.
-    &[Feature::SignalBursts],
-    // A cancellation overtakes a durable start.
-    &[Feature::Cancellation, Feature::DurableSends],
-    // A failed tick shifts a reminder.
-    &[Feature::Panics, Feature::Reminders],
-    // Reminders and timeouts trust one node's clock.
-    &[Feature::ClockJump],
     // An erasure runs the start hook.
     &[Feature::StartHooks, Feature::Erase],
     // A deletion drops a waiting send without telling its sender.

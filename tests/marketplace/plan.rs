@@ -88,6 +88,10 @@ impl Plan {
         for _ in 0..pick(&mut random, &[0, 0, 1, 2, 3]) {
             features.insert(pick(&mut random, FAULTS));
         }
+        // A single node has no other clock to compare with.
+        if features.contains(&Feature::ClockJump) {
+            features.insert(Feature::Cluster);
+        }
         for combination in excluded {
             if combination.iter().all(|one| features.contains(one)) {
                 features.remove(&pick(&mut random, combination));

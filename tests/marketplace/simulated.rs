@@ -195,6 +195,8 @@ impl Run {
                 affected.for_each(|node| self.sim.store(node).inject(Fault::LostAck))
             }
             Feature::KeyStoreCut => affected.for_each(|node| self.key_stores[node].set_cut(true)),
+            // Shrinking has dropped the cluster.
+            Feature::ClockJump if self.nodes().len() == 1 => {}
             Feature::ClockJump => {
                 let now = self.sim.clock().wall_time();
                 let hour = Duration::from_hours(1);

@@ -10,6 +10,7 @@ mod long;
 mod operations;
 #[cfg(unix)]
 mod processes;
+mod races;
 mod recovery;
 #[cfg(unix)]
 mod releases;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use akt::testkit::sim::Simulation;
 
 mod bootstrap;
+mod clocks;
 mod consistency;
 mod control;
 mod disk;

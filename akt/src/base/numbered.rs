@@ -78,6 +78,7 @@ impl<T> Numbered<T> {
     }
 
     /// In any order.
+    #[cfg(feature = "persistence")]
     pub(crate) fn into_values(self) -> impl Iterator<Item = T> {
         self.values.into_iter().map(|(_, value)| value)
     }

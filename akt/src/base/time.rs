@@ -114,6 +114,8 @@ pub(crate) struct WallClock {
     /// A wall-clock time and the corresponding tokio instant.
     anchor: Mutex<(SystemTime, Instant)>,
     follows_machine: bool,
+    /// The same for the time on which the cluster agrees, while there are other clocks to compare.
+    checked: Mutex<Option<(SystemTime, Instant)>>,
 }
 
 impl WallClock {
@@ -126,6 +128,7 @@ impl WallClock {
         Self {
             anchor: Mutex::new((machine_wall(), now())),
             follows_machine: true,
+            checked: Mutex::new(None),
         }
     }
 
@@ -134,7 +137,44 @@ impl WallClock {
         Self {
             anchor: Mutex::new((start, now())),
             follows_machine: false,
+            checked: Mutex::new(None),
         }
+    }
+
+    /// A smaller change of the clock between two readings is followed without a check.
+    const JUMP: Duration = Duration::from_millis(100);
+
+    /// The time of day, without the jumps of this machine's clock that the cluster has not confirmed.
+    pub(crate) fn checked_now(&self) -> SystemTime {
+        let own = self.now();
+        self.overruling(own).unwrap_or(own)
+    }
+
+    fn overruling(&self, own: SystemTime) -> Option<SystemTime> {
+        let mut checked = self.checked.lock();
+        let (wall, since) = (*checked)?;
+        let at = now();
+        let steady = wall.checked_add(at.saturating_duration_since(since))?;
+        if own
+            .duration_since(steady)
+            .unwrap_or_else(|behind| behind.duration())
+            > Self::JUMP
+        {
+            return Some(steady);
+        }
+        *checked = Some((own, at));
+        None
+    }
+
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn is_overruled(&self) -> bool {
+        self.overruling(self.now()).is_some()
+    }
+
+    /// Sets the cluster's time. With `None`, this machine's clock is trusted.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn set_checked(&self, time: Option<SystemTime>) {
+        *self.checked.lock() = time.map(|time| (time, now()));
     }
 
     /// The time of day.

@@ -176,7 +176,7 @@ impl Driver {
     async fn announce_health(&mut self) {
         let health = Health {
             origins: self.view.origins().clone(),
-            unseals_replies: true,
+            is_at_least_0_1_3: true,
             ..self.monitor.health().clone()
         };
         let before = self.membership.snapshot().exclusion.clone();

@@ -113,7 +113,7 @@ impl Cluster {
             exclusion: Exclusion::default(),
             is_foreign: false,
             is_outdated: false,
-            unseals_replies: true,
+            is_at_least_0_1_3: true,
             metadata,
         };
         membership.publish(vec![member.clone()], [MemberEvent::Up(member)]);

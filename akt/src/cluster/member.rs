@@ -23,9 +23,9 @@ pub struct Member {
     /// It runs version 0.1.1 or earlier, and so gossips no health.
     #[cfg_attr(not(feature = "saga"), allow(dead_code))]
     pub(crate) is_outdated: bool,
-    /// It can read the encrypted replies in the stored response of a transaction.
-    #[cfg_attr(not(feature = "encryption"), allow(dead_code))]
-    pub(crate) unseals_replies: bool,
+    /// It reports its clock, stops child sagas, and decrypts the stored replies of transactions.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    pub(crate) is_at_least_0_1_3: bool,
 }
 
 /// What a live member has stopped hosting because of a partial fault.

@@ -28,7 +28,7 @@ mod backlog;
 pub(crate) mod client;
 mod delivery;
 #[cfg(feature = "persistence")]
-mod durable;
+pub(crate) mod durable;
 mod entry;
 mod eviction;
 mod explain;

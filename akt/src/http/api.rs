@@ -38,6 +38,8 @@ pub struct Api {
     pub(super) title: String,
     pub(super) version: String,
     pub(super) security_scheme: Value,
+    #[cfg(feature = "saga")]
+    pub(super) saga_lookup: super::saga::Lookup,
 }
 
 impl Api {
@@ -51,6 +53,8 @@ impl Api {
             timeout: HTTP_TIMEOUT,
             title: system.name().to_owned(),
             version: "1".to_owned(),
+            #[cfg(feature = "saga")]
+            saga_lookup: super::saga::Lookup::default(),
             security_scheme: json!({ "type": "http", "scheme": "bearer" }),
         }
     }

@@ -1,6 +1,8 @@
 //! The routes that start, signal and await sagas.
 
 use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
@@ -14,7 +16,33 @@ use crate::saga::{Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, Sig
 use crate::wire::api::{Fields, Shape};
 use crate::wire::{Schema, Wire, WireType, stable_id};
 
+/// Whether sagas must exist. The routes share it, so the order of the builder's calls does not matter.
+#[derive(Clone, Default)]
+pub(super) struct Lookup(Arc<AtomicBool>);
+
+impl Lookup {
+    fn saga<S: Saga>(&self, invocation: &Invocation) -> SagaRef<S> {
+        let saga = invocation.saga();
+        if self.0.load(Ordering::Relaxed) {
+            saga.existing()
+        } else {
+            saga
+        }
+    }
+}
+
+fn not_found() -> Problem {
+    Problem::new(Class::NOT_FOUND, "no saga has this ID")
+}
+
 impl Api {
+    /// Responds with 404 to a signal or a request for a result, unless the saga
+    /// [exists](SagaRef::existing).
+    pub fn existing_sagas_only(self) -> Self {
+        self.saga_lookup.0.store(true, Ordering::Relaxed);
+        self
+    }
+
     /// Serves sagas of a kind at `/{kind}/{id}/start`, `status` and `result`. A policy sees those
     /// three names as the method.
     pub fn saga<S: Saga>(mut self) -> Self {
@@ -38,6 +66,7 @@ impl Api {
             timeout: None,
             invoke: Box::new(|invocation| status::<S>(invocation).boxed()),
         };
+        let lookup = self.saga_lookup.clone();
         let result = Operation {
             docs: "Waits until the saga has ended, and returns its result.",
             verbs: Verbs::Get,
@@ -46,7 +75,9 @@ impl Api {
             error: Some(self.shape(WireType::of::<S::Error>())),
             keys: KeyUse::Ignored,
             timeout: None,
-            invoke: Box::new(|invocation| result::<S>(invocation).boxed()),
+            invoke: Box::new(move |invocation| {
+                result::<S>(lookup.saga(&invocation), invocation).boxed()
+            }),
         };
         self.add::<String>(S::NAME, "start", start);
         self.add::<String>(S::NAME, "status", status);
@@ -57,6 +88,7 @@ impl Api {
     /// Serves a signal to sagas of a kind at `/{kind}/{id}/signals/{name}`. A policy sees the method
     /// `signals/{name}`.
     pub fn signal<S: Saga, T: SagaSignal>(mut self) -> Self {
+        let lookup = self.saga_lookup.clone();
         let signal = Operation {
             docs: "Sends a signal, which the saga keeps until it receives it.",
             verbs: Verbs::Post,
@@ -65,7 +97,9 @@ impl Api {
             error: Some(self.shape(WireType::of::<SignalError>())),
             keys: KeyUse::Stored,
             timeout: None,
-            invoke: Box::new(|invocation| signal::<S, T>(invocation).boxed()),
+            invoke: Box::new(move |invocation| {
+                signal::<S, T>(lookup.saga(&invocation), invocation).boxed()
+            }),
         };
         self.add::<String>(S::NAME, &format!("signals/{}", T::NAME), signal);
         self
@@ -101,8 +135,10 @@ async fn status<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
     encode(&ask.await?).map(Answer::Value)
 }
 
-async fn signal<S: Saga, T: SagaSignal>(invocation: Invocation) -> Result<Answer, Problem> {
-    let saga = invocation.saga::<S>();
+async fn signal<S: Saga, T: SagaSignal>(
+    saga: SagaRef<S>,
+    invocation: Invocation,
+) -> Result<Answer, Problem> {
     let timeout = invocation.timeout;
     let ask = {
         let call = saga.signal(invocation.decode::<T>()?);
@@ -120,13 +156,13 @@ async fn signal<S: Saga, T: SagaSignal>(invocation: Invocation) -> Result<Answer
     };
     match ask.await.map_err(AskError::into_handler) {
         Ok(()) => encode(&()).map(Answer::Value),
+        Err(Ok(SignalError::NotFound)) => Err(not_found()),
         Err(Ok(error)) => encode(&error).map(Answer::Error),
         Err(Err(fault)) => Err(fault.into()),
     }
 }
 
-async fn result<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
-    let saga = invocation.saga::<S>();
+async fn result<S: Saga>(saga: SagaRef<S>, invocation: Invocation) -> Result<Answer, Problem> {
     let result = invocation.context.scope(saga.result());
     let ended = pin!(time::within(invocation.timeout, result));
     let shutting_down = pin!(invocation.system.shutting_down());
@@ -137,6 +173,7 @@ async fn result<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
         Ok(output) => return encode(&output).map(Answer::Value),
         Err(SagaError::Failed(error)) => return encode(&error).map(Answer::Error),
         Err(SagaError::Ask(fault)) => return Err(fault.into()),
+        Err(SagaError::NotFound) => return Err(not_found()),
         Err(SagaError::TimedOut) => "the saga missed its deadline and was compensated",
         Err(SagaError::Canceled) => "the saga was canceled and compensated",
         Err(SagaError::Abandoned) => "the saga was abandoned",

@@ -6,7 +6,11 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use bytes::Bytes;
 
 use super::{StoreError, format};
+use crate::wire::inspect::{Composite, Field};
 use crate::wire::{Arguments, Wire};
+
+/// The note with the encoded call, if an operator may repeat it.
+const CALL: &str = "akt.call";
 
 static FIELDS: Arguments = Arguments::new(&[
     "grain",
@@ -103,6 +107,20 @@ impl FailedCall {
             self.error,
         );
         format::encode_record(&fields, Some(&FIELDS))
+    }
+
+    /// Adds the call to an encoded failure.
+    pub(super) fn with_call(encoded: &Bytes, call: &Bytes) -> Bytes {
+        let value = &format::note(call);
+        format::rewrite(encoded, |failure, out| match Composite::parse(failure) {
+            Some(failure) => out.extend(failure.with_notes(&[Field { names: CALL, value }])),
+            None => out.extend(failure),
+        })
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(super) fn call_of(stored: &[u8]) -> Option<Bytes> {
+        format::read_note(&Composite::parse(format::payload(stored).ok()?)?, CALL)
     }
 
     pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {

@@ -146,6 +146,33 @@ pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError>
     write_state(state, Purpose::Transfer, None)
 }
 
+/// A copy of a state that stays in memory.
+pub(super) struct StateCopy {
+    pub(super) encoded: Bytes,
+    /// A codec may leave out parts of its value, such as a cache.
+    pub(super) has_coded_value: bool,
+}
+
+pub(super) fn copy_state(state: &dyn StoredState) -> Result<StateCopy, StoreError> {
+    let mut has_coded_value = false;
+    let encoded = write(
+        "state",
+        DURABLE_STATE_BYTES,
+        Purpose::Transfer,
+        &mut |out| {
+            let mut writer = NamedWriter::new(out, None);
+            state.save(&mut writer);
+            has_coded_value = writer.has_coded_value;
+            writer.finish()?;
+            out.finish(0)
+        },
+    )?;
+    Ok(StateCopy {
+        encoded,
+        has_coded_value,
+    })
+}
+
 /// Encodes a state for the store, unless it equals `before`. Fails if it would not read back.
 pub(super) fn encode_changed_state(
     state: &dyn StoredState,

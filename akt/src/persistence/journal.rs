@@ -153,6 +153,9 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Wraps the caller of a repeated transaction, to decrypt the replies in its stored response.
     fn unsealing(&self, caller: Box<dyn ReplySink>) -> Box<dyn ReplySink>;
 
+    /// Returns `true` if erasing the grains would leave a reply in this stored response readable.
+    fn outlasts_erasure(&self, response: &[u8]) -> bool;
+
     /// Stops the activation of `entity` on whichever member, because its stored data was changed.
     /// Returns the members that did not confirm.
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>>;

@@ -26,12 +26,13 @@ pub(super) fn id(entity: &EntityId, name: &[u8]) -> RecordId {
     }
 }
 
-/// Returns what must be kept of a record that is deleted at `now`.
-pub(super) fn retire(record: &Record, now: u64) -> Option<Record> {
+/// Returns what must be kept of a record that is deleted at `now`. Its kind keeps keys for `ttl`
+/// milliseconds.
+pub(super) fn retire(record: &Record, now: u64, ttl: u64) -> Option<Record> {
     KeyRecord::parse_name(&record.name).filter(|(method, _)| *method == TRANSACTION_METHOD)?;
     let key = KeyRecord::decode(&record.data).ok();
     let retention = key.as_ref().and_then(|key| key.retention);
-    let ttl = retention.map_or(0, |retention| retention.ttl);
+    let ttl = retention.map_or(ttl, |retention| retention.ttl.max(ttl));
     let RecordId { entity, name } = id(&record.entity, &record.name);
     Some(Record {
         entity,

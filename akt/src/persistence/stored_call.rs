@@ -23,6 +23,7 @@ const WITH_CALLBACK: MethodId = MethodId::of("akt.durable.with_callback");
 
 const SENT: &str = "akt.sent";
 const FAILURES: &str = "akt.failures";
+const TICK: &str = "akt.tick";
 const CAUSE: &str = "akt.cause";
 
 /// A reminder or a durable send.
@@ -36,6 +37,8 @@ pub(crate) struct StoredCall {
     pub(crate) sent: Option<u64>,
     /// How often the call was postponed since it was last handled.
     pub(super) failures: u32,
+    /// For a reminder with an interval whose due time was moved, the tick that it stands for.
+    pub(super) tick: Option<u64>,
     /// For a [`Callback`], the encoded [`FailedCall`](super::FailedCall) that it reports.
     pub(super) cause: Option<Bytes>,
 }
@@ -119,6 +122,7 @@ impl StoredCall {
             reply_to: ReplyTo::Nobody,
             sent: None,
             failures: 0,
+            tick: None,
             cause: None,
         }
     }
@@ -163,6 +167,13 @@ impl StoredCall {
         Ok(Self::new(MethodId::of(method), body.into_bytes()))
     }
 
+    /// Must precede a change of the record's due time, which would otherwise shift all later ticks.
+    pub(super) fn keep_phase(&mut self, due: Option<u64>) {
+        if matches!(self.repeat, Repeat::Every { .. }) {
+            self.tick = self.tick.or(due);
+        }
+    }
+
     /// Returns `true` if both call the same handler with the same bytes.
     pub(super) fn is_same_call(&self, other: &Self) -> bool {
         let arguments = |call: &Self| Composite::parse(&call.body).map(|body| body.with_notes(&[]));
@@ -199,6 +210,7 @@ impl StoredCall {
         let notes = [
             (SENT, self.sent.as_ref().map(format::note)),
             (FAILURES, failures.as_ref().map(format::note)),
+            (TICK, self.tick.as_ref().map(format::note)),
             (CAUSE, self.cause.as_ref().map(format::note)),
         ];
         let notes: Vec<_> = notes
@@ -226,6 +238,7 @@ impl StoredCall {
         if let Some(body) = Composite::parse(&call.body) {
             call.sent = format::read_note(&body, SENT);
             call.failures = format::read_note(&body, FAILURES).unwrap_or(0);
+            call.tick = format::read_note(&body, TICK);
             call.cause = format::read_note(&body, CAUSE);
         }
         Ok(call)

@@ -72,6 +72,9 @@ pub struct Parent {
     pub(super) waiting: Option<u64>,
     /// The child must compensate even if its function returns `Ok`.
     pub(super) undoes: bool,
+    /// The parent has sent [`Request::Stop`], and nothing since.
+    #[default]
+    pub(super) is_stopped: bool,
 }
 
 #[message(part, name = "akt.saga.Request")]
@@ -85,6 +88,10 @@ pub enum Request {
     Undo,
     /// The parent has ended, and sends nothing more.
     Release,
+    /// Take no more steps until the next request. It has no reply.
+    Stop,
+    /// Ends a stop, because the parent is not going to compensate after all. It has no reply.
+    Proceed,
 }
 
 impl Request {

@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use super::child::{Child, Request};
 use super::journal::{Ending, Entry, Journal, Patch};
-use super::obstacle::{Difference, Obstacle};
+use super::obstacle::{Difference, InvalidStep, Obstacle};
 use super::replay::Kind;
 use super::signal::Buffered;
 use super::status::result_of;
@@ -103,7 +103,7 @@ impl SagaCtx {
         E: Debug,
         Result<T, E>: StepReply,
     {
-        let call = self.or_stop(EncodedCall::of(call)).await;
+        let call = self.valid_step(EncodedCall::of(call)).await;
         if let Some(result) = self.repeat_unchanged::<Result<T, E>>(&call) {
             return result.into_output();
         }
@@ -127,7 +127,7 @@ impl SagaCtx {
         let steps = calls.into_iter().map(|call| Step::call(&self.system, call));
         let steps = steps.collect::<Result<Vec<_>, _>>();
         let mut steps = self
-            .or_stop(steps.and_then(check_parallel))
+            .valid_step(steps.and_then(check_parallel))
             .await
             .into_iter();
         let mut results = Vec::new();
@@ -155,7 +155,7 @@ impl SagaCtx {
     /// Returns the error of the handler that aborted it.
     pub async fn transaction<C: Calls>(&mut self, calls: C) -> Result<C::Output, C::Error> {
         let encoded = EncodedTransaction::new(&self.system, calls);
-        let mut encoded = self.or_stop(encoded.map_err(describe)).await;
+        let mut encoded = self.valid_step(encoded.map_err(describe)).await;
         let id = encoded.identify();
         let label = shortened(format!("transaction({encoded:?})"), LABEL_BYTES);
         let result = match encoded.begin() {
@@ -437,7 +437,7 @@ impl SagaCtx {
 
     /// Returns the recorded outcome of `step`, and never completes if there is none.
     async fn replay(&mut self, step: Result<Step, String>) -> Recorded {
-        let step = self.or_stop(step).await;
+        let step = self.valid_step(step).await;
         let step = self.configured(step);
         if self.next.is_some() || self.next_entry().is_none() {
             return self.stop(Ok(step)).await;
@@ -491,6 +491,22 @@ impl SagaCtx {
             Ok(value) => value,
             Err(reason) => self.stop(Err(Obstacle::in_code(reason))).await,
         }
+    }
+
+    /// Like [`or_stop`](Self::or_stop), for a step that is about to be taken.
+    async fn valid_step<T>(&mut self, step: Result<T, String>) -> T {
+        let mut obstacle = match step {
+            Ok(step) => return step,
+            Err(reason) => Obstacle::in_code(reason),
+        };
+        let deadline = self.deadline;
+        obstacle.invalid_step = self.next_entry().is_none().then(|| {
+            Box::new(InvalidStep {
+                deadline,
+                markers: Vec::new(),
+            })
+        });
+        self.stop(Err(obstacle)).await
     }
 
     /// Ends the replay, unless it has ended already.

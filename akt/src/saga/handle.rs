@@ -28,6 +28,7 @@ impl SagaExt for ActorSystem {
             host: self.grain::<Host<S>>(id.clone()),
             id,
             system: self.clone(),
+            must_exist: false,
         }
     }
 }
@@ -46,9 +47,18 @@ pub struct SagaRef<S: Saga> {
     pub(super) host: HostRef<S>,
     id: String,
     system: ActorSystem,
+    must_exist: bool,
 }
 
 impl<S: Saga> SagaRef<S> {
+    /// Makes [`signal`](Self::signal) and [`result`](Self::result) fail with `NotFound` if the saga was
+    /// never started or has been deleted. Otherwise, they apply to the next saga with this ID.
+    #[must_use]
+    pub fn existing(mut self) -> Self {
+        self.must_exist = true;
+        self
+    }
+
     /// Returns the saga's ID.
     #[must_use]
     pub fn id(&self) -> &str {
@@ -73,6 +83,9 @@ impl<S: Saga> SagaRef<S> {
         signal: T,
     ) -> Call<'_, impl WireProtocol + Send + use<S, T>, (), SignalError> {
         let value = Payload::of(&self.system, &signal);
+        if self.must_exist {
+            return self.host.signal_existing(T::NAME.to_owned(), value);
+        }
         self.host.signal(T::NAME.to_owned(), value)
     }
 
@@ -85,7 +98,12 @@ impl<S: Saga> SagaRef<S> {
     /// Fails if the saga did not complete, or is suspended.
     pub async fn result(&self) -> Result<S::Output, SagaError<S::Error>> {
         let state = loop {
-            match self.host.result().await {
+            let call = if self.must_exist {
+                self.host.result_existing()
+            } else {
+                self.host.result()
+            };
+            match call.await {
                 Err(fault) if fault.is_transient() => {
                     let terminated = time::within(STORE_RETRY, self.system.terminated());
                     if terminated.await.is_some() {
@@ -158,6 +176,7 @@ impl<S: Saga> Clone for SagaRef<S> {
             host: self.host.clone(),
             id: self.id.clone(),
             system: self.system.clone(),
+            must_exist: self.must_exist,
         }
     }
 }

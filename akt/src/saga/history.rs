@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use akt_macros::message;
 use bytes::Bytes;
 
-use super::journal::{Entry, State};
+use super::journal::{Cause, Entry, Remains, State};
 use super::replay::Kind;
 use super::{Saga, SagaStatus};
 use crate::actor::StoreError;
@@ -24,6 +24,7 @@ pub struct SagaHistory {
     pub(super) state: State,
     #[default]
     pub(super) timeline: Vec<Entry>,
+    pub(super) remains: Option<Remains>,
 }
 
 /// A step, patch or compensation in a [`SagaHistory`].
@@ -74,6 +75,74 @@ impl SagaHistory {
         ended.map(StepRecord::of).chain(current).collect()
     }
 
+    fn remains(&self) -> Remains {
+        let remains = self.state.journal().map(Remains::of);
+        remains.or_else(|| self.remains.clone()).unwrap_or_default()
+    }
+
+    /// Returns the start of the input, without the redacted fields.
+    #[must_use]
+    pub fn input(&self) -> Option<String> {
+        shown(&self.remains().input)
+    }
+
+    /// Returns the start of the output, or why the saga was compensated.
+    #[must_use]
+    pub fn result(&self) -> Option<String> {
+        match self.state.report()? {
+            State::Completed(output) => shown(&output),
+            State::Compensated(Cause::Failed(error)) => Some(format!("failed: {}", shown(&error)?)),
+            State::Compensated(Cause::TimedOut) => Some("timed out".to_owned()),
+            State::Compensated(Cause::Canceled) => Some("canceled".to_owned()),
+            _ => None,
+        }
+    }
+
+    /// Returns the signals that the saga has accepted but not received. `ended` is when each was sent.
+    #[must_use]
+    pub fn unread_signals(&self) -> Vec<StepRecord> {
+        let signals = self.remains().unread.into_iter();
+        let records = signals.map(|signal| StepRecord {
+            label: format!("unread signal `{}`", signal.name),
+            arguments: None,
+            failures: 0,
+            ended: signal
+                .time
+                .map(|time| SystemTime::UNIX_EPOCH + Duration::from_millis(time)),
+            result: shown(&signal.value),
+        });
+        records.collect()
+    }
+
+    /// Returns when the saga started, in milliseconds since the Unix epoch.
+    #[cfg(feature = "admin")]
+    pub(crate) fn started(&self) -> Option<u64> {
+        Some(self.remains().started).filter(|time| *time > 0)
+    }
+
+    /// Returns when the current sleep, wait for a signal or pause before a retry ends.
+    #[cfg(feature = "admin")]
+    pub(crate) fn waits_until(&self) -> Option<u64> {
+        use super::journal::Wait;
+        let journal = self
+            .state
+            .journal()
+            .filter(|journal| journal.suspension.is_none())?;
+        match journal.pending.as_ref()?.wait {
+            Wait::Sleep(until) | Wait::Retry(until) | Wait::Signal(Some(until)) => Some(until),
+            _ => None,
+        }
+    }
+
+    #[cfg(feature = "admin")]
+    pub(crate) fn children(&self) -> Vec<crate::persistence::store::EntityId> {
+        self.remains()
+            .children
+            .iter()
+            .map(super::child::SagaId::entity)
+            .collect()
+    }
+
     /// Checks that the saga could continue under the code of `S`. It takes no step, so `system` needs
     /// neither a store nor any grains.
     ///
@@ -113,6 +182,10 @@ impl SagaHistory {
     }
 }
 
+fn shown(stored: &[u8]) -> Option<String> {
+    format::payload(stored).ok().map(describe)
+}
+
 impl StepRecord {
     fn of(entry: &Entry) -> Self {
         let failure = entry.failure.as_ref();
@@ -123,7 +196,7 @@ impl StepRecord {
             arguments: arguments.map(|arguments| arguments.text.clone()),
             failures: entry.failures,
             ended: Some(SystemTime::UNIX_EPOCH + Duration::from_millis(entry.time)),
-            result: failure.or_else(|| format::payload(&entry.result).ok().map(describe)),
+            result: failure.or_else(|| shown(&entry.result)),
         }
     }
 }

@@ -5,7 +5,6 @@
 //! every saga that waits for a time or a task has a reminder to reactivate it after a crash.
 
 use std::marker::PhantomData;
-use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use akt_macros::{grain, handlers, message};
@@ -14,30 +13,28 @@ use parking_lot::Mutex;
 
 use super::child::{ParentId, Request};
 use super::engine::{Effects, Engine, StartedTask};
-use super::journal::{Entry, State};
+use super::journal::{Entry, Remains, State};
 use super::payload::Payload;
 use super::replay::Kind;
-use super::signal::Buffered;
+use super::report::{announce, report_unread};
+use super::signal::{Buffered, Capacity};
 use super::status::Command;
 use super::step::{AttemptError, Outcome};
 use super::step_records::StepRecords;
-use super::{Saga, SagaHistory, SagaStatus, SignalError, index};
+use super::{Saga, SagaHistory, SagaStatus, SignalError};
 use crate::actor::call::message_context::Scope;
 use crate::actor::durable::Gate;
-use crate::actor::durable::output::{Output, Verdict};
-use crate::actor::meter::Measure;
 use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::Entity;
-use crate::persistence::stored_call::{CallFailure, StoredFailure};
-use crate::system::{ActorSystem, SystemExt};
+use crate::persistence::format::rejected;
+use crate::persistence::stored_call::{CallFailure, StoredCall, StoredFailure};
+use crate::system::SystemExt;
+use crate::wire::MethodId;
+use crate::wire::inspect::Composite;
 
 const REMINDER: &str = "wake";
 const EXPIRY_REMINDER: &str = "expire";
-
-impl Measure {
-    pub(crate) const SAGA: Self = Self::new("saga");
-}
 
 /// Each kind is renamed to its [`Saga::NAME`].
 #[grain(key = String, name = "akt.Saga", idle = "10s", durable)]
@@ -46,6 +43,7 @@ pub struct Host<S: Saga> {
     /// The steps of a saga that has ended, if its kind has a [`Saga::RETENTION`].
     #[default]
     timeline: Vec<Entry>,
+    remains: Option<Remains>,
     #[transient]
     steps: StepRecords,
     /// The due time of the reminder, if this activation has set it and it has not fired.
@@ -65,6 +63,7 @@ impl<S: Saga> Default for Host<S> {
         Self {
             state: State::NotStarted,
             timeline: Vec::new(),
+            remains: None,
             steps: StepRecords::default(),
             wake: None,
             task_token: None,
@@ -86,7 +85,7 @@ impl<S: Saga> Host<S> {
 
     #[handler]
     pub fn start(&mut self, input: Payload, ctx: &mut Ctx<Self>) -> bool {
-        if self.state.status() != SagaStatus::NotStarted {
+        if self.is_started() {
             return false;
         }
         if let Some(input) = stored(input, ctx) {
@@ -105,12 +104,34 @@ impl<S: Saga> Host<S> {
         let Some(value) = stored(value, ctx) else {
             return Ok(());
         };
-        let now = ctx.entity().now();
-        let buffered = self
-            .state
-            .buffer(Buffered::new(name, value), S::SIGNAL_CAPACITY, now);
-        self.update(ctx, |_, _| {});
+        let entity = ctx.entity();
+        let now = entity.now();
+        let sent = entity.stored_call_time();
+        let capacity = sent.map_or(Capacity::Direct(S::SIGNAL_CAPACITY), |_| Capacity::Durable);
+        let signal = Buffered::new(name, value, sent.unwrap_or(now).min(now));
+        let buffered = self.state.buffer(signal, capacity, now);
+        match (buffered, capacity) {
+            (Err(SignalError::Full), Capacity::Direct(_)) => entity.discard_key(),
+            // Failing the step postpones the send, whereas an error would end it.
+            (Err(full @ SignalError::Full), Capacity::Durable) => entity.put(Err(rejected(full))),
+            _ => self.update(ctx, |_, _| {}),
+        }
         buffered
+    }
+
+    #[handler]
+    pub async fn signal_existing(
+        &mut self,
+        name: String,
+        value: Payload,
+        ctx: &mut Ctx<Self>,
+    ) -> Result<(), SignalError> {
+        if self.is_started() || is_start_waiting(&ctx.entity()).await {
+            return self.signal(name, value, ctx);
+        }
+        ctx.entity().discard_key();
+        self.update(ctx, |_, _| {});
+        Err(SignalError::NotFound)
     }
 
     /// Receives the response to a durable send, or the outcome of a task.
@@ -147,9 +168,9 @@ impl<S: Saga> Host<S> {
 
     /// Deletes the result after [`Saga::RETENTION`].
     #[handler]
-    pub fn expire(&mut self, ctx: &mut Ctx<Self>) {
+    pub async fn expire(&mut self, ctx: &mut Ctx<Self>) {
         if self.state.is_final() {
-            ctx.delete_state();
+            self.control(Command::Delete, ctx).await;
         }
     }
 
@@ -160,18 +181,34 @@ impl<S: Saga> Host<S> {
             id: ctx.key::<String>().clone(),
             state: self.steps.complete(&self.state),
             timeline: self.timeline.clone(),
+            remains: self.remains.clone(),
         }
     }
 
     #[handler]
-    pub fn wake(&mut self, ctx: &mut Ctx<Self>) {
+    pub async fn wake(&mut self, ctx: &mut Ctx<Self>) {
         self.wake = None;
-        self.update(ctx, |_, _| {});
+        let due = ctx.entity().stored_call_time();
+        self.update(ctx, |engine, _| {
+            engine.delivered_to = due.unwrap_or(engine.now)
+        });
+        self.forget_if_deleted(ctx).await;
     }
 
     #[handler]
-    pub fn control(&mut self, command: Command, ctx: &mut Ctx<Self>) -> SagaStatus {
+    pub async fn control(&mut self, command: Command, ctx: &mut Ctx<Self>) -> SagaStatus {
+        let entity = ctx.entity();
+        if command == Command::Cancel
+            && !self.is_started()
+            && is_start_waiting(&entity).await
+            && let Some(journal) = self.state.early_journal(entity.now())
+        {
+            journal.is_canceled = true;
+        }
         self.update(ctx, |engine, state| engine.apply_command(state, command));
+        if command == Command::Delete {
+            self.forget_if_deleted(ctx).await;
+        }
         self.state.status()
     }
 
@@ -193,9 +230,52 @@ impl<S: Saga> Host<S> {
         }
         waiters.push(reply);
     }
+
+    #[handler]
+    pub async fn result_existing(&self, reply: Reply<State>, ctx: &mut Ctx<Self>) {
+        if self.is_started() || is_start_waiting(&ctx.entity()).await {
+            self.result(reply);
+        } else {
+            reply.ok(State::NotStarted);
+        }
+    }
+}
+
+fn is_start(call: &StoredCall) -> bool {
+    let request = || Composite::parse(Composite::parse(&call.body)?.field("request")?)?.variant;
+    call.method == MethodId::of("start")
+        || (call.method == MethodId::of("request") && request() == Some("Start"))
+}
+
+/// Returns `true` if the running call has overtaken a start that a grain has committed.
+async fn is_start_waiting(entity: &Entity) -> bool {
+    // Stored calls are handled in the order of their commits.
+    if entity.handles_stored_call() {
+        return false;
+    }
+    let is_waiting = entity.has_waiting_send(is_start).await;
+    is_waiting.unwrap_or_else(|error| {
+        entity.put(Err(error.unwritten()));
+        false
+    })
 }
 
 impl<S: Saga> Host<S> {
+    fn is_started(&self) -> bool {
+        self.state.status() != SagaStatus::NotStarted
+    }
+
+    /// The next saga with this ID must not get the stored replies of the last.
+    async fn forget_if_deleted(&mut self, ctx: &mut Ctx<Self>) {
+        if matches!(self.state, State::NotStarted) {
+            ctx.cancel_reminder(EXPIRY_REMINDER);
+            let entity = ctx.entity();
+            if let Err(error) = Box::pin(entity.delete_keys()).await {
+                entity.put(Err(error.unwritten()));
+            }
+        }
+    }
+
     fn record(&mut self, token: u64, outcome: Outcome, ctx: &mut Ctx<Self>) {
         self.update(ctx, |engine, state| {
             if let Some(journal) = state.journal_mut() {
@@ -229,6 +309,7 @@ impl<S: Saga> Host<S> {
             id: ctx.key::<String>(),
             entity: &entity.id,
             now: entity.now(),
+            delivered_to: 0,
             task_token: self.task_token,
             failed: None,
             effects: Effects::default(),
@@ -237,15 +318,24 @@ impl<S: Saga> Host<S> {
         change(&mut engine, &mut self.state);
         engine.advance(&mut self.state);
         self.steps.detach(&system, &entity, &mut self.state);
-        match engine.effects.ended.take() {
-            Some(journal) if S::RETENTION.is_some() => self.timeline = journal.into_timeline(),
-            _ if !self.state.is_final() => self.timeline = Vec::new(),
-            _ => {}
+        report_unread(&entity, &system, engine.id, &engine.effects.unread);
+        if let Some(journal) = engine.effects.ended.take() {
+            report_unread(&entity, &system, engine.id, &journal.signals);
+            let remains = Remains::of(&journal);
+            if S::RETENTION.is_some() {
+                self.remains = Some(remains);
+                self.timeline = journal.into_timeline();
+            } else {
+                self.remains = remains.without_data();
+            }
         }
         self.state.mark_for_storage();
         announce(&entity, &system, engine.id, before, &self.state);
         let effects = engine.effects;
         self.apply(ctx, &entity, effects);
+        if matches!(self.state, State::NotStarted) {
+            ctx.delete_state();
+        }
         if let Some(retention) = S::RETENTION.filter(|_| !was_final && self.state.is_final()) {
             ctx.reminder(EXPIRY_REMINDER)
                 .once(retention, |me| me.expire());
@@ -258,7 +348,7 @@ impl<S: Saga> Host<S> {
         }
         match (effects.wake, self.wake) {
             // Keeping the reminder of the previous step saves a write.
-            (Some(time), Some(set)) if effects.may_wake_early && set <= time => {}
+            (Some(time), Some(set)) if set == time || (effects.may_wake_early && set < time) => {}
             (Some(time), _) => {
                 let due = UNIX_EPOCH + Duration::from_millis(time);
                 ctx.reminder(REMINDER).at(due, |me| me.wake());
@@ -307,41 +397,6 @@ fn stored<S: Saga>(payload: Payload, ctx: &mut Ctx<Host<S>>) -> Option<Bytes> {
     stored.map_err(|error| ctx.entity().put(Err(error))).ok()
 }
 
-/// Reports a change of status to the list of suspended sagas, the log and the metrics.
-fn announce(entity: &Arc<Entity>, system: &ActorSystem, id: &str, before: SagaStatus, now: &State) {
-    let after = now.status();
-    let kind = Arc::clone(&entity.id.kind);
-    if before.name() == after.name() {
-        return;
-    }
-    let is_suspended = |status: &SagaStatus| matches!(status, SagaStatus::Suspended(_));
-    if is_suspended(&before) || is_suspended(&after) {
-        for record in index::update(&kind, id, is_suspended(&after)) {
-            entity.put(Ok(record));
-        }
-    }
-    let system = system.clone();
-    let id = id.to_owned();
-    // The log and the metrics wait for the commit, because a failed write undoes the change.
-    let report = move |verdict: Verdict| {
-        if verdict.is_err() {
-            return;
-        }
-        if before == SagaStatus::NotStarted {
-            system.count(Measure::SAGA, "started", 1);
-        }
-        match &after {
-            SagaStatus::NotStarted | SagaStatus::Running(_) | SagaStatus::Compensating(_) => return,
-            SagaStatus::Suspended(reason) => {
-                tracing::error!(saga = %kind, ?id, %reason, "saga suspended");
-            }
-            _ => {}
-        }
-        system.count(Measure::SAGA, after.name(), 1);
-    };
-    Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
-}
-
 /// The stored fields of a [`Host`], for readers that have no type of saga.
 #[message(part, name = "akt.saga.Stored")]
 #[derive(Debug)]
@@ -349,4 +404,5 @@ pub struct Stored {
     pub(super) state: State,
     #[default]
     pub(super) timeline: Vec<Entry>,
+    pub(super) remains: Option<Remains>,
 }

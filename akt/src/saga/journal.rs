@@ -57,7 +57,7 @@ pub struct Journal {
     /// Set for good once the saga has used a feature that 0.1.1 lacks.
     #[default]
     pub(super) is_extended: bool,
-    /// The journal only holds signals that came before the start. `started` is when the first did.
+    /// The journal only holds signals or a cancellation that came before the start. `started` is when the first did.
     #[default]
     pub(super) awaits_start: bool,
     #[default]
@@ -70,12 +70,46 @@ pub struct Journal {
     pub(super) parent: Option<Parent>,
     #[default]
     pub(super) children: Vec<SagaId>,
+    #[default]
+    pub(super) has_stopped_children: bool,
     /// A child keeps its journal after its end, since its parent may still have to undo it.
     pub(super) ending: Option<Ending>,
     /// How many of the first steps are in [records](super::step_records) instead of `steps`. The
     /// engine always sees all steps, and lowers this number if it changes one of those.
     #[default]
     pub(super) separate_steps: u32,
+}
+
+/// What is kept of a saga that has ended, besides its result and its steps.
+#[message(part, name = "akt.saga.Remains")]
+#[derive(Debug, Clone, Default)]
+pub struct Remains {
+    #[redact]
+    pub(super) input: Bytes,
+    pub(super) started: u64,
+    pub(super) children: Vec<SagaId>,
+    pub(super) unread: Vec<Buffered>,
+}
+
+impl Remains {
+    pub(super) fn of(journal: &Journal) -> Self {
+        Self {
+            input: journal.input.clone(),
+            started: journal.started,
+            children: journal.children.clone(),
+            unread: journal.signals.clone(),
+        }
+    }
+
+    /// Keeps only the names and times of unread signals, for a kind without a retention.
+    pub(super) fn without_data(mut self) -> Option<Self> {
+        self.input = Bytes::new();
+        self.children.clear();
+        self.unread
+            .iter_mut()
+            .for_each(|signal| signal.value = Bytes::new());
+        (!self.unread.is_empty()).then_some(self)
+    }
 }
 
 /// A suspension that ends when the saga runs on code that matches its journal.
@@ -284,6 +318,11 @@ impl Journal {
         self.pending.as_ref().is_some_and(is_lost)
     }
 
+    /// Returns `true` if the saga takes no more steps, because its parent is going to undo it.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.cause.is_none() && self.parent.as_ref().is_some_and(|parent| parent.is_stopped)
+    }
+
     /// Returns the steps and compensations that have ended.
     pub(super) fn into_timeline(mut self) -> Vec<Entry> {
         self.steps.append(&mut self.compensations);
@@ -306,6 +345,14 @@ impl Journal {
 }
 
 impl Pending {
+    /// Returns `true` for a `step` or a `compensate_with`, whose attempts share an idempotency key.
+    /// Journals of earlier releases show that only by the label, from which the ID is derived.
+    pub(super) fn is_task(&self) -> bool {
+        self.label
+            .trim_start_matches("compensation ")
+            .starts_with('`')
+    }
+
     pub(super) fn into_entry(self, result: Bytes, time: u64) -> Entry {
         Entry {
             id: self.id,

@@ -153,6 +153,7 @@ impl Sagas {
         let abandoned = format::encode(&Stored {
             state: State::Abandoned,
             timeline: Vec::new(),
+            remains: None,
         })?;
         let replace = |stored| -> BoxFuture<'_, _> {
             Box::pin(async {
@@ -185,13 +186,19 @@ impl Sagas {
             id: id.to_owned(),
             state: State::NotStarted,
             timeline: Vec::new(),
+            remains: None,
         };
         if let Some(stored) = stored {
-            let Stored { state, timeline } = decode(&stored)?;
+            let Stored {
+                state,
+                timeline,
+                remains,
+            } = decode(&stored)?;
             let entity = EntityId::new(self.kind.name, saga.key().clone());
             let steps = StepRecords::load(&self.system, &entity, &state).await?;
             history.state = steps.complete(&state);
             history.timeline = timeline;
+            history.remains = remains;
         }
         Ok(history)
     }

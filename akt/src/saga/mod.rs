@@ -26,6 +26,7 @@ mod policy;
 mod precompiled;
 mod registry;
 mod replay;
+mod report;
 mod signal;
 mod status;
 mod step;
@@ -85,7 +86,8 @@ pub trait Saga: Schema {
     /// afterwards. With `None`, only its result is kept, until it is deleted.
     const RETENTION: Option<Duration> = None;
 
-    /// The number of unread signals at which further ones get [`SignalError::Full`].
+    /// The number of unread signals at which further ones get [`SignalError::Full`], unless they are
+    /// sent durably.
     const SIGNAL_CAPACITY: usize = SAGA_SIGNALS;
 
     /// The signals that an operator can send as JSON, with `akt sagas signal`.

@@ -11,6 +11,14 @@ pub(super) struct Obstacle {
     pub(super) remedy: Remedy,
     /// Set if an operator can accept the difference instead.
     pub(super) difference: Option<Difference>,
+    pub(super) invalid_step: Option<Box<InvalidStep>>,
+}
+
+/// The next step cannot be attempted. It has had no effect, so the saga can still compensate.
+pub(super) struct InvalidStep {
+    /// The patches on the way to the step, on which the compensations may depend.
+    pub(super) markers: Vec<Entry>,
+    pub(super) deadline: Option<u64>,
 }
 
 /// What ends a suspension.
@@ -29,6 +37,8 @@ pub(super) enum Difference {
     Step(usize),
     /// Those of the current step.
     Pending,
+    /// The current step has failed, and the code takes another. Accepting forgets its attempts.
+    AttemptedStep,
     /// Those of the compensation at this index.
     Compensation(usize),
     InputFields,
@@ -52,6 +62,7 @@ impl Obstacle {
             reason,
             remedy,
             difference: None,
+            invalid_step: None,
         }
     }
 

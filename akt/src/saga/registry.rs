@@ -51,6 +51,11 @@ impl ErasedKind {
         }
     }
 
+    #[cfg(feature = "admin")]
+    pub(crate) fn signal_names(&self) -> Vec<&'static str> {
+        self.signals.iter().map(|signal| signal.name).collect()
+    }
+
     /// Sends a signal that is given as JSON, or returns why it is invalid.
     #[cfg(feature = "admin")]
     pub(crate) fn signal(
@@ -61,7 +66,7 @@ impl ErasedKind {
         value: &serde_json::Value,
     ) -> Result<Ask<(), SignalError>, String> {
         let Some(signal) = self.signals.iter().find(|signal| signal.name == name) else {
-            let known: Vec<_> = self.signals.iter().map(|signal| signal.name).collect();
+            let known = self.signal_names();
             return Err(format!(
                 "{} has no signal {name:?}; its `SIGNALS` are {known:?}",
                 self.name

@@ -77,7 +77,13 @@ impl Kind {
         // This must precede every early return, or a suspension would commit an empty journal.
         journal.steps = std::mem::take(&mut ctx.entries);
         // Code that does not match leaves no markers, since other code may have to take over.
-        let replayed = replayed.inspect_err(|_| journal.steps.truncate(recorded))?;
+        let replayed = replayed.map_err(|mut obstacle| {
+            let markers = journal.steps.split_off(recorded);
+            if let Some(step) = &mut obstacle.invalid_step {
+                step.markers = markers;
+            }
+            obstacle
+        })?;
         journal.is_extended |= journal.steps.len() > recorded;
         journal.progress = ctx.progress;
         Ok(replayed)
@@ -87,7 +93,25 @@ impl Kind {
         let polled = catch(|| (self.poll)(&journal.input, ctx));
         let panicked = |payload| format!("the saga {}", <Failure>::from_panic(payload));
         let polled = polled.map_err(panicked).map_err(Obstacle::in_code);
-        let replayed = match (ctx.next.take().transpose()?, polled??) {
+        let next = match ctx.next.take().transpose() {
+            // The saga was interrupted before this step, so only the compensations matter.
+            Err(Obstacle {
+                invalid_step: Some(_),
+                reason,
+                ..
+            }) if journal.cause.is_some() => {
+                Some(Step::plain(reason, Action::Sleep(Duration::ZERO)))
+            }
+            // Other code has attempted the step.
+            Err(obstacle) if journal.pending.is_some() => {
+                return Err(Obstacle {
+                    invalid_step: None,
+                    ..obstacle
+                });
+            }
+            next => next?,
+        };
+        let replayed = match (next, polled??) {
             (Some(step), _) => Replayed::Step(Box::new(step), ctx.deadline),
             (None, Some(returned)) => Replayed::Returned(returned),
             (None, None) => {
@@ -114,7 +138,10 @@ impl Kind {
             }
         };
         match &replayed {
-            Replayed::Step(step, _) => check_pending(journal, Some(step))?,
+            Replayed::Step(step, deadline) => {
+                check_pending(journal, Some(step))?;
+                check_signal(journal, step, *deadline)?;
+            }
             _ => check_pending(journal, None)?,
         }
         Ok(replayed)
@@ -128,21 +155,37 @@ fn check_pending(journal: &mut Journal, step: Option<&Step>) -> Result<(), Obsta
         return Ok(());
     };
     let same = step.filter(|step| step.matches(pending.id));
-    // New code may replace a step that only failed, or change its arguments.
+    let actual = step.map_or("the end", |step| &step.label);
     if matches!(pending.wait, Wait::Retry(_)) {
+        // A task may have taken effect although it failed, and would get another key at another place.
+        // A canceled saga does not attempt it again.
+        let is_given_up = journal.is_canceled && journal.cause.is_none();
+        if same.is_none() && pending.is_task() && !is_given_up {
+            return Err(Obstacle::mismatch(PLACE, &pending.label, actual)
+                .acceptable(Difference::AttemptedStep));
+        }
+        // New code may replace a call that was not handled, or change its arguments.
         journal.pending.take_if(|_| same.is_none());
         return Ok(());
     }
     let Some(step) = same else {
-        let actual = step.map_or("the end", |step| &step.label);
         return Err(Obstacle::mismatch(PLACE, &pending.label, actual));
     };
     step.check_arguments(PLACE, pending.arguments.as_ref(), Difference::Pending)?;
-    check_parallel_calls(pending, step)?;
+    check_parallel_calls(pending, step)
+}
+
+/// Checks that the signal which the current wait would take can be decoded.
+fn check_signal(journal: &mut Journal, step: &Step, deadline: Option<u64>) -> Result<(), Obstacle> {
+    let Some(Wait::Signal(until)) = journal.pending.as_ref().map(|pending| &pending.wait) else {
+        return Ok(());
+    };
+    let end = until.iter().copied().chain(deadline).min();
     // A canceled saga receives nothing more, so a bad signal cannot keep it from compensating.
     if let Action::Receive { name, check, .. } = step.action
         && !journal.is_canceled
         && let Some(signal) = journal.next_signal(name)
+        && signal.came_by(end)
     {
         check(signal)?;
     }
@@ -195,6 +238,7 @@ impl Journal {
     /// Forgets the recorded side of a difference, so that no replay finds it again.
     pub(super) fn accept(&mut self, difference: Difference) {
         let entry = match difference {
+            Difference::AttemptedStep => return self.pending = None,
             Difference::InputFields => return self.checks_fields = false,
             Difference::Signal(name) => return drop(self.take_signal(name)),
             Difference::SignalFields(name) => {

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use super::journal::{Journal, State};
 use super::obstacle::{Difference, Obstacle};
 use super::payload::{self, Payload};
-use crate::base::limits::SAGA_SIGNAL_BYTES;
+use crate::base::limits::{DURABLE_STATE_BYTES, SAGA_SIGNAL_BYTES};
 use crate::system::ActorSystem;
 use crate::wire::{NamedError, Schema, Wire, WireType};
 
@@ -53,6 +53,9 @@ pub enum SignalError {
     /// The saga has too many signals that it has not received yet.
     #[error("the saga has too many unread signals")]
     Full,
+    /// The signal was for an [existing](super::SagaRef::existing) saga, and there is none.
+    #[error("no saga has this ID")]
+    NotFound,
 }
 
 /// A signal that the function has not received yet.
@@ -65,14 +68,40 @@ pub struct Buffered {
     /// An operator has accepted its unknown fields.
     #[default]
     pub(super) ignores_fields: bool,
+    /// When it was sent durably, or else received. Version 0.1.2 does not record it.
+    pub(super) time: Option<u64>,
+}
+
+/// What a stored signal takes besides its name and value.
+const OVERHEAD: usize = 96;
+
+/// How many unread signals a saga accepts.
+#[derive(Clone, Copy)]
+pub(super) enum Capacity {
+    Direct(usize),
+    /// The sender cannot retry, so the signal may take all the space that the state has left.
+    Durable,
+}
+
+/// The result of [`Journal::signal_by`].
+pub(super) enum Arrival {
+    None,
+    Taken(Buffered),
+    /// A direct signal that is too late had overtaken it.
+    MovedToFront,
 }
 
 impl Buffered {
-    pub(super) fn new(name: String, value: Bytes) -> Self {
+    pub(super) fn came_by(&self, end: Option<u64>) -> bool {
+        end.is_none() || self.time <= end
+    }
+
+    pub(super) fn new(name: String, value: Bytes, time: u64) -> Self {
         Self {
             name,
             value,
             ignores_fields: false,
+            time: Some(time),
         }
     }
 
@@ -97,24 +126,38 @@ impl Buffered {
 }
 
 impl State {
-    pub(super) fn buffer(
-        &mut self,
-        signal: Buffered,
-        capacity: usize,
-        now: u64,
-    ) -> Result<(), SignalError> {
+    /// Returns the journal, after creating one that waits for the start if there is none.
+    pub(super) fn early_journal(&mut self, now: u64) -> Option<&mut Journal> {
         if matches!(self, Self::NotStarted) {
             *self = Self::Active(Journal {
                 awaits_start: true,
+                is_extended: true,
                 started: now,
                 ..Journal::default()
             });
         }
+        self.journal_mut()
+    }
+
+    /// Keeps a signal until the saga receives it, even if the saga has not started.
+    pub(super) fn buffer(
+        &mut self,
+        signal: Buffered,
+        capacity: Capacity,
+        now: u64,
+    ) -> Result<(), SignalError> {
         let is_open = |journal: &&mut Journal| journal.cause.is_none() && journal.ending.is_none();
-        let journal = self.journal_mut().filter(is_open);
-        let journal = journal.ok_or(SignalError::Ended)?;
-        let bytes: usize = journal.signals.iter().map(Buffered::size).sum();
-        if journal.signals.len() >= capacity || bytes + signal.size() > SAGA_SIGNAL_BYTES {
+        let journal = self
+            .early_journal(now)
+            .filter(is_open)
+            .ok_or(SignalError::Ended)?;
+        let count = journal.signals.len() + 1;
+        let bytes = journal.signals.iter().map(Buffered::size).sum::<usize>() + signal.size();
+        let fits = match capacity {
+            Capacity::Direct(most) => count <= most && bytes <= SAGA_SIGNAL_BYTES,
+            Capacity::Durable => true,
+        };
+        if !fits || bytes + count * OVERHEAD > DURABLE_STATE_BYTES / 2 {
             return Err(SignalError::Full);
         }
         journal.signals.push(signal);
@@ -124,6 +167,21 @@ impl State {
 }
 
 impl Journal {
+    /// Looks for the first signal with this name that came by `end`.
+    pub(super) fn signal_by(&mut self, name: &str, end: Option<u64>) -> Arrival {
+        let first = self.signals.iter().position(|signal| signal.name == name);
+        let is_in_time = |signal: &Buffered| signal.name == name && signal.came_by(end);
+        let Some((first, found)) = first.zip(self.signals.iter().position(is_in_time)) else {
+            return Arrival::None;
+        };
+        let signal = self.signals.remove(found);
+        if found == first {
+            return Arrival::Taken(signal);
+        }
+        self.signals.insert(first, signal);
+        Arrival::MovedToFront
+    }
+
     pub(super) fn next_signal(&mut self, name: &str) -> Option<&mut Buffered> {
         self.signals.iter_mut().find(|signal| signal.name == name)
     }

@@ -83,6 +83,9 @@ pub enum SagaError<E> {
     /// Its result could not be read.
     #[error(transparent)]
     Ask(AskFault),
+    /// The call was for an [existing](super::SagaRef::existing) saga, and there is none.
+    #[error("no saga has this ID")]
+    NotFound,
 }
 
 /// Decodes the result of a saga that has ended or is suspended.
@@ -98,7 +101,8 @@ pub(super) fn result_of<S: Saga>(state: State) -> Result<S::Output, SagaError<S:
         State::Active(journal) | State::Extended(journal) => {
             Err(SagaError::Suspended(journal.suspension.unwrap_or_default()))
         }
-        State::Abandoned | State::NotStarted => Err(SagaError::Abandoned),
+        State::Abandoned => Err(SagaError::Abandoned),
+        State::NotStarted => Err(SagaError::NotFound),
     }
 }
 

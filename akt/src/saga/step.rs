@@ -279,7 +279,7 @@ impl Step {
         let verb = match request {
             Request::Start(_) => "start",
             Request::Join => "join",
-            Request::Undo | Request::Release => "undo",
+            Request::Undo | Request::Release | Request::Stop | Request::Proceed => "undo",
         };
         let label = format!("{verb} {kind} {id:?}");
         let key = KeyBytes::of(id).map_err(|error| format!("{label}: {error}"))?;

@@ -55,10 +55,13 @@ impl ActorSystem {
 
     /// Returns the wall-clock time, which follows virtual time in tests.
     pub(crate) fn wall_time(&self) -> SystemTime {
-        self.core.schedules.wall.now()
+        self.core.schedules.wall.checked_now()
     }
 
-    #[cfg(feature = "encryption")]
+    #[cfg(any(
+        feature = "encryption",
+        all(feature = "cluster", feature = "persistence")
+    ))]
     pub(crate) fn wall_clock(&self) -> std::sync::Arc<crate::base::time::WallClock> {
         std::sync::Arc::clone(&self.core.schedules.wall)
     }

@@ -243,6 +243,15 @@ pub trait SystemExt {
     }
 }
 
+impl<A> Ctx<A> {
+    /// Returns the time of day, by the clock that reminders use. Unlike `SystemTime::now`, it follows
+    /// virtual time in tests, and ignores a wrong clock on a node of a cluster with durable grains.
+    #[must_use]
+    pub fn now(&self) -> std::time::SystemTime {
+        self.system().wall_time()
+    }
+}
+
 impl<A> SystemExt for Ctx<A> {
     fn system(&self) -> ActorSystem {
         let core = self

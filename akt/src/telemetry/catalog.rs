@@ -286,6 +286,8 @@ const BACKLOG: &[Definition] = metrics! {
 const SAGA: &[Definition] = metrics! {
     Counter akt_sagas_total(event) "Sagas that started, ended or were suspended."
         => |s| s.counts(Measure::SAGA, ["started", "completed", "compensated", "suspended", "abandoned"]);
+    Counter akt_saga_unread_signals_total() "Signals that a saga had accepted, but had not received when it ended."
+        => |s| s.count(Measure::SAGA_UNREAD_SIGNAL);
     Gauge akt_sagas_suspended() "Sagas that wait for an operator, of the kinds that this node hosts."
         => suspended_sagas;
 };

@@ -226,6 +226,7 @@ pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
 }
 
 pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
+    out.has_coded_value |= !C::IS_ADDRESS;
     let result = if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
         out.mark_coded_order();
         C::put_comparable(value, out)

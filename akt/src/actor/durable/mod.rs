@@ -261,6 +261,9 @@ pub(crate) trait Gate: Any + Send + Sync {
         state: &mut dyn StoredState,
     ) -> BoxFuture<'_, Result<(), StoreError>>;
 
+    /// Makes the running step write, even if it changes nothing that is stored.
+    fn force_write(&self);
+
     /// Reports that the start hooks have left work running, so only a restart can run them again.
     fn note_start_work(&self);
 

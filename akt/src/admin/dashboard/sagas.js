@@ -2,8 +2,8 @@
 
 import { ApiError, get, poll, post } from "./api.js";
 import { href, loader, paged } from "./data.js";
-import { h, panel, render } from "./dom.js";
-import { count, dateTime, status } from "./format.js";
+import { form, h, panel, render } from "./dom.js";
+import { count, dateTime, seconds, status } from "./format.js";
 import { table } from "./table.js";
 
 /** @import { Column, Row } from "./api.js" */
@@ -99,20 +99,91 @@ function list(main, signal, kind, selected) {
 }
 
 /**
+ * @param {Row} saga
+ * @returns {Child[]}
+ */
+function summary(saga) {
+  /** @type {(child: Row) => HTMLElement} */
+  const link = ({ kind, id }) => h("div", {}, h("a.path", { href: href("sagas", { kind, id }) }, id), h("span.faint", {}, kind));
+  /** @type {(term: string, ...value: (Child | Child[])[]) => Child[]} */
+  const fact = (term, ...value) => (value[0] ? [h("dt", {}, term), h("dd", {}, ...value)] : []);
+  return [
+    h("p.facts", {}, status(saga.status), saga.progress && h("b", {}, saga.progress)),
+    saga.status === "suspended" && h("p.error", {}, saga.reason),
+    h("dl", {},
+      fact("Started", saga.started && dateTime(saga.started)),
+      fact("Input", saga.input && h("span.path", {}, saga.input)),
+      fact("Result", saga.result && h("span.path", {}, saga.result)),
+      fact("Children", saga.children.length > 0 && saga.children.map(link))),
+  ];
+}
+
+/**
+ * Shows the steps with the time that each took, and then the signals that no step has received.
+ * @param {Row} saga
+ * @returns {HTMLElement}
+ */
+function timeline(saga) {
+  /** @type {(tone: string, row: Row, ...notes: (string | false | null)[]) => HTMLElement} */
+  const item = (tone, row, ...notes) => h(`li.${tone}`, {},
+    h("span.faint", {}, row.ended == null ? "Now" : dateTime(row.ended)),
+    h("div", {},
+      h("b.path", {}, row.step),
+      row.result && row.result !== "()" && h("div.path", {}, `→ ${row.result}`),
+      h("div.faint", {}, notes.filter(Boolean).join(" · "))));
+  /** @type {(row: Row, index: number) => HTMLElement} */
+  const step = (row, index) => {
+    const began = saga.rows[index - 1]?.ended ?? saga.started;
+    const failures = row.failures > 0 && `Failed attempts: ${count(row.failures)}`;
+    if (row.ended != null) return item(failures ? "warn" : "good", row, began && `Took ${seconds(Math.max(0, row.ended - began) / 1000)}`, failures);
+    return item(saga.status === "suspended" ? "bad" : "neutral", row, saga.waits_until && `Waits until ${dateTime(saga.waits_until)}`, failures);
+  };
+  const items = [...saga.rows.map(step), ...saga.unread.map((/** @type {Row} */ row) => item("warn", row))];
+  return items.length > 0 ? h("ol.timeline", {}, items) : h("p.empty", {}, "A saga that has ended keeps its steps only if its kind has a RETENTION");
+}
+
+/**
+ * @param {Row} saga
+ * @param {() => void} reload
+ * @returns {HTMLElement}
+ */
+function actions({ kind, id, status: word, signals }, reload) {
+  const report = h("span.bad-text", { id: "saga-outcome", role: "status" });
+  /** @type {(question: string, path: string, fields: () => object) => Promise<void>} */
+  const send = async (question, path, fields) => {
+    try {
+      const body = { kind, id, ...fields() };
+      if (!confirm(question)) return;
+      await post(path, body);
+      reload();
+    } catch (error) {
+      render(report, error instanceof ApiError || error instanceof SyntaxError ? error.message : "Cannot reach the admin server.");
+    }
+  };
+  /** @type {(action: string, label: string) => HTMLElement} */
+  const button = (action, label) => h("button", { id: `saga-${action}`, onclick: () => send(`${label} ${id}?`, "sagas", () => ({ action })) }, label);
+  const name = h("select", { "aria-label": "Signal" }, signals.map((/** @type {string} */ one) => h("option", { value: one }, one)));
+  const value = h("input", { id: "signal-value", required: true, placeholder: "JSON value", "aria-label": "JSON value" });
+  const signal = () => send(`Send ${name.value} to ${id}?`, "data/signal", () => ({ name: name.value, value: JSON.parse(value.value) }));
+  const isOpen = word !== "compensating";
+  return h("div.actions", {},
+    word === "suspended" && button("resume", "Resume"),
+    isOpen && button("cancel", "Cancel"),
+    isOpen && signals.length > 0 && form(signal, name, value, h("button", { id: "saga-signal" }, "Send signal")),
+    report);
+}
+
+/**
  * @param {Element} main
  * @param {string} kind
  * @param {string} id
  */
 function steps(main, kind, id) {
   trail(main, h("a", { href: href("sagas", { kind }) }, kind), h("span.path", {}, id));
-  const body = panel(main, { id: "saga-steps", title: "Steps" }, h("button", { onclick: () => reload() }, "Refresh"));
+  const body = panel(main, { id: "saga-steps", title: "Saga" }, h("button", { onclick: () => reload() }, "Refresh"));
   const reload = loader(body, async () => {
     const saga = await get("data/saga", { kind, id });
-    return [
-      h("p.facts", {}, status(saga.status), saga.progress && h("b", {}, saga.progress)),
-      saga.status === "suspended" && h("p.error", {}, saga.reason),
-      table(saga, { custom: cells(kind), empty: "A saga that has ended keeps its steps only if its kind has a RETENTION" }),
-    ];
+    return [summary(saga), timeline(saga), IN_PROGRESS.includes(saga.status) && actions(saga, reload)];
   });
 }
 

@@ -12,8 +12,11 @@ use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::state::State;
 use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CALLS};
 use crate::base::time;
+use crate::cluster::Cluster;
+use crate::grain::durable::clock;
 use crate::persistence::StoreErrorKind;
 use crate::persistence::data::DataError;
+use crate::persistence::journal::unix_millis;
 use crate::projection::{self, Projections};
 use crate::telemetry::backlog::{self, Backlog};
 
@@ -50,7 +53,7 @@ pub(super) const BACKLOG: Table = Table {
 pub(super) const ATTENTION: Table = Table {
     name: "attention",
     title: "Needs attention",
-    description: "A failing store, failing calls, suspended sagas and stuck projections.",
+    description: "A failing store, wrong clocks, failing calls, suspended sagas and stuck projections.",
     columns: &[
         Column::new("status", "Status", Format::Status),
         Column::new("subject", "Subject", Format::Text),
@@ -97,8 +100,29 @@ fn problem(topic: &str, status: &str, subject: &str, problem: &str) -> Value {
     json!({ "topic": topic, "status": status, "subject": subject, "problem": problem })
 }
 
+async fn wrong_clocks(cluster: &Cluster) -> Vec<Value> {
+    let members = cluster.members();
+    let nodes: Vec<_> = members.iter().map(|member| member.node.addr).collect();
+    let readings = clock::read_all(cluster, &nodes).await;
+    let now =
+        clock::majority(&readings).unwrap_or_else(|| unix_millis(cluster.system().wall_time()));
+    let rows = members
+        .iter()
+        .zip(readings)
+        .filter_map(|(member, reading)| {
+            let own = reading?.own;
+            let skew = Some(own.abs_diff(now)).filter(|skew| *skew > clock::TOLERANCE)?;
+            let skew =
+                humantime::format_duration(Duration::from_secs(skew.saturating_add(500) / 1000));
+            let direction = if own > now { "ahead of" } else { "behind" };
+            let text = format!("Its clock is {skew} {direction} the cluster's");
+            Some(problem("clocks", "skewed", &member.name, &text))
+        });
+    rows.collect()
+}
+
 async fn problems(state: &State) -> ApiResult<Vec<Value>> {
-    let mut rows = Vec::new();
+    let mut rows = wrong_clocks(state.cluster()?).await;
     // A store that answers this node's reads may still refuse writes, or be cut off from others.
     for member in state.cluster()?.members().iter() {
         if member.exclusion.without_store.is_some() {

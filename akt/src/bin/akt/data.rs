@@ -69,7 +69,7 @@ pub(crate) enum DataCommand {
         /// The event's number.
         event: u64,
     },
-    /// Deliver a waiting reminder or durable send now.
+    /// Deliver a waiting reminder or durable send now, or send a failed call again.
     Retry(CallTarget),
     /// Delete a reminder, a durable send or the record of a failed call.
     Drop(CallTarget),

@@ -134,10 +134,19 @@ async fn history(client: &Client, saga: &Target, output: Output) -> Result {
     output.print(&history, || {
         let mut lines = table(std::slice::from_ref(&history));
         lines.push(String::new());
-        if history.get("progress").is_some_and(Value::is_string) {
-            lines.push(format!("Progress: {}", field(&history, "progress")));
+        for (key, label) in [
+            ("input", "Input"),
+            ("progress", "Progress"),
+            ("result", "Result"),
+        ] {
+            if history.get(key).is_some_and(Value::is_string) {
+                lines.push(format!("{label}: {}", field(&history, key)));
+            }
         }
-        lines.extend(output::table(&history));
+        let rows = [list(&history, "rows"), list(&history, "unread")].concat();
+        lines.extend(output::table(
+            &json!({ "columns": history.get("columns"), "rows": rows }),
+        ));
         lines
     })
 }

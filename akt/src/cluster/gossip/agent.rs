@@ -73,7 +73,7 @@ impl Agent {
             wire,
             phase: Phase::Joining,
             health: Health {
-                unseals_replies: true,
+                is_at_least_0_1_3: true,
                 ..Health::default()
             },
             generation: 0,

@@ -50,8 +50,7 @@ pub(crate) struct Health {
     pub(crate) reaches_store: bool,
     pub(crate) exclusion: Exclusion,
     pub(crate) origins: Origins,
-    /// It runs version 0.1.3 or later.
-    pub(crate) unseals_replies: bool,
+    pub(crate) is_at_least_0_1_3: bool,
 }
 
 impl fmt::Display for Health {
@@ -60,8 +59,8 @@ impl fmt::Display for Health {
         for addr in &self.unreachable {
             write!(f, " unreachable={addr}")?;
         }
-        if self.unseals_replies {
-            f.write_str(" unseals")?;
+        if self.is_at_least_0_1_3 {
+            f.write_str(" 0.1.3")?;
         }
         if self.is_sole_host {
             f.write_str(" sole_host")?;
@@ -92,7 +91,7 @@ impl Health {
             match word.split_once('=').unwrap_or((word, "")) {
                 ("kinds", count) => health.kinds = count.parse().unwrap_or(0),
                 ("unreachable", addr) => health.unreachable.extend(addr.parse::<SocketAddr>()),
-                ("unseals", _) => health.unseals_replies = true,
+                ("0.1.3", _) => health.is_at_least_0_1_3 = true,
                 ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
                 ("withdrawn", _) => health.exclusion.is_withdrawn = true,

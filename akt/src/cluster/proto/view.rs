@@ -485,7 +485,7 @@ impl View {
             exclusion: self.exclusion.clone(),
             is_foreign: false,
             is_outdated: false,
-            unseals_replies: true,
+            is_at_least_0_1_3: true,
         }
     }
 
@@ -527,10 +527,10 @@ impl Peer {
             exclusion: self.exclusion(),
             is_foreign: self.is_foreign,
             is_outdated: self.health.is_none(),
-            unseals_replies: self
+            is_at_least_0_1_3: self
                 .health
                 .as_ref()
-                .is_some_and(|health| health.unseals_replies),
+                .is_some_and(|health| health.is_at_least_0_1_3),
         }
     }
 }

@@ -154,13 +154,19 @@ impl<G: Actor> ReminderSetup<'_, G> {
         });
     }
 
-    /// Fires at each time that matches `cron`.
+    /// Fires at each time that matches `cron`. If no such time is left, this fails the handler, but
+    /// does nothing in a start hook.
     #[cfg(feature = "cron")]
     pub fn cron<T, E>(
         self,
         cron: &crate::cron::Cron,
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
+        // The hook runs again for the last tick and after it, and must neither cancel it nor fail.
+        let entity = self.ctx.entity();
+        if entity.is_starting() && cron.next_millis(entity.now()).is_none() {
+            return;
+        }
         self.set(call, &|stored, now| {
             stored.repeat = Repeat::Cron {
                 expression: cron.stored(),

@@ -3,6 +3,7 @@
 
 mod agreement;
 mod calls;
+pub(crate) mod clock;
 pub(super) mod encoded;
 #[cfg(feature = "encryption")]
 mod erase;
@@ -47,6 +48,7 @@ struct DurableService {
     store_id: OnceLock<u64>,
     /// Whether this node may host them. `None` until the other hosts have been asked.
     verdict: watch::Sender<Option<Result<(), StoreError>>>,
+    is_clock_checked: watch::Sender<bool>,
     /// When the scanner must run next.
     next_scan: AtomicU64,
     rescheduled: Notify,
@@ -57,13 +59,16 @@ struct DurableService {
 
 /// Starts the background tasks, if the node hosts a durable kind.
 pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
-    let system = service.coordinator().cluster.system();
+    let cluster = &service.coordinator().cluster;
+    let system = cluster.system();
+    clock::serve(cluster);
     let hosts = service.hosts.values().filter(|host| host.is_durable());
     let durable = Arc::new(DurableService {
         service: Arc::downgrade(service),
         kinds: hosts.map(|host| host.name()).collect(),
         store_id: OnceLock::new(),
         verdict: watch::Sender::default(),
+        is_clock_checked: watch::Sender::new(cluster.remote().is_none()),
         next_scan: AtomicU64::new(0),
         rescheduled: Notify::new(),
         waking: Mutex::default(),
@@ -76,7 +81,11 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         !durable.kinds.is_empty() || !service.coordinator().hosting.durable_actors.is_empty();
     let probe = health::probe_store(Arc::clone(service), has_durable_kinds);
     let mut tasks = Vec::new();
-    if service.coordinator().cluster.remote().is_some() {
+    if cluster.remote().is_some() {
+        if has_durable_kinds {
+            let monitor = clock::monitor(cluster.clone(), durable.is_clock_checked.clone());
+            tasks.push(task::spawn_on(system.runtime(), monitor));
+        }
         tasks.push(task::spawn_on(system.runtime(), probe));
     }
     if has_durable_kinds {
@@ -160,6 +169,11 @@ async fn discard(service: &Service, entity: &EntityId) -> Vec<SocketAddr> {
 impl DurableGrains for DurableService {
     fn verified(&self) -> BoxFuture<'_, Result<(), StoreError>> {
         Box::pin(async {
+            let mut clock = self.is_clock_checked.subscribe();
+            clock
+                .wait_for(|is_checked| *is_checked)
+                .await
+                .map_err(unavailable)?;
             let mut verdicts = self.verdict.subscribe();
             let verdict = verdicts
                 .wait_for(Option::is_some)
@@ -219,6 +233,18 @@ impl DurableGrains for DurableService {
             );
         }
         caller
+    }
+
+    #[cfg_attr(not(feature = "encryption"), allow(unused_variables))]
+    fn outlasts_erasure(&self, response: &[u8]) -> bool {
+        #[cfg(feature = "encryption")]
+        if let Some(service) = self.service.upgrade() {
+            return super::transaction::sealed::outlasts_erasure(
+                service.coordinator().cluster.system(),
+                response,
+            );
+        }
+        false
     }
 
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>> {

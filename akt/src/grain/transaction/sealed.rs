@@ -39,7 +39,7 @@ pub(super) async fn seal(
         cluster
             .members()
             .iter()
-            .all(|member| member.unseals_replies)
+            .all(|member| member.is_at_least_0_1_3)
     };
     let Some(encryption) = cluster
         .system()
@@ -53,8 +53,7 @@ pub(super) async fn seal(
         mut outcome,
     } = response.clone();
     let replies = outcome.replies_mut();
-    // A retry can still get a reply that says nothing.
-    let unit = format::note(&Ok::<(), ()>(()));
+    let unit = unit_reply();
     // An error is that of the last grain.
     let owners = owners
         .iter()
@@ -78,6 +77,22 @@ pub(super) async fn seal(
             .collect(),
     };
     Response { identity, outcome }.encode().map(Some)
+}
+
+/// This reply says nothing, so a retry can get it even after an erasure.
+fn unit_reply() -> Bytes {
+    Bytes::copy_from_slice(&format::note(&Ok::<(), ()>(())))
+}
+
+pub(in crate::grain) fn outlasts_erasure(system: &ActorSystem, stored: &[u8]) -> bool {
+    let is_plain = |mut response: Response| {
+        response
+            .outcome
+            .replies_mut()
+            .iter()
+            .any(|reply| *reply != unit_reply())
+    };
+    system.extension::<Encryption>().is_some() && Response::decode(stored).is_ok_and(is_plain)
 }
 
 async fn unseal(encryption: &Encryption, stored: Bytes) -> Result<Bytes, AskFault> {

@@ -18,8 +18,10 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::PURGE_RECORDS;
 use crate::base::time;
 use crate::persistence::format::{self, SEND_PREFIX};
-use crate::persistence::retired_key;
+use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::store::{Activation, Record, Snapshot, Write, WriteOutcome};
+use crate::persistence::stored_call::StoredCall;
+use crate::persistence::{FailedCall, retired_key};
 
 /// How often a change is prepared again because the entity was written in between.
 const ATTEMPTS: usize = 8;
@@ -39,6 +41,22 @@ pub struct Repaired {
 type Prepare<'a> =
     dyn Fn(Activation, Write) -> BoxFuture<'a, Result<Write, DataError>> + Send + Sync + 'a;
 
+/// Returns the durable send that repeats a failed call.
+fn resent(failure: &Record, now: u64) -> Result<Record, DataError> {
+    let refusal = "the call cannot be retried, because its sender has been told that it failed, or \
+                   an earlier version of akt did not keep it";
+    let data =
+        FailedCall::call_of(&failure.data).ok_or_else(|| DataError::Invalid(refusal.to_owned()))?;
+    let mut call = StoredCall::decode(&data).map_err(DataError::Invalid)?;
+    call.sent = Some(now);
+    Ok(Record {
+        entity: failure.entity.clone(),
+        name: [&[SEND_PREFIX], &failure.name[..]].concat().into(),
+        data: call.encode()?,
+        due: Some(0),
+    })
+}
+
 impl StoredEntity {
     /// Deletes the state and the events, as `ctx.delete_state()` does. Reminders, durable sends and
     /// idempotency keys remain.
@@ -57,7 +75,7 @@ impl StoredEntity {
     }
 
     /// Deletes the state, the events, the reminders, the waiting durable sends, the failed calls and
-    /// the idempotency keys. A row with the key and its counters remains.
+    /// the idempotency keys, except that those of transactions are kept until they expire. A row with the key and its counters remains.
     ///
     /// An event that a projection has yet to read is deleted once it has. A grain with more than
     /// [`PURGE_RECORDS`] records takes several writes; repeat the call if it fails.
@@ -147,13 +165,25 @@ impl StoredEntity {
 
     /// Delivers a waiting reminder or durable send now, instead of at its due time.
     ///
+    /// A failed call is sent again, as a new durable send. What its handler changed before it returned
+    /// the error has been committed, and is changed again.
+    ///
     /// # Errors
-    /// Fails if the store does, or if the call is not waiting. A failed call cannot be retried,
-    /// because its handler has run and its changes were committed.
+    /// Fails if the store does, if there is no such call, or if its sender was told of its failure.
     pub async fn retry_call(&self, id: CallId) -> Result<Repaired, DataError> {
         let prepare: &Prepare<'_> = &|_, mut write| {
             Box::pin(async move {
-                let mut record = self.find_call(self.waiting_records(), id).await?;
+                let records = self.waiting_records().chain(self.failure_records());
+                let mut record = self.find_call(records.boxed(), id).await?;
+                if record.due.is_none() {
+                    write.put.push(resent(&record, write.time)?);
+                    write.delete.push(record.name);
+                    return Ok(write);
+                }
+                if let Ok(mut call) = StoredCall::decode(&record.data) {
+                    call.keep_phase(record.due);
+                    record.data = call.encode()?;
+                }
                 let is_send = record.name.first() == Some(&SEND_PREFIX);
                 // Writing a send that is due again could move it behind later ones.
                 if record.due != Some(0) {
@@ -246,10 +276,30 @@ impl StoredEntity {
         let mut write = self.with_deletion(write);
         let mut records = self.records(1, u8::MAX - 1).take(PURGE_RECORDS);
         while let Some(record) = records.try_next().await? {
-            write.put.extend(retired_key::retire(&record, write.time));
+            write.put.extend(self.retired(&record, write.time));
             write.delete.push(record.name);
         }
         Ok(write)
+    }
+
+    fn retired(&self, record: &Record, now: u64) -> Option<Record> {
+        let ttl = Retention::of(self.kind.types.options()).ttl;
+        let mut retired = retired_key::retire(record, now, ttl)?;
+        // The retired key is no longer encrypted with this grain's data key.
+        if let Ok(KeyRecord {
+            reply: Some(response),
+            ..
+        }) = retired_key::decode(&retired.data)
+            && self
+                .kind
+                .journal
+                .grains
+                .get()
+                .is_some_and(|grains| grains.outlasts_erasure(&response))
+        {
+            retired.data = Bytes::new();
+        }
+        Some(retired)
     }
 
     /// Commits a change, and stops the live activation.

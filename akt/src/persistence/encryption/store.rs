@@ -160,10 +160,10 @@ impl Encrypted {
             event: found.last_event,
         };
         // The records are still encrypted, and nothing of them may be kept but their names.
-        let now = unix_millis(self.clock.now());
+        let now = unix_millis(self.clock.checked_now());
         let retired = erased
             .iter()
-            .filter_map(|record| retired_key::retire(record, now));
+            .filter_map(|record| retired_key::retire(record, now, 0));
         let retired = retired.map(|record| Record {
             data: Bytes::new(),
             ..record

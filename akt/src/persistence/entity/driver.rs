@@ -42,7 +42,7 @@ enum Job {
     Release(Decided),
     Write(PendingWrite),
     Transact(Result<Box<Part>, Refused>),
-    ReadDue(u64),
+    ReadDue,
     /// Verifies an entity that has no row, without creating one.
     CheckAbsent,
 }
@@ -133,9 +133,9 @@ impl Entity {
                         self.written(Err(error.unwritten()), StepNumber::NONE);
                     }
                 }
-                Job::ReadDue(now) => {
+                Job::ReadDue => {
                     let _permit = self.journal.admission.force(None);
-                    Box::pin(self.read_due(now)).await;
+                    Box::pin(self.read_due()).await;
                     has_written = false;
                 }
             }
@@ -167,9 +167,9 @@ impl Entity {
             Some(Job::Transact(self.take_part(&mut state)))
         } else if (is_clean || has_written)
             && !state.steps.is_rolled_back()
-            && let Some(now) = state.inbox.take_wake()
+            && state.inbox.take_wake()
         {
-            Some(Job::ReadDue(now))
+            Some(Job::ReadDue)
         } else {
             (!is_clean).then(|| self.take_write(&mut state))
         };

@@ -67,6 +67,7 @@ impl Entity {
         let mut failures = 1;
         if let Ok(mut call) = StoredCall::decode(&record.data) {
             call.failures = call.failures.saturating_add(1);
+            call.keep_phase(record.due);
             method = Some(self.method_name(call.method));
             failures = call.failures;
             record.data = call.encode().unwrap_or(record.data);
@@ -113,15 +114,19 @@ impl Entity {
         &self,
         state: &mut State,
         failure: FailedCall,
+        call: StoredCall,
         callback: Option<Callback>,
     ) -> Result<Vec<Record>, StoreError> {
         let time = failure.time;
-        let data = failure.encode()?;
+        let mut data = failure.encode()?;
         let mut records = Vec::new();
         if let Some(callback) = callback {
             let mut call = StoredCall::new(callback.method, callback.body);
             call.cause = Some(data.clone());
             records.push(self.send_record(state, callback.sender, call)?);
+        } else {
+            // A sender that is told may make up for the call, which must then not be repeated.
+            data = FailedCall::with_call(&data, &call.encode()?);
         }
         // Only an indexed store can delete the record again.
         if self.journal.is_indexed() {
@@ -180,7 +185,8 @@ impl ReplySink for ErrorSink {
         };
         // These are committed with the handler's changes, so the sender is told exactly once.
         entity.write_with_reply(step, |state| {
-            let Ok(records) = entity.failure_records(state, failure.clone(), callback) else {
+            let call = StoredCall::new(method, body);
+            let Ok(records) = entity.failure_records(state, failure.clone(), call, callback) else {
                 unreachable!("invariant: a record has room for a call and an error");
             };
             records

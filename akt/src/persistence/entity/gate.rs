@@ -177,7 +177,7 @@ impl Gate for Entity {
                 self.admit_keyed(key, checks_arguments, call, decode);
             }
             Some(Envelope::Due { activation, token }) => self.admit_due(activation, token, decode),
-            Some(Envelope::Wake { now }) => self.state.lock().inbox.wake(now),
+            Some(Envelope::Wake { now }) => self.wake(now),
             Some(Envelope::Transaction(call)) => {
                 return self.admit_transaction(call, envelope, decode);
             }
@@ -236,7 +236,10 @@ impl Gate for Entity {
         if step.is_start_hook {
             state.has_start_work |= state.outputs.count_of(state.steps.current()) > 0;
         }
-        if step.transaction.is_some() {
+        // The hooks may have resumed work that is still running. A restart ends that first.
+        if step.is_rebuild && state.has_start_work {
+            state.steps.roll_back(aborted());
+        } else if step.transaction.is_some() {
             state.open = step;
             state.phase = Phase::Staged;
         } else {
@@ -275,8 +278,13 @@ impl Gate for Entity {
     ) -> BoxFuture<'_, Result<(), StoreError>> {
         Box::pin(async move {
             let rebuilt = self.rebuild_fields(fields).await;
+            self.state.lock().open.is_rebuild = rebuilt.is_ok();
             rebuilt.map_err(|error| self.named(&error).unwritten())
         })
+    }
+
+    fn force_write(&self) {
+        self.state.lock().open.changes.force_write();
     }
 
     fn note_start_work(&self) {

@@ -10,14 +10,17 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::changes::Changes;
-use super::reminders::next_due;
+use super::reminders::{CLOCK_SKEW_MILLIS, next_due};
 use super::{Entity, State};
 use crate::actor::{InboundCall, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, STORE_BACKLOG_PAGE, STORE_PAGE};
+use crate::base::time;
+use crate::dispatch::task;
 use crate::persistence::format::{Envelope, OnDone, SEND_PREFIX, named_call};
 use crate::persistence::store::{DueBy, EntityId, Record};
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
@@ -37,7 +40,7 @@ pub(super) struct Inbox {
     queued: BTreeMap<u64, Queued>,
     /// Numbers tokens, durable sends and failed calls.
     counter: u64,
-    wake: Option<u64>,
+    is_woken: bool,
     /// The last read left due records behind.
     has_more: bool,
     /// The size of the last page, if it was full of small records.
@@ -84,7 +87,7 @@ impl Inbox {
             waiting: _,
             queued: _,
             counter,
-            wake: None,
+            is_woken: false,
             has_more: false,
             full_page: _,
         } = self
@@ -101,12 +104,8 @@ impl Inbox {
         self.waiting.is_empty() && self.queued.is_empty()
     }
 
-    pub(super) fn wake(&mut self, now: u64) {
-        self.wake = self.wake.max(Some(now));
-    }
-
-    pub(super) fn take_wake(&mut self) -> Option<u64> {
-        self.wake.take()
+    pub(super) fn take_wake(&mut self) -> bool {
+        std::mem::take(&mut self.is_woken)
     }
 
     /// Returns how many records to read next.
@@ -164,7 +163,7 @@ impl Inbox {
 
     pub(super) fn written(&mut self) {
         if std::mem::take(&mut self.has_more) {
-            self.wake(0);
+            self.is_woken = true;
         }
     }
 
@@ -272,6 +271,56 @@ impl State {
 }
 
 impl Entity {
+    /// Handles a wakeup from a node whose clock showed `theirs`. Only this node's clock decides what is
+    /// due, so if that is a little behind, the entity reads again once it has caught up.
+    pub(super) fn wake(self: &Arc<Self>, theirs: u64) {
+        self.state.lock().inbox.is_woken = true;
+        let behind = theirs.saturating_sub(self.now());
+        if (1..=CLOCK_SKEW_MILLIS).contains(&behind) {
+            let actor = self.actor.clone();
+            task::spawn_on(self.system.runtime(), async move {
+                time::sleep(Duration::from_millis(behind)).await;
+                // If the activation has ended, the next scan finds the record again.
+                let _ = actor.deliver_inbound(Envelope::Wake { now: 0 }.into_call(None));
+            });
+        }
+    }
+
+    /// If the running step handles a stored call, returns when that was sent or due.
+    #[cfg(feature = "saga")]
+    pub(crate) fn stored_call_time(&self) -> Option<u64> {
+        let record = self.state.lock().open.record.clone()?;
+        let sent = StoredCall::decode(&record.data).ok()?.sent;
+        sent.or(record.due)
+    }
+
+    /// Returns `true` if the store has such a call for this entity, even a postponed one.
+    #[cfg(feature = "saga")]
+    pub(crate) async fn has_waiting_send(
+        &self,
+        matches: fn(&StoredCall) -> bool,
+    ) -> Result<bool, StoreError> {
+        let mut limit = STORE_PAGE;
+        loop {
+            let records = self.waiting_records(limit).await?;
+            let mut calls = records
+                .iter()
+                .flat_map(|record| StoredCall::decode(&record.data));
+            let is_found = calls.any(|call| matches(&call));
+            if is_found || records.len() < limit {
+                return Ok(is_found);
+            }
+            limit *= 2;
+        }
+    }
+
+    /// Reads the first reminders and durable sends, whenever they are due.
+    pub(super) async fn waiting_records(&self, limit: usize) -> Result<Vec<Record>, StoreError> {
+        let store = &self.journal.connect().await?.store;
+        crate::persistence::journal::bounded(store.due(&self.id, i64::MAX.cast_unsigned(), limit))
+            .await
+    }
+
     /// Adds a durable send to the running step.
     pub(crate) fn send(&self, call: Result<(EntityId, StoredCall), StoreError>) {
         let record = call.and_then(|(to, call)| self.send_record(&mut self.state.lock(), to, call));
@@ -304,8 +353,8 @@ impl Entity {
 
     /// Puts the due records in the mailbox. No write is in flight, so the store is up to date
     /// except for the pending and open changes. After an error, the next wakeup retries.
-    pub(super) async fn read_due(self: &Arc<Self>, now: u64) {
-        let tokens = self.read_page(now).await;
+    pub(super) async fn read_due(self: &Arc<Self>) {
+        let tokens = self.read_page().await;
         let activation = self.state.lock().inbox.activation;
         let mut is_full = false;
         for token in tokens {
@@ -317,7 +366,7 @@ impl Entity {
 
     /// Reads the due records before the first step. The actor then takes their envelopes itself.
     pub(super) async fn read_overdue(&self) {
-        let tokens = self.read_page(0).await;
+        let tokens = self.read_page().await;
         self.state.lock().inbox.overdue = tokens;
     }
 
@@ -333,10 +382,10 @@ impl Entity {
     }
 
     /// Queues a page of due records, and returns the tokens of their envelopes.
-    async fn read_page(&self, now: u64) -> Vec<u64> {
+    async fn read_page(&self) -> Vec<u64> {
         let query = DueBy {
             entity: self.id.clone(),
-            now: now.max(self.now()),
+            now: self.now(),
         };
         let limit = self.state.lock().inbox.page_size();
         let read = async { self.journal.connect().await?.due(query, limit).await };
@@ -416,7 +465,9 @@ impl Entity {
         decode: &mut dyn FnMut(InboundCall) -> bool,
     ) -> Result<Option<Record>, String> {
         let mut call = StoredCall::decode(&record.data)?;
-        let due = next_due(&call.repeat, record.due.unwrap_or_default(), self.now())?;
+        let moved_from = call.tick.take();
+        let tick = moved_from.or(record.due).unwrap_or_default();
+        let due = next_due(&call.repeat, tick, self.now())?;
         let sink = match call.reply_to.clone() {
             ReplyTo::Requester(to) => self.responder(to, call.method),
             ReplyTo::Callback(callback) => self.error_sink(record, &call, Some(callback)),
@@ -435,7 +486,7 @@ impl Entity {
             due,
             ..record.clone()
         };
-        if std::mem::take(&mut call.failures) > 0 {
+        if std::mem::take(&mut call.failures) > 0 || moved_from.is_some() {
             next.data = call.encode().map_err(|error| error.to_string())?;
         }
         Ok(Some(next))

@@ -151,6 +151,10 @@ impl State {
         debug_assert!(self.steps.can_continue(), "no step ends after a failure");
         self.events = self.events.after(&step.changes);
         self.steps.end_current();
+        if step.blocks_next {
+            // A verification is a write of all pending changes, during which the actor waits.
+            self.verification = Verification::Wanted;
+        }
         self.pending.append(step.changes);
     }
 }

@@ -18,6 +18,10 @@ pub(super) struct Open {
     /// If the step deletes the state, the number of events that it had emitted by then.
     pub(super) deleted_after: Option<usize>,
     pub(super) is_start_hook: bool,
+    /// The start hooks run again after an abort, only for the transient fields.
+    pub(super) is_rebuild: bool,
+    /// No other step may run until this one is written.
+    pub(super) blocks_next: bool,
     pub(super) error: Option<StoreError>,
     pub(super) before: Option<Bytes>,
     /// The due record that the step handles.
@@ -33,20 +37,22 @@ pub(super) struct Open {
 impl Open {
     pub(super) fn is_empty(&self) -> bool {
         matches!(
-            self,
-            Self {
-                changes,
-                deleted_after: None,
-                is_start_hook: false,
-                error: None,
-                before: None,
-                record: None,
-                refusal: None,
-                reply: ReplyUse::Held,
-                counter: None,
-                transaction: None,
-            } if changes.is_empty()
-        )
+                    self,
+                    Self {
+                        changes,
+                        deleted_after: None,
+                        is_start_hook: false,
+        is_rebuild: false,
+                        blocks_next: false,
+                        error: None,
+                        before: None,
+                        record: None,
+                        refusal: None,
+                        reply: ReplyUse::Held,
+                        counter: None,
+                        transaction: None,
+                    } if changes.is_empty()
+                )
     }
 
     /// Returns the value of a change, unless it or an earlier one fails the step.

@@ -26,7 +26,7 @@ pub(crate) struct NewReminder {
 }
 
 /// How far the clock of the node that found a reminder due may be ahead of this node's.
-const CLOCK_SKEW_MILLIS: u64 = 1000;
+pub(super) const CLOCK_SKEW_MILLIS: u64 = 1000;
 
 /// The condition under which a new reminder takes over the due time of the one that it replaces.
 #[derive(Clone, Copy)]
@@ -41,7 +41,7 @@ impl KeepsTick {
     /// Returns the record to store, or `None` if `new` simply replaces `old`.
     pub(super) fn merge(self, old: &Record, new: &Record) -> Option<Record> {
         let old_call = StoredCall::decode(&old.data).ok()?;
-        let new_call = StoredCall::decode(&new.data).ok()?;
+        let mut new_call = StoredCall::decode(&new.data).ok()?;
         let has_same_timing = old_call.repeat == new_call.repeat;
         let applies = match self {
             Self::SameTiming => has_same_timing,
@@ -49,9 +49,14 @@ impl KeepsTick {
         };
         // The old record also counts the call's failures, on which its backoff depends.
         let is_unchanged = has_same_timing && old_call.is_same_call(&new_call);
-        applies.then(|| Record {
+        if !applies || is_unchanged {
+            return applies.then(|| old.clone());
+        }
+        new_call.tick = old_call.tick.filter(|_| has_same_timing);
+        Some(Record {
             due: old.due,
-            ..if is_unchanged { old } else { new }.clone()
+            data: new_call.encode().ok()?,
+            ..new.clone()
         })
     }
 }
@@ -89,11 +94,19 @@ impl ReminderChanges {
 }
 
 impl Entity {
+    #[cfg(all(feature = "cluster", feature = "cron"))]
+    pub(crate) fn is_starting(&self) -> bool {
+        self.state.lock().open.is_start_hook
+    }
+
     /// Sets or replaces a reminder in the running step.
     pub(crate) fn set_reminder(&self, name: Bytes, reminder: Result<NewReminder, StoreError>) {
         let is_starting = self.state.lock().open.is_start_hook;
+        let is_rebuild = self.state.lock().open.is_rebuild;
         let keeps_tick = match &reminder {
             Ok(reminder) if reminder.call.repeat != Repeat::Never => Some(KeepsTick::SameTiming),
+            // Otherwise, frequent aborts would put it off indefinitely.
+            _ if is_starting && is_rebuild => Some(KeepsTick::DueBy(u64::MAX)),
             _ => is_starting.then(|| KeepsTick::DueBy(self.now() + CLOCK_SKEW_MILLIS)),
         };
         let record = reminder.and_then(|reminder| {

@@ -1,18 +1,16 @@
 //! Takes the changes of an aborted transaction out of the stored fields.
 
-use bytes::Bytes;
-
 use super::transaction::Phase;
 use super::{Carried, Entity};
 use crate::actor::durable::{Access, Transient, Undone};
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
-use crate::persistence::format::{self, rejected};
+use crate::persistence::format::{self, StateCopy, rejected};
 use crate::persistence::journal::{bounded, inspectable};
 
 /// The entity before a transaction's step changed its fields.
 pub(super) struct Undo {
     /// `None` if they cannot be encoded.
-    fields: Option<Bytes>,
+    fields: Option<StateCopy>,
     carried: Carried,
     /// A handler or the event hook had `&mut self`, and so may have changed transient fields too.
     ran_mutable_code: bool,
@@ -31,7 +29,7 @@ impl Entity {
         // Encoding runs user code.
         drop(state);
         let undo = Undo {
-            fields: format::encode_state(fields).ok(),
+            fields: format::copy_state(fields).ok(),
             carried: self.carried.lock().clone(),
             ran_mutable_code,
         };
@@ -45,12 +43,15 @@ impl Entity {
             state.phase == Phase::Aborted,
             "only an aborted step is undone"
         );
-        let needs_rebuild = transient == Transient::Rebuild
-            && self.options.has_transient_fields
-            && state
-                .undo
-                .as_ref()
-                .is_some_and(|undo| undo.ran_mutable_code);
+        let is_incomplete = |undo: &Undo| {
+            (self.options.has_transient_fields && undo.ran_mutable_code)
+                || undo
+                    .fields
+                    .as_ref()
+                    .is_some_and(|copy| copy.has_coded_value)
+        };
+        let needs_rebuild =
+            transient == Transient::Rebuild && state.undo.as_deref().is_some_and(is_incomplete);
         let can_rebuild =
             !state.has_start_work && (!self.options.has_events || self.journal.is_inspectable());
         drop(state);
@@ -67,7 +68,7 @@ impl Entity {
             let saved = undo
                 .fields
                 .ok_or_else(|| rejected("the state cannot be encoded"))?;
-            format::load_state(fields, &saved).map_err(rejected)?;
+            format::load_state(fields, &saved.encoded).map_err(rejected)?;
             *self.carried.lock() = undo.carried;
         }
         self.finish_undo();

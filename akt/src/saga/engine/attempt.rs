@@ -44,6 +44,12 @@ impl Engine<'_> {
         journal.attempts += 1;
         journal.is_extended |= step.needs_extended_journal();
         let earlier = journal.pending.take();
+        debug_assert!(
+            !earlier
+                .as_ref()
+                .is_some_and(|earlier| matches!(earlier.wait, Wait::Response(_))),
+            "a durable call is never repeated while its outcome is unknown"
+        );
         let timeout = self.timeout(&step);
         let mut pending = Pending {
             id: step.id,

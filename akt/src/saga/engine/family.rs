@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use super::Engine;
+use crate::grain::Grains;
 use crate::persistence::format;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
@@ -38,6 +39,36 @@ impl Engine<'_> {
         self.effects.sends.push(call.map(|call| (child, call)));
     }
 
+    /// Stops all children as soon as they are bound to be undone. That happens one at a time, and a
+    /// failing compensation would leave the others running.
+    pub(super) fn stop_children(&mut self, journal: &mut Journal) {
+        // A saga whose last step was in progress completes despite its cancellation.
+        let is_canceled = journal.is_canceled && journal.ending.is_none();
+        let must_stop = journal.cause.is_some() || is_canceled || journal.is_stopped();
+        if journal.children.is_empty() || journal.has_stopped_children == must_stop {
+            return;
+        }
+        let knows_request = |grains: Grains| {
+            grains
+                .cluster()
+                .members()
+                .iter()
+                .all(|member| member.is_at_least_0_1_3)
+        };
+        if must_stop && !Grains::of(self.system).is_some_and(knows_request) {
+            return;
+        }
+        journal.has_stopped_children = must_stop;
+        for child in &journal.children {
+            let request = if must_stop {
+                Request::Stop
+            } else {
+                Request::Proceed
+            };
+            self.send_request(journal, child.entity(), request);
+        }
+    }
+
     /// Tells the children that they will not be undone, before `journal` is dropped.
     pub(super) fn release_children(&mut self, journal: Option<&Journal>) {
         let Some(journal) = journal else { return };
@@ -63,6 +94,13 @@ impl Engine<'_> {
         };
         match (state.journal_mut().filter(is_own), request) {
             (Some(journal), Request::Release) => journal.parent = None,
+            (
+                Some(Journal {
+                    parent: Some(parent),
+                    ..
+                }),
+                request @ (Request::Stop | Request::Proceed),
+            ) => parent.is_stopped = matches!(request, Request::Stop),
             (Some(journal), request) => {
                 let undoes = matches!(request, Request::Undo);
                 if undoes {
@@ -74,9 +112,10 @@ impl Engine<'_> {
                     id: from.clone(),
                     waiting: Some(token),
                     undoes,
+                    is_stopped: false,
                 });
             }
-            (None, Request::Release) => {}
+            (None, Request::Release | Request::Stop | Request::Proceed) => {}
             // An operator has deleted or erased the child.
             (None, _) => self.answer(from, token, encode(&Ending::Abandoned)),
         }
@@ -90,6 +129,7 @@ impl Engine<'_> {
             id: parent.clone(),
             waiting: None,
             undoes: false,
+            is_stopped: false,
         });
         Ok(Bytes::new())
     }

@@ -11,7 +11,7 @@
 //! - **The code must match the journal.** Every transition replays the function, and a mismatch
 //!   suspends the saga before anything is sent.
 //! - **A wait has one result.** A signal leaves the buffer in the commit that records it, and a
-//!   timeout is recorded only while the buffer has none.
+//!   timeout is recorded only once every signal that was sent in time has been delivered.
 
 mod attempt;
 mod family;
@@ -26,6 +26,7 @@ use super::journal::{Cause, CodeWait, Ending, Journal, State, Wait};
 use super::obstacle::{Obstacle, Remedy};
 use super::replay::{Kind, Replayed};
 use super::shortened;
+use super::signal::{Arrival, Buffered};
 use super::status::Command;
 use super::step::{Action, Outcome, Step};
 use crate::actor::StoreError;
@@ -50,6 +51,9 @@ pub(super) struct Engine<'a> {
     pub(super) id: &'a str,
     pub(super) entity: &'a EntityId,
     pub(super) now: u64,
+    /// Every durable send from before this time has been handled. Only a reminder shows that, because
+    /// it is ordered among them, so this is 0 for any other message.
+    pub(super) delivered_to: u64,
     /// The token of the last task that this activation started.
     pub(super) task_token: Option<u64>,
     /// The failure that the message reports. Only the step knows whether to retry it.
@@ -72,6 +76,8 @@ pub(super) struct Effects {
     pub(super) may_wake_early: bool,
     /// The journal of a saga that has just ended.
     pub(super) ended: Option<Journal>,
+    /// The signals that are dropped because their saga has not started.
+    pub(super) unread: Vec<Buffered>,
     /// Nothing more can be done before the next message.
     is_waiting: bool,
 }
@@ -86,12 +92,13 @@ pub(super) struct StartedTask {
 impl Engine<'_> {
     /// Starts the saga, and returns its journal, unless its ID is in use.
     pub(super) fn start<'s>(&self, state: &'s mut State, input: Bytes) -> Option<&'s mut Journal> {
-        let signals = match state {
-            State::NotStarted => Vec::new(),
-            _ => {
-                let early = state.journal_mut().filter(|journal| journal.awaits_start)?;
-                std::mem::take(&mut early.signals)
-            }
+        let Journal {
+            signals,
+            is_canceled,
+            ..
+        } = match state {
+            State::NotStarted => Journal::default(),
+            _ => std::mem::take(state.journal_mut().filter(|journal| journal.awaits_start)?),
         };
         *state = State::Active(Journal {
             input,
@@ -100,6 +107,7 @@ impl Engine<'_> {
             has_stable_keys: self.kind.has_stable_keys,
             is_extended: self.kind.has_stable_keys || !signals.is_empty(),
             signals,
+            is_canceled,
             ..Journal::default()
         });
         state.journal_mut()
@@ -117,6 +125,9 @@ impl Engine<'_> {
                 .is_some_and(|journal| journal.parent.is_some());
             if command == Command::Delete && !has_parent {
                 self.release_children(state.journal());
+                if let Some(journal) = state.journal_mut() {
+                    self.effects.unread.append(&mut journal.signals);
+                }
                 *state = State::NotStarted;
             }
             return;
@@ -173,12 +184,22 @@ impl Engine<'_> {
             return;
         };
         if journal.awaits_start {
-            let expiry = journal.started + millis(SAGA_EARLY_SIGNAL_TTL);
-            if expiry > self.now {
-                return self.wait_until(Some(expiry));
-            }
-            tracing::warn!(saga = self.kind.name, id = ?self.id, "dropping the signals of a saga that was never started");
-            return *state = State::NotStarted;
+            let started = journal.started;
+            let expiry =
+                |time: Option<u64>| time.unwrap_or(started) + millis(SAGA_EARLY_SIGNAL_TTL);
+            let expired = journal
+                .signals
+                .extract_if(.., |signal| expiry(signal.time) <= self.now);
+            self.effects.unread.extend(expired);
+            let next = journal
+                .signals
+                .iter()
+                .map(|signal| expiry(signal.time))
+                .min();
+            return match next.unwrap_or(expiry(None)) {
+                next if next > self.now => self.wait_until(Some(next)),
+                _ => *state = State::NotStarted,
+            };
         }
         // The host may have other code by now.
         let code_wait = journal.code_wait.take();
@@ -190,6 +211,7 @@ impl Engine<'_> {
                 self.suspend(journal, obstacle, code_wait.map_or(0, |wait| wait.checks));
             }
         }
+        self.stop_children(journal);
         self.report_ending(state);
     }
 
@@ -201,7 +223,8 @@ impl Engine<'_> {
                 is_for_newer_code: obstacle.remedy == Remedy::NewerCode,
             });
             let delay = CODE_CHECKS.delay(checks, Rng::fresh().next_u64());
-            self.wait_until(Some(self.now + millis(delay)));
+            let deadline = obstacle.invalid_step.and_then(|step| step.deadline);
+            self.wait_interruptibly(Some(self.now + millis(delay)), deadline);
         }
     }
 
@@ -219,7 +242,19 @@ impl Engine<'_> {
     /// Makes one change.
     fn transition(&mut self, journal: &mut Journal) -> Result<(), Obstacle> {
         let is_undone = journal.parent.as_ref().is_some_and(|parent| parent.undoes);
-        match self.kind.replay(self.system, self.id, journal)? {
+        let replayed = self.kind.replay(self.system, self.id, journal);
+        if let Err(Obstacle {
+            invalid_step: Some(step),
+            ..
+        }) = &replayed
+            && let Some(cause) = self.interruption(journal, step.deadline)
+        {
+            journal.is_extended |= !step.markers.is_empty();
+            journal.steps.extend_from_slice(&step.markers);
+            journal.cause = Some(cause);
+            return Ok(());
+        }
+        match replayed? {
             Replayed::Step(step, deadline) => {
                 let continued = self.continue_step(journal, *step, deadline);
                 continued.map_err(Obstacle::for_operator)?;
@@ -252,6 +287,7 @@ impl Engine<'_> {
         let interruption = self.interruption(journal, deadline);
         let wait = journal.pending.as_ref().map(|pending| pending.wait.clone());
         let failed = self.failed.take();
+        let goes_on = !journal.is_canceled && !journal.is_stopped();
         // The order of the arms matters: those for an attempt in progress precede the interruption.
         match (wait, failed) {
             (Some(Wait::Response(until)), _) if until > self.now => self.wait_until(Some(until)),
@@ -268,23 +304,45 @@ impl Engine<'_> {
             // saga is interrupted.
             (Some(Wait::Lost), _) => self.begin(journal, step, deadline)?,
             (Some(Wait::Check(result)), _) => self.finish_compensation(journal, &step, &result),
+            // What happened before the deadline counts, however late this host gets to it.
+            (Some(Wait::Signal(until)), _) if goes_on => {
+                self.receive(journal, &step, until, deadline)
+            }
+            (None, _) if goes_on && matches!(step.action, Action::Receive { .. }) => {
+                self.begin(journal, step, deadline)?
+            }
+            (Some(Wait::Sleep(until)), _) if goes_on && deadline.is_none_or(|end| until < end) => {
+                if until <= self.delivered_to {
+                    self.record(journal, Bytes::new());
+                } else {
+                    self.wait_until(Some(until));
+                }
+            }
+            (Some(Wait::Child), _) if goes_on && deadline > Some(self.delivered_to) => {
+                self.wait_until(deadline)
+            }
             _ if interruption.is_some() => {
                 journal.cause = interruption;
                 journal.pending = None;
             }
             (Some(Wait::Retry(_)), Some(failed)) => self.retry(journal, &step, failed)?,
+            _ if journal.is_stopped() => self.wait_until(deadline),
             (Some(Wait::Sleep(until) | Wait::Retry(until)), _) if until > self.now => {
                 self.wait_interruptibly(Some(until), deadline);
             }
-            (Some(Wait::Sleep(_)), _) => self.record(journal, Bytes::new()),
-            (Some(Wait::Signal(until)), _) => self.receive(journal, &step, until, deadline),
+            (Some(Wait::Sleep(_) | Wait::Signal(_)), _) => {
+                return Err(format!(
+                    "the journal is damaged: {} cannot be a compensation",
+                    step.label
+                ));
+            }
             (Some(Wait::Child), _) => self.wait_until(deadline),
             (Some(Wait::Retry(_)) | None, _) => self.begin(journal, step, deadline)?,
         }
         Ok(())
     }
 
-    /// Records the step's signal, or else its timeout as an empty result, or keeps waiting.
+    /// Ends the wait for a signal with whichever came first: the signal, its timeout or the deadline.
     fn receive(
         &mut self,
         journal: &mut Journal,
@@ -292,21 +350,36 @@ impl Engine<'_> {
         until: Option<u64>,
         deadline: Option<u64>,
     ) {
-        if let Action::Receive { name, .. } = step.action
-            && let Some(signal) = journal.take_signal(name)
-        {
-            self.record(journal, signal.value);
-            if let Some(entry) = journal.steps.last_mut() {
-                entry.ignores_fields = signal.ignores_fields;
+        let end = until.into_iter().chain(deadline).min();
+        if let Action::Receive { name, .. } = step.action {
+            match journal.signal_by(name, end) {
+                Arrival::None => {}
+                // The next replay checks that it can be decoded.
+                Arrival::MovedToFront => return,
+                Arrival::Taken(signal) => {
+                    self.record(journal, signal.value);
+                    if let Some(entry) = journal.steps.last_mut() {
+                        entry.ignores_fields = signal.ignores_fields;
+                    }
+                    return;
+                }
             }
-        } else if until.is_some_and(|until| until <= self.now) {
-            self.record(journal, Bytes::new());
+        }
+        if end.is_none_or(|end| end > self.delivered_to) {
+            self.wait_until(end);
+        } else if end == deadline {
+            journal.cause = Some(Cause::TimedOut);
+            journal.pending = None;
         } else {
-            self.wait_interruptibly(until, deadline);
+            self.record(journal, Bytes::new());
         }
     }
 
     fn record(&self, journal: &mut Journal, result: Bytes) {
+        debug_assert!(
+            journal.cause.is_none(),
+            "the steps are final once compensation has begun"
+        );
         let pending = journal.pending.take();
         let entry = pending.map(|pending| pending.into_entry(result, self.now));
         journal.steps.extend(entry);

@@ -23,6 +23,9 @@ pub struct NamedWriter<'a> {
     /// The names of the fields to leave out, at any depth.
     omitted: Option<&'a BTreeSet<String>>,
     fault: Option<EncodeError>,
+    /// A codec has written a value.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    pub(crate) has_coded_value: bool,
 }
 
 impl fmt::Debug for NamedWriter<'_> {
@@ -39,6 +42,7 @@ impl<'a> NamedWriter<'a> {
             out,
             arguments,
             depth: 0,
+            has_coded_value: false,
             claimed: 0,
             omitted: None,
             fault: None,

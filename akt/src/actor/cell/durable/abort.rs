@@ -20,10 +20,16 @@ pub(super) struct Savepoint {
     pub(super) stage: Stage,
     /// Later timers, waits and stashed messages have higher IDs.
     last_id: u64,
-    state: u8,
-    states: Vec<u8>,
+    behavior: Behavior,
     stashed: BTreeSet<u64>,
     children: BTreeSet<u64>,
+}
+
+/// The behavior state, and the stack below it.
+#[derive(PartialEq, Eq)]
+pub(super) struct Behavior {
+    state: u8,
+    stack: Vec<u8>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,13 +47,11 @@ impl Turn {
         let mut savepoint = Box::new(Savepoint {
             stage,
             last_id: self.extras().last_id,
-            state: self.engine().state,
-            states: Vec::new(),
+            behavior: self.behavior(),
             stashed: BTreeSet::new(),
             children: self.base().children().iter().map(AnyRef::uid).collect(),
         });
         if let Some(work) = self.work_if_any() {
-            savepoint.states.clone_from(&work.states);
             savepoint.stashed = work.stash.places().collect();
             work.timers.keep_displaced();
             work.canceled = Some(Box::default());
@@ -124,7 +128,7 @@ impl Turn {
             Some(Undone::NeedsRebuild) if self.base().child_count() == 0 => {
                 self.rebuild_transient_fields()
             }
-            _ => self.restart_after(Duration::ZERO),
+            _ => self.restart_for_abort(),
         }
     }
 
@@ -132,7 +136,7 @@ impl Turn {
     fn rebuild_transient_fields(&mut self) {
         self.attach();
         if self.extras().factory.is_none() {
-            return self.restart_after(Duration::ZERO);
+            return self.restart_for_abort();
         }
         self.enter(Phase::New);
         self.drop_state();
@@ -145,12 +149,73 @@ impl Turn {
         }
     }
 
+    /// Restarts an actor whose transient fields cannot be rebuilt otherwise. It keeps its behavior state,
+    /// unless that may be waiting for work that the restart cancels.
+    pub(super) fn restart_for_abort(&mut self) {
+        if let Some(savepoint) = self.session().and_then(|session| session.savepoint.take()) {
+            self.restore_behavior_and_timers(&savepoint);
+            self.restore_waits_and_stash(&savepoint);
+        }
+        let cancels_work = self.base().child_count() > 0
+            || self
+                .work_if_any()
+                .is_some_and(|work| !work.waits.is_empty() || work.timers.has_one_shot());
+        let behavior = (!cancels_work).then(|| Box::new(self.behavior()));
+        if let Some(session) = self.session() {
+            session.behavior = behavior;
+        }
+        self.restart_after(Duration::ZERO);
+    }
+
+    /// Returns `true` if a transaction's handler has changed something that an abort would undo.
+    pub(super) fn has_changed_since_savepoint(&mut self) -> bool {
+        let Some(savepoint) = self.session().and_then(|session| session.savepoint.take()) else {
+            return false;
+        };
+        let has_changed = self.extras().last_id != savepoint.last_id
+            || self.behavior() != savepoint.behavior
+            || self.base().child_count() != savepoint.children.len()
+            || self.work_if_any().is_some_and(|work| {
+                work.timers.has_displaced()
+                    || work
+                        .canceled
+                        .as_ref()
+                        .is_some_and(|waits| !waits.is_empty())
+                    || work.stash.len() != savepoint.stashed.len()
+            });
+        let is_transaction = savepoint.stage == Stage::Transaction;
+        if let Some(session) = self.session() {
+            session.savepoint = Some(savepoint);
+        }
+        is_transaction && has_changed
+    }
+
+    fn behavior(&mut self) -> Behavior {
+        Behavior {
+            state: self.engine().state,
+            stack: self
+                .work_if_any()
+                .map(|work| work.states.clone())
+                .unwrap_or_default(),
+        }
+    }
+
+    pub(super) fn set_behavior(&mut self, behavior: &Behavior) {
+        self.engine().state = behavior.state;
+        self.base().set_state(behavior.state);
+        if self.work_if_any().is_some() || !behavior.stack.is_empty() {
+            self.extras()
+                .work
+                .get_or_insert_default()
+                .states
+                .clone_from(&behavior.stack);
+        }
+    }
+
     fn restore_behavior_and_timers(&mut self, savepoint: &Savepoint) {
         // Messages that the state change has released are postponed again when they are dequeued.
-        self.engine().state = savepoint.state;
-        self.base().set_state(savepoint.state);
+        self.set_behavior(&savepoint.behavior);
         if let Some(work) = self.work_if_any() {
-            work.states.clone_from(&savepoint.states);
             work.left = None;
             let added = work.timers.restore_displaced(savepoint.last_id);
             self.discard_timers(added);

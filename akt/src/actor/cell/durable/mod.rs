@@ -8,7 +8,7 @@ mod vtable;
 use std::sync::Arc;
 use std::time::Duration;
 
-use self::abort::{Savepoint, Stage};
+use self::abort::{Behavior, Savepoint, Stage};
 use self::trace::CommitTrace;
 pub(super) use self::vtable::DurableVTable;
 use super::authorize::Authorization;
@@ -47,6 +47,8 @@ pub(super) struct Session {
     /// The session was parked, and no message or step has come since.
     was_idle: bool,
     savepoint: Option<Box<Savepoint>>,
+    /// What the start hooks begin with, after a restart for an abort.
+    behavior: Option<Box<Behavior>>,
     /// That of the running step.
     undone: UndoFlag,
 }
@@ -60,6 +62,7 @@ impl Session {
             trace: None,
             was_idle,
             savepoint: None,
+            behavior: None,
             undone: UndoFlag::default(),
         })
     }
@@ -106,13 +109,16 @@ pub(super) fn recover<'a>(
         let rebuilt = Arc::clone(&session.gate).rebuild((durability.stored)(actor));
         return slot.run_on_any_thread(async move { Ok(rebuilt.await?) });
     }
+    let behavior = session
+        .as_mut()
+        .and_then(|previous| previous.behavior.take());
     let previous = session.take().map(|previous| previous.gate);
     let gate = match (durability.open)(me, &durability.methods, previous) {
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
     };
     let recovery = Arc::clone(&gate).recover((durability.stored)(actor));
-    *session = Some(Session::new(gate, false));
+    session.insert(Session::new(gate, false)).behavior = behavior;
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
 
@@ -451,6 +457,10 @@ impl Turn {
         {
             gate.note_start_work();
         }
+        // Only a write lets a grain find the outcome if the coordinator fails.
+        if self.has_changed_since_savepoint() {
+            gate.force_write();
+        }
         let committed = self
             .stored()
             .map_or(Ok(()), |state| gate.commit(state, access));
@@ -485,12 +495,23 @@ impl Turn {
     /// Continues startup after the state was loaded, or failed to load.
     pub(super) fn recovered(&mut self, outcome: Outcome) {
         let Err(error) = outcome else {
+            if let Some(behavior) = self.session().and_then(|session| session.behavior.take()) {
+                self.set_behavior(&behavior);
+            }
             self.queue_overdue();
             if let Some(outcome) = self.hook(Activity::StartHook) {
                 self.started(outcome);
             }
             return;
         };
+        // A rebuild has failed. As after a failed write, the next activation gets the mailbox.
+        if self.has_savepoint()
+            && let Some(owner) = self.base().owner()
+        {
+            owner.mark_stale();
+            self.enter(Phase::Running);
+            return self.stop_asked(StopKind::Kill);
+        }
         let is_grain = self.base().owner().is_some();
         let is_first = self.engine().start == Start::First;
         let Some(cause) = error.inner().downcast_ref::<StoreError>().cloned() else {
@@ -553,6 +574,11 @@ impl Turn {
             return Next::Message;
         }
         let is_stopping = self.engine().stop.is_some();
+        #[cfg(feature = "cluster")]
+        let is_stopping = is_stopping
+            || self
+                .extras_if_any()
+                .is_some_and(|extras| extras.departure.is_some());
         let Some(session) = self.session() else {
             return Next::Message;
         };
@@ -581,6 +607,14 @@ impl Turn {
                 return self.wait().map_or(Next::Phase, Next::Exit);
             }
             Status::Contested => Arc::clone(&session.gate).verify(),
+            Status::RolledBack
+                if session
+                    .savepoint
+                    .as_ref()
+                    .is_some_and(|savepoint| savepoint.stage == Stage::Starting) =>
+            {
+                self.restart_for_abort()
+            }
             Status::RolledBack => self.restart_after(Duration::ZERO),
             Status::Failed(error) => match self.base().owner() {
                 // The directory passes the mailbox to the next activation, on whichever node.

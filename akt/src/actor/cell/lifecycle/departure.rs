@@ -14,8 +14,8 @@ use crate::base::panic::contain;
 /// How far the activation has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Departure {
-    /// It drains once the pipes with IDs up to this one have ended.
-    AfterPipes(u64),
+    /// It drains once it has neither a pipe, nor a message that could start one.
+    AfterPipes,
     /// It drains, and then interrupts the pipes that its last messages have started.
     Interrupting,
     /// It cancels any further pipe, or a callback that always starts one would keep it here.
@@ -48,22 +48,21 @@ impl Turn {
         ids
     }
 
+    fn can_drain(&mut self) -> bool {
+        self.engine().held
+            || (self.is_queue_empty() && self.pending().is_none() && self.pipes().is_empty())
+    }
+
     pub(in crate::actor::cell) fn depart(&mut self) {
-        match self.pipes().last() {
-            Some(last) if !self.engine().held => {
-                self.extras()
-                    .departure
-                    .get_or_insert(Departure::AfterPipes(*last));
-            }
-            _ => self.stop_asked(StopKind::Drain),
+        if self.can_drain() {
+            self.stop_asked(StopKind::Drain);
+        } else {
+            self.extras().departure.get_or_insert(Departure::AfterPipes);
         }
     }
 
     pub(in crate::actor::cell) fn begin_interruption(&mut self) {
-        if matches!(
-            self.extras().departure,
-            None | Some(Departure::AfterPipes(_))
-        ) {
+        if matches!(self.extras().departure, None | Some(Departure::AfterPipes)) {
             self.extras().departure = Some(Departure::Interrupting);
             self.interrupt_pipes();
             self.stop_asked(StopKind::Drain);
@@ -82,10 +81,8 @@ impl Turn {
 
     /// Runs between messages, before the actor decides whether to stop.
     pub(super) fn drain_if_pipes_ended(&mut self) {
-        if let Some(Departure::AfterPipes(last)) =
-            self.extras_if_any().and_then(|extras| extras.departure)
-            && self.pipes().first().is_none_or(|first| *first > last)
-        {
+        let departure = self.extras_if_any().and_then(|extras| extras.departure);
+        if departure == Some(Departure::AfterPipes) && self.can_drain() {
             self.extras().departure = None;
             self.stop_asked(StopKind::Drain);
         }
@@ -114,7 +111,7 @@ impl Turn {
                     contain(|| drop(wait));
                 }
             }
-            Some(Departure::AfterPipes(_)) | None => {}
+            Some(Departure::AfterPipes) | None => {}
         }
     }
 }

@@ -68,6 +68,12 @@ impl Timers {
             .any(|(_, timer)| timer.interval.is_none())
     }
 
+    pub(in crate::actor::cell) fn has_displaced(&self) -> bool {
+        self.displaced
+            .as_ref()
+            .is_some_and(|displaced| !displaced.is_empty())
+    }
+
     pub(in crate::actor::cell) fn keep_displaced(&mut self) {
         self.displaced = Some(Box::default());
     }

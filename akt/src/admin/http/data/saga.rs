@@ -14,7 +14,9 @@ use crate::admin::http::sagas::{find_kind, find_sagas, not_started};
 use crate::admin::tables::{Column, Format};
 use crate::dispatch::task;
 use crate::persistence::journal::unix_millis;
+use crate::persistence::store::EntityId;
 use crate::saga::{SagaStatus, StepRecord};
+use crate::wire::KeyBytes;
 
 const STEP_COLUMNS: &[Column] = &[
     Column::new("step", "Step", Format::Text),
@@ -50,12 +52,20 @@ pub(super) async fn history(
     if status == SagaStatus::NotStarted {
         return Err(not_started(&kind, &id));
     }
+    let child = |child: &EntityId| json!({ "kind": &*child.kind, "id": KeyBytes::decode::<String>(&child.key).ok() });
     Ok(Json(json!({
         "kind": kind,
         "id": id,
         "status": status.name(),
         "reason": status.detail(),
         "progress": history.progress(),
+        "started": history.started(),
+        "waits_until": history.waits_until(),
+        "input": history.input(),
+        "result": history.result(),
+        "children": Vec::from_iter(history.children().iter().map(child)),
+        "signals": find_kind(&state, &kind)?.signal_names(),
+        "unread": Vec::from_iter(history.unread_signals().iter().map(step_row)),
         "columns": STEP_COLUMNS,
         "rows": Vec::from_iter(history.steps().iter().map(step_row)),
     })))

@@ -288,6 +288,24 @@ impl Keys {
         }
     }
 
+    /// Returns the names of the handled keys that are in memory.
+    #[cfg(feature = "saga")]
+    pub(super) fn names(&self) -> Vec<Bytes> {
+        let handled = self
+            .known
+            .iter()
+            .filter(|(_, known)| matches!(known, Known::Handled(_)));
+        handled.map(|(name, _)| name.clone()).collect()
+    }
+
+    #[cfg(feature = "saga")]
+    pub(super) fn remove(&mut self, name: &Bytes) {
+        self.known.remove(name);
+        if let Rest::Loaded(order) = &mut self.rest {
+            order.retain(|key| key.name != name);
+        }
+    }
+
     /// Removes and returns the expired keys, if all keys are in memory.
     pub(super) fn evict(&mut self, retention: Retention, count: u64, now: u64) -> Vec<Key> {
         let Rest::Loaded(order) = &mut self.rest else {

@@ -3,6 +3,8 @@
 //! An activation does not load its keys. It [looks up](lookup) those of the calls in its mailbox,
 //! and otherwise holds only the ones that the store does not have yet.
 
+#[cfg(feature = "saga")]
+mod forget;
 mod lookup;
 mod memory;
 mod reply;

@@ -297,9 +297,15 @@ impl Entity {
             }
             Resolution::Failed(error) if part.is_fenced || is_conflict(&error) => {
                 let fault = AskFault::Store(self.named(&error));
-                let mut state = self.state.lock();
                 // The store does not say which of the grains is stale, so each finds out for itself.
-                state.verification = Verification::Wanted;
+                let is_current = match part.as_read().filter(|_| part.prepared.is_none()) {
+                    Some(read) => part.check_reads(vec![read]).await.is_ok(),
+                    None => false,
+                };
+                let mut state = self.state.lock();
+                if !is_current {
+                    state.verification = Verification::Wanted;
+                }
                 return state.abort_step(&fault, &part.undone);
             }
             Resolution::Failed(error) => self.written(Err(error), self.step()),

@@ -1,0 +1,50 @@
+//! Drops idempotency keys before they expire, which a saga's host needs.
+
+use crate::actor::StoreError;
+use crate::persistence::entity::Entity;
+use crate::persistence::format::{KEY_PREFIX, SAGA_KEY_PREFIX, TRANSACTION_METHOD};
+use crate::persistence::key_record::{KeyPages, KeyRecord};
+
+impl Entity {
+    /// Leaves the key of the running step unused, so that a retry runs the handler again.
+    pub(crate) fn discard_key(&self) {
+        let state = &mut *self.state.lock();
+        state.open.counter = None;
+        state.open.changes.records.retain(|name, record| {
+            let is_key = name.starts_with(&[KEY_PREFIX])
+                && record.as_ref().is_some_and(|record| record.due.is_none());
+            if is_key {
+                state.keys.remove(name);
+            }
+            !is_key
+        });
+    }
+
+    /// Deletes the keys of all earlier steps, in the running one. Those of transactions and of other
+    /// sagas remain, since a repeat would affect more than this entity.
+    pub(crate) async fn delete_keys(&self) -> Result<(), StoreError> {
+        // A key leaves the memory only once the store has it, so reading in this order misses none.
+        let mut names = self.state.lock().keys.names();
+        if let Some(store) = self.journal.connect().await?.store.indexed() {
+            let mut pages = KeyPages::new(store, &self.id);
+            while let Some(page) = pages.next().await? {
+                names.extend(page.into_iter().map(|record| record.name));
+            }
+        }
+        names.retain(|name| {
+            KeyRecord::parse_name(name).is_some_and(|(method, text)| {
+                method != TRANSACTION_METHOD && !text.starts_with(SAGA_KEY_PREFIX.as_bytes())
+            })
+        });
+        let state = &mut *self.state.lock();
+        for name in names {
+            if !state.open.changes.records.contains_key(&name) {
+                state.keys.remove(&name);
+                state.open.changes.delete(name);
+            }
+        }
+        // A lookup could find them until the deletion is written.
+        state.open.blocks_next = true;
+        Ok(())
+    }
+}

@@ -1,0 +1,83 @@
+//! Tells operators what has become of a saga, once that is committed.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::journal::State;
+use super::signal::Buffered;
+use super::{SagaStatus, index};
+use crate::actor::durable::Gate;
+use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::meter::Measure;
+use crate::persistence::entity::Entity;
+use crate::system::ActorSystem;
+
+impl Measure {
+    pub(crate) const SAGA: Self = Self::new("saga");
+    pub(crate) const SAGA_UNREAD_SIGNAL: Self = Self::new("saga_unread_signal");
+}
+
+/// Reports a change of status to the list of suspended sagas, the log and the metrics.
+pub(super) fn announce(
+    entity: &Arc<Entity>,
+    system: &ActorSystem,
+    id: &str,
+    before: SagaStatus,
+    now: &State,
+) {
+    let after = now.status();
+    let kind = Arc::clone(&entity.id.kind);
+    if before.name() == after.name() {
+        return;
+    }
+    let is_suspended = |status: &SagaStatus| matches!(status, SagaStatus::Suspended(_));
+    if is_suspended(&before) || is_suspended(&after) {
+        for record in index::update(&kind, id, is_suspended(&after)) {
+            entity.put(Ok(record));
+        }
+    }
+    let system = system.clone();
+    let id = id.to_owned();
+    // The log and the metrics wait for the commit, because a failed write undoes the change.
+    let report = move |verdict: Verdict| {
+        if verdict.is_err() {
+            return;
+        }
+        if before == SagaStatus::NotStarted {
+            system.count(Measure::SAGA, "started", 1);
+        }
+        match &after {
+            SagaStatus::NotStarted | SagaStatus::Running(_) | SagaStatus::Compensating(_) => return,
+            SagaStatus::Suspended(reason) => {
+                tracing::error!(saga = %kind, ?id, %reason, "saga suspended");
+            }
+            _ => {}
+        }
+        system.count(Measure::SAGA, after.name(), 1);
+    };
+    Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
+}
+
+/// Reports the signals that a saga has accepted, but will never receive.
+pub(super) fn report_unread(
+    entity: &Arc<Entity>,
+    system: &ActorSystem,
+    id: &str,
+    signals: &[Buffered],
+) {
+    if signals.is_empty() {
+        return;
+    }
+    let count = signals.len();
+    let names: BTreeSet<_> = signals.iter().map(|signal| signal.name.clone()).collect();
+    let kind = Arc::clone(&entity.id.kind);
+    let system = system.clone();
+    let id = id.to_owned();
+    let report = move |verdict: Verdict| {
+        if verdict.is_ok() {
+            tracing::warn!(saga = %kind, ?id, count, ?names, "dropping signals that the saga has not read");
+            system.count(Measure::SAGA_UNREAD_SIGNAL, "", count);
+        }
+    };
+    Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
+}
