@@ -162,7 +162,7 @@ async fn key_outlasts_expiry_and_is_deleted_later() {
     let kind = GrainKind::<Purse>::default().expire_after(secs(8));
     let node = builder(store).grain_kind(kind).start().await.unwrap();
     assert_eq!(pay_both(&node, 0, 30).await, paid_once());
-    pass(20).await;
+    pass(60).await;
     assert_eq!(pay_both(&node, 0, 30).await, paid_once());
     assert_eq!(node.grain::<Purse>(1).paid().await, Ok(0));
     tokio::time::advance(secs(73 * 3600)).await;

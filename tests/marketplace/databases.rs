@@ -39,11 +39,6 @@ async fn check(url: &str) {
     let mut features: BTreeSet<_> = USAGE.iter().copied().collect();
     // A call that panics is postponed for half a minute.
     features.remove(&Feature::Panics);
-    for combination in crate::KNOWN_TO_FAIL {
-        if combination.iter().all(|one| features.contains(one)) {
-            features.remove(&combination[0]);
-        }
-    }
     let plan = Plan::with(0, features, 3 * SECOND, Seeded::new());
     let world = World::new(plan, 60 * SECOND, SystemTime::now);
     let keys = FakeKeyStore::default();

@@ -13,16 +13,3 @@ mod runner;
 mod simulated;
 mod user;
 mod world;
-
-use self::plan::Feature;
-
-/// The combinations under which akt breaks a rule. Runs leave them out unless `AKT_KNOWN` is set.
-const KNOWN_TO_FAIL: &[&[Feature]] = &[
-    // An erasure runs the start hook.
-    &[Feature::StartHooks, Feature::Erase],
-    // A deletion drops a waiting send without telling its sender.
-    &[Feature::Purge, Feature::DurableSends],
-    &[Feature::Erase, Feature::DurableSends],
-    // Expired grains leave their rows.
-    &[Feature::Cleanup],
-];

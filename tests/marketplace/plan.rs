@@ -77,8 +77,7 @@ fn pick<T: Copy>(random: &mut Seeded, items: &[T]) -> T {
 }
 
 impl Plan {
-    /// Chooses features that include none of the `excluded` combinations.
-    pub fn random(seed: u64, excluded: &[&[Feature]]) -> Self {
+    pub fn random(seed: u64) -> Self {
         // Consecutive seeds would otherwise begin with similar choices.
         let mut random = Seeded::from(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(32));
         let percent = pick(&mut random, &[40, 60, 85]);
@@ -91,11 +90,6 @@ impl Plan {
         // A single node has no other clock to compare with.
         if features.contains(&Feature::ClockJump) {
             features.insert(Feature::Cluster);
-        }
-        for combination in excluded {
-            if combination.iter().all(|one| features.contains(one)) {
-                features.remove(&pick(&mut random, combination));
-            }
         }
         Self::with(seed, features, Duration::from_secs(30), random)
     }

@@ -7,7 +7,6 @@ use std::sync::{Mutex, Once};
 
 use akt_tests::support::Warnings;
 
-use crate::KNOWN_TO_FAIL;
 use crate::coverage::Coverage;
 use crate::plan::Plan;
 use crate::simulated::Run;
@@ -87,11 +86,6 @@ fn number(variable: &str) -> Option<u64> {
 fn simulated_runs_keep_every_rule() {
     akt_tests::support::quiet_planned_panics();
     record_panics();
-    let excluded = if number("AKT_KNOWN").is_some() {
-        &[]
-    } else {
-        KNOWN_TO_FAIL
-    };
     let runs = number("AKT_RUNS").unwrap_or(DEFAULT_RUNS);
     let first = number("AKT_FIRST_SEED").unwrap_or(0);
     let seeds = Mutex::new(number("AKT_SEED").map_or(first..first + runs, |seed| seed..seed + 1));
@@ -100,7 +94,7 @@ fn simulated_runs_keep_every_rule() {
     let first_failure = Mutex::new(None);
     let work = || {
         while let Some(seed) = next_seed() {
-            let plan = Plan::random(seed, excluded);
+            let plan = Plan::random(seed);
             let report = simulate(&plan);
             coverage.lock().unwrap().add(&report.facts, &report.log);
             let faults: Vec<_> = plan.faults.iter().map(|fault| fault.kind).collect();

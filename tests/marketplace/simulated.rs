@@ -281,10 +281,11 @@ impl Run {
 
     fn expire_everything(&mut self) {
         self.release.set(Release::Closing);
-        // A saga that ends after the first month is retained into the second.
-        for months in [1, 2] {
+        // A saga that ends after the first month is retained into the second. One sweep then
+        // finds its row empty, and the next removes it.
+        for months in 1..=4 {
             self.restart_all(months * Duration::from_hours(30 * 24));
-            self.sim.run_for(4 * LIFETIME);
+            self.sim.run_for(2 * LIFETIME);
         }
         let store = self.sim.store(0).clone();
         if let Err(violation) = self.sim.run_on(0, |_| check_empty(store)) {

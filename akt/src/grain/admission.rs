@@ -169,7 +169,7 @@ impl Host {
             return Err(SendFault::Overloaded);
         }
         #[cfg(feature = "persistence")]
-        let is_wake = crate::persistence::format::Envelope::is_wake(call);
+        let is_wake = call.is_wake();
         #[cfg(not(feature = "persistence"))]
         let is_wake = false;
         let lane = if is_wake {

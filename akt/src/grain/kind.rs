@@ -64,7 +64,7 @@ pub(crate) struct Registration {
     /// `None` leaves it to whether a grain has something to lose.
     pub(super) is_evictable: Option<bool>,
     #[cfg(feature = "persistence")]
-    pub(super) expire_after: Option<std::time::Duration>,
+    pub(crate) expiry: crate::persistence::data::Expiry,
     /// Returns the records that an operator's deletion of a state must also write.
     #[cfg(feature = "persistence")]
     pub(crate) deletion_records: Option<DeletionRecords>,
@@ -196,7 +196,7 @@ impl<G: Grain> GrainKind<G> {
             max_active: None,
             is_evictable: None,
             #[cfg(feature = "persistence")]
-            expire_after: None,
+            expiry: crate::persistence::data::Expiry::default(),
             #[cfg(feature = "persistence")]
             deletion_records: None,
         };
@@ -280,7 +280,18 @@ impl<G: Grain> GrainKind<G> {
     where
         G: crate::persistence::Durable,
     {
-        self.erased.expire_after = Some(lifetime);
+        self.erased.expiry.lifetime = Some(lifetime);
+        self
+    }
+
+    /// Lets [expiry](Self::expire_after) remove the row of a grain that had events. If its key is used
+    /// again, its events are numbered from 1, so their consumers must not rely on rising numbers.
+    #[cfg(feature = "persistence")]
+    pub fn restart_event_numbers(mut self) -> Self
+    where
+        G: crate::persistence::Durable,
+    {
+        self.erased.expiry.restarts_event_numbers = true;
         self
     }
 

@@ -9,7 +9,9 @@ use bytes::{Buf, Bytes};
 
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
-use crate::actor::remoting::transport::{DUE, ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION};
+use crate::actor::remoting::transport::{
+    DUE, ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION, WAKE,
+};
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::inspect::Composite;
@@ -429,7 +431,7 @@ impl Envelope {
                 ]
                 .concat()
             }
-            Self::Wake { now } => [&[1][..], &now.to_be_bytes()].concat(),
+            Self::Wake { now } => [&[WAKE][..], &now.to_be_bytes()].concat(),
             Self::Due { activation, token } => {
                 [&[DUE][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
             }
@@ -438,10 +440,6 @@ impl Envelope {
             Self::Load { method } => [&[TRANSACTION][..], &method.0.to_be_bytes()].concat(),
         };
         named_call(ENVELOPE, body.into(), sink)
-    }
-
-    pub(crate) fn is_wake(call: &InboundCall) -> bool {
-        call.method == ENVELOPE && matches!(Self::decode(call), Some(Self::Wake { .. }))
     }
 
     pub(super) fn decode(call: &InboundCall) -> Option<Self> {
@@ -459,7 +457,7 @@ impl Envelope {
                     checks_arguments: tag == KEYED_AND_CHECKED,
                 }
             }
-            1 => Self::Wake {
+            WAKE => Self::Wake {
                 now: body.try_get_u64().ok()?,
             },
             DUE => Self::Due {

@@ -156,6 +156,9 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Returns `true` if erasing the grains would leave a reply in this stored response readable.
     fn outlasts_erasure(&self, response: &[u8]) -> bool;
 
+    /// Returns `true` if all members can cope with a [removed](InspectableStore::remove_rows) row.
+    fn allows_row_removal(&self) -> bool;
+
     /// Stops the activation of `entity` on whichever member, because its stored data was changed.
     /// Returns the members that did not confirm.
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>>;

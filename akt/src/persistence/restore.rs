@@ -1,6 +1,6 @@
 //! Detects a store that went back in time, because of a restore or a failover that lost commits.
 //!
-//! Epochs and sequences never decrease. So a system remembers a sample of its latest loads and
+//! Epochs and sequences never decrease, unless a sweep removes a row. So a system remembers a sample of its latest loads and
 //! writes, and checks that the store still has them. A store loses all changes after some point, so
 //! if it has a system's latest one, it has everything that the system loaded or wrote before.
 //!
@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 
 use super::StoreError;
 use super::journal::{Journal, bounded};
-use super::store::EntityId;
+use super::store::{EntityId, epoch_floor};
 use crate::actor::meter::Measure;
 use crate::base::time::{self, Instant};
 use crate::system::ActorSystem;
@@ -71,9 +71,8 @@ impl RestoreDetector {
         self.samples.lock().add(row);
     }
 
-    /// Records the result of a load that `began` then. Its epoch is 0 if there was no row.
-    pub(super) fn note_load(&self, system: &ActorSystem, row: Confirmed, began: Instant) {
-        let restores = self.restores();
+    /// Adds a load to the samples, and returns the latest one that it contradicts.
+    fn compare_load(&self, row: Confirmed, began: Instant) -> Option<Confirmed> {
         let mut samples = self.samples.lock();
         // A later sample may be that of a later activation. The load has raised the epoch.
         let is_lost = |sample: &Sample| {
@@ -81,12 +80,15 @@ impl RestoreDetector {
                 && sample.taken < began
                 && (sample.row.epoch >= row.epoch || sample.row.sequence > row.sequence)
         };
-        if samples.rows.iter().any(is_lost) {
-            drop(samples);
-            self.report(system, restores);
-        } else if row.epoch > 0 {
+        let lost = samples
+            .rows
+            .iter()
+            .rfind(|sample| is_lost(sample))
+            .map(|sample| sample.row.clone());
+        if row.epoch > 0 {
             samples.add(row);
         }
+        lost
     }
 
     /// Returns the number of restores so far. An activation checks the store when it has changed.
@@ -120,7 +122,41 @@ impl Journal {
         };
         let found = bounded(store.list(&row.entity.kind, &row.entity.key, 1)).await?;
         let found = found.first().filter(|found| found.key == row.entity.key);
-        Ok(found.is_none_or(|found| found.epoch < row.epoch || found.sequence < row.sequence))
+        match found {
+            Some(found) if found.epoch < row.epoch => Ok(true),
+            Some(found) if found.sequence >= row.sequence => Ok(false),
+            found => Ok(!self
+                .may_have_removed(row, found.map(|found| found.epoch))
+                .await?),
+        }
+    }
+
+    /// Returns `true` if a sweep explains why a row is missing, or has fewer writes under `new_epoch`.
+    async fn may_have_removed(
+        &self,
+        row: &Confirmed,
+        new_epoch: Option<u64>,
+    ) -> Result<bool, StoreError> {
+        let Some(store) = self.connect().await?.store.inspectable() else {
+            return Ok(false);
+        };
+        Ok(new_epoch.is_none_or(|epoch| epoch > row.epoch)
+            && row.epoch <= epoch_floor(store, &row.entity.kind).await?)
+    }
+
+    /// Records the result of a load that `began` then. Its epoch is 0 if there was no row.
+    pub(super) async fn note_load(&self, system: &ActorSystem, row: Confirmed, began: Instant) {
+        let detector = &self.restore_detector;
+        let restores = detector.restores();
+        let new_epoch = Some(row.epoch).filter(|epoch| *epoch > 0);
+        if let Some(lost) = detector.compare_load(row, began)
+            && !matches!(
+                Box::pin(self.may_have_removed(&lost, new_epoch)).await,
+                Ok(true)
+            )
+        {
+            detector.report(system, restores);
+        }
     }
 
     /// Reports a restore if the store has lost one of the samples.

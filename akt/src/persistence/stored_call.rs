@@ -91,6 +91,15 @@ pub(crate) enum CallFailure {
 /// A [`CallFailure`] in the stored calls of `respond`: whether the call was handled, and the reason.
 pub(crate) type StoredFailure = (bool, String);
 
+/// Reports the durable sends that raced with an erasure. Their senders are encrypted with them.
+pub(super) fn report_erased_sends(kind: &str, count: usize) {
+    tracing::error!(
+        kind,
+        count,
+        "dropping durable sends that arrived during an erasure; their senders cannot be told"
+    );
+}
+
 impl CallFailure {
     pub(super) fn new(is_handled: bool, reason: String) -> Self {
         if is_handled {

@@ -5,10 +5,20 @@ use crate::actor::StoreError;
 use crate::base::limits::PROJECTION_BATCH;
 use crate::persistence::Store;
 use crate::persistence::journal::bounded;
-use crate::persistence::store::History;
+use crate::persistence::store::{History, epoch_floor};
 
 /// Returns the least complete history of any entity of `kind`.
 pub(super) async fn of_kind(store: &dyn Store, kind: &str) -> Result<History, StoreError> {
+    // A removed row no longer shows that its events were deleted.
+    if let Some(rows) = store.inspectable()
+        && epoch_floor(rows, kind)
+            .await
+            .map_err(StoreError::unwritten)?
+            > 0
+        && find_gap(store, kind).await.map_err(StoreError::unwritten)? == History::Deleted
+    {
+        return Ok(History::Deleted);
+    }
     let mut worst = History::Complete;
     let mut from = Vec::new();
     loop {

@@ -97,6 +97,10 @@ impl GrainsBuilder {
         registry.0.lock().insert(S::NAME, ErasedKind::of::<S>());
         // Its transient fields lose nothing: a running task keeps it busy, and waiters ask again.
         let mut kind = GrainKind::<Host<S>>::default().evictable(true);
+        // A short retention must not make the hosts read all sagas without a pause.
+        kind.erased.expiry.lifetime =
+            S::RETENTION.map(|retention| retention.max(std::time::Duration::from_secs(8)));
+        kind.erased.expiry.only_removes_rows = true;
         kind.erased.deletion_records =
             Some(|key| match crate::wire::KeyBytes::decode::<String>(key) {
                 Ok(id) => super::index::update(S::NAME, &id, false),

@@ -98,7 +98,7 @@ fn kind<G: Grain + Durable + Default>(world: &World, expires: bool) -> GrainKind
         kind = kind.max_active(2);
     }
     if expires {
-        kind = kind.expire_after(LIFETIME);
+        kind = kind.expire_after(LIFETIME).restart_event_numbers();
     }
     kind
 }

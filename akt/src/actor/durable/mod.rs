@@ -261,6 +261,9 @@ pub(crate) trait Gate: Any + Send + Sync {
         state: &mut dyn StoredState,
     ) -> BoxFuture<'_, Result<(), StoreError>>;
 
+    /// Returns `true`, once, if the load found a deleted entity without reminders or durable sends.
+    fn take_is_deleted(&self) -> bool;
+
     /// Makes the running step write, even if it changes nothing that is stored.
     fn force_write(&self);
 

@@ -20,6 +20,9 @@ pub(crate) const KEYED: u8 = 0;
 pub(crate) const KEYED_AND_CHECKED: u8 = 4;
 /// The first byte of an envelope whose call is part of a transaction. The method follows here too.
 pub(crate) const TRANSACTION: u8 = 5;
+/// The first byte of the envelope that makes a grain read its due records.
+#[cfg(feature = "persistence")]
+pub(crate) const WAKE: u8 = 1;
 /// The first byte of the envelope of a reminder or durable send.
 pub(crate) const DUE: u8 = 2;
 
@@ -181,6 +184,11 @@ impl InboundCall {
 
     pub(crate) fn is_envelope(&self) -> bool {
         self.method == ENVELOPE
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(crate) fn is_wake(&self) -> bool {
+        self.is_envelope() && self.body.first() == Some(&WAKE)
     }
 
     pub(crate) fn is_due(&self) -> bool {

@@ -4,8 +4,10 @@ use crate::actor::{AskFault, SendFault, StoreErrorKind};
 use crate::grain::spec::kind_of;
 use crate::grain::{Grain, Grains};
 use crate::persistence::Durable;
+use crate::persistence::data::DataError;
+use crate::persistence::encryption::Encryption;
 use crate::persistence::format::Envelope;
-use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::journal::{Journal, bounded, unavailable};
 use crate::persistence::store::EntityId;
 use crate::wire::{KeyBytes, KindId};
 
@@ -21,10 +23,46 @@ impl Grains {
     /// may then be incomplete, so repeat it.
     pub async fn erase<G: Grain + Durable>(&self, key: &G::Key) -> Result<(), AskFault> {
         let key = KeyBytes::of(key).map_err(SendFault::GrainKey)?;
-        let entity = EntityId::new(kind_of::<G>().text, key.as_slice().to_vec());
-        let journal = Journal::of(self.cluster().system());
+        let stored = self
+            .stored::<G>()
+            .kind
+            .entity(key.as_slice().to_vec().into());
+        let entity = EntityId::new(kind_of::<G>().text, stored.key().clone());
+        let system = self.cluster().system();
+        if system.extension::<Encryption>().is_some() {
+            match Box::pin(stored.prepare_erasure()).await {
+                Ok(()) => {}
+                // A key or a store that does not allow this must not prevent the erasure.
+                Err(DataError::Store(error)) if error.kind() == StoreErrorKind::Config => {}
+                Err(DataError::Store(error)) => return Err(AskFault::Store(error)),
+                Err(error) => return Err(AskFault::Store(unavailable(error))),
+            }
+        }
+        let journal = Journal::of(system);
         let erased = bounded(async { journal.connect().await?.store.erase(&entity).await });
         erased.await.map_err(AskFault::Store)?;
+        let unconfirmed = super::discard(&self.service, &entity).await;
+        let view = self.service.coordinator().view();
+        let owner = view
+            .layout
+            .owner(KindId::of(&entity.kind), &entity.key)
+            .map(|owner| owner.addr);
+        drop(view);
+        let Some(owner) = owner.filter(|owner| unconfirmed.contains(owner)) else {
+            return Ok(());
+        };
+        if self
+            .cluster()
+            .members()
+            .iter()
+            .any(|member| member.node.addr == owner && !member.is_outdated)
+        {
+            return Err(SendFault::Unreachable(
+                "the grain's node has not confirmed the erasure".into(),
+            )
+            .into());
+        }
+        // Version 0.1.1 cannot stop a grain on request, so it is made to write.
         let probe = Envelope::Probe.into_call(None);
         let probed = self.ask_encoded(KindId::of(&entity.kind), &entity.key, probe);
         match probed.await {

@@ -96,7 +96,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         return tasks;
     }
     for kind in stored_kinds(service) {
-        let Some(lifetime) = kind.types.expire_after() else {
+        let Some(lifetime) = kind.types.expiry().lifetime else {
             continue;
         };
         let durable = Arc::clone(&durable);
@@ -245,6 +245,14 @@ impl DurableGrains for DurableService {
             );
         }
         false
+    }
+
+    fn allows_row_removal(&self) -> bool {
+        let members = self
+            .service
+            .upgrade()
+            .map(|service| service.coordinator().cluster.members());
+        members.is_some_and(|members| members.iter().all(|member| member.is_at_least_0_1_3))
     }
 
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>> {

@@ -72,8 +72,8 @@ impl<G: Grain> KindTypes for Types<G> {
         schema
     }
 
-    fn expire_after(&self) -> Option<Duration> {
-        self.0.as_ref()?.expire_after
+    fn expiry(&self) -> data::Expiry {
+        self.0.as_ref().map(|kind| kind.expiry).unwrap_or_default()
     }
 
     fn create(&self, key: &[u8]) -> Result<Box<dyn Instance>, DataError> {

@@ -83,7 +83,7 @@ fn time(millis: u64) -> SystemTime {
 }
 
 impl StoredKind {
-    fn waiting_call(&self, record: &Record) -> WaitingCall {
+    pub(super) fn waiting_call(&self, record: &Record) -> WaitingCall {
         let reminder = record.name.strip_prefix(&[REMINDER_PREFIX]);
         let mut waiting = WaitingCall {
             id: CallId::of(record),

@@ -3,6 +3,10 @@
 //! A row has no write time, and nodes of earlier releases would not update one. So a sweep notes each
 //! entity's sequence and when it first saw it, in a record of an entity of the kind [`KIND`]. That
 //! entity's state is the position of the sweep, so any host can continue it.
+//!
+//! A row that has been empty for another lifetime is removed. A new row must never count up through the
+//! numbers of a paused former owner, so its epoch starts above a *floor*, which is the `last_event` of
+//! that entity. A row is removed only if an earlier sweep has raised the floor to its epoch.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,11 +14,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
+use super::deletion::RETIRED_UNTIL;
 use super::{DataError, StoredEntity, StoredKind, read};
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
 use crate::base::time;
 use crate::persistence::format::{self, SWEEP_KIND as KIND};
-use crate::persistence::journal::millis;
+use crate::persistence::journal::{bounded, millis};
 use crate::persistence::store::{EntityId, ListedEntity, Record, RecordId, Snapshot, Write};
 
 /// The first byte of a note's name. The entity's key follows.
@@ -24,6 +29,23 @@ const MIN_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How many entities are purged at once. Their writes share transactions.
 const CONCURRENT_PURGES: usize = 16;
+
+/// What the sweeps of a kind delete.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Expiry {
+    /// `None` if there are no sweeps.
+    pub(crate) lifetime: Option<Duration>,
+    /// The entities delete their own data.
+    pub(crate) only_removes_rows: bool,
+    pub(crate) restarts_event_numbers: bool,
+}
+
+/// From here on, an epoch is that of an erased entity, whose row must stay.
+const FLOOR_LIMIT: u64 = 1 << 32;
+
+fn is_empty(row: &ListedEntity) -> bool {
+    !row.exists() && !row.has_records
+}
 
 /// An entity had this sequence at this time.
 #[derive(Clone, Copy)]
@@ -77,7 +99,13 @@ impl StoredKind {
         }
         let page = self.rows(&from).await?;
         let mut write = sweep.empty_write(&row);
-        let expired = self.update_notes(page.items, lifetime, &mut write).await?;
+        let mut expired = self.update_notes(page.items, lifetime, &mut write).await?;
+        let mut removable: Vec<_> = expired.extract_if(.., |row| is_empty(row)).collect();
+        removable.retain(|empty| empty.epoch <= row.last_event);
+        // The notes go first. A row that then remains gets a new one, but no note is left without a row.
+        write
+            .delete
+            .extend(removable.iter().map(|row| note_name(&row.key)));
         let purges = stream::iter(expired).map(|row| self.expire_entity(row));
         let purges = purges.buffer_unordered(CONCURRENT_PURGES);
         purges.try_collect::<()>().await?;
@@ -86,13 +114,55 @@ impl StoredKind {
         let position = (page.next.unwrap_or_default(), self.now());
         write.snapshot = Some(Snapshot {
             state: Some(format::encode(&position)?),
-            event: 0,
+            event: write.last_event,
         });
         // After a conflict, another host has handled the same page, and continues alone.
-        Ok(sweep.commit(write).await? && has_more)
+        if !sweep.commit(write).await? {
+            return Ok(false);
+        }
+        if !removable.is_empty() {
+            self.remove_rows(removable).await?;
+        }
+        Ok(has_more)
     }
 
-    /// Adds the changes of the notes to `write`, and returns the rows that have expired.
+    async fn remove_rows(&self, rows: Vec<ListedEntity>) -> Result<(), DataError> {
+        let entities: Vec<_> = rows
+            .iter()
+            .map(|row| self.entity(row.key.clone()))
+            .collect();
+        let markers = entities.iter().map(|entity| RecordId {
+            entity: entity.id.clone(),
+            name: RETIRED_UNTIL.into(),
+        });
+        let markers = markers.collect();
+        let records = self.indexed().await?;
+        let mut markers = read(records.find(markers)).await?;
+        markers.retain(|marker| {
+            format::decode(&marker.data).is_ok_and(|until: u64| until <= self.now())
+        });
+        if !markers.is_empty() {
+            bounded(records.remove(markers)).await?;
+        }
+        bounded(
+            self.inspectable()
+                .await?
+                .remove_rows(self.types.name(), rows),
+        )
+        .await?;
+        // The next write of a grain that is still active would conflict.
+        let stop = |entity: StoredEntity| async move {
+            if !entity.row().await.is_ok_and(|row| row.epoch > 0) {
+                entity.stop().await;
+            }
+        };
+        stream::iter(entities)
+            .for_each_concurrent(CONCURRENT_PURGES, stop)
+            .await;
+        Ok(())
+    }
+
+    /// Adds the changes of the notes and of the floor to `write`, and returns the rows that have expired.
     async fn update_notes(
         &self,
         rows: Vec<ListedEntity>,
@@ -109,11 +179,23 @@ impl StoredKind {
         let notes: BTreeMap<_, _> = notes.collect();
         // The clock is read after the rows, so no note is older than the write that it describes.
         let now = self.now();
+        let expiry = self.types.expiry();
+        let allows_removal = self
+            .journal
+            .grains
+            .get()
+            .is_some_and(|grains| grains.allows_row_removal());
         let mut expired = Vec::new();
         for row in rows {
             let name = note_name(&row.key);
             let stored = notes.get(&name);
-            if !row.exists() && !row.has_records {
+            let is_removable = allows_removal
+                && is_empty(&row)
+                && row.epoch < FLOOR_LIMIT
+                && (row.last_event == 0 || expiry.restarts_event_numbers);
+            if is_removable {
+                write.last_event = write.last_event.max(row.epoch);
+            } else if is_empty(&row) || expiry.only_removes_rows {
                 write.delete.extend(stored.map(|_| name));
                 continue;
             }

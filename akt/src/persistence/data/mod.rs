@@ -6,6 +6,7 @@
 #![cfg_attr(not(feature = "admin"), allow(dead_code))]
 
 mod calls;
+mod deletion;
 mod expire;
 #[cfg(feature = "json")]
 mod json;
@@ -25,6 +26,7 @@ use futures_util::FutureExt;
 use futures_util::stream::{self, BoxStream, StreamExt, TryStreamExt};
 
 pub use self::calls::{CallId, WaitingCall};
+pub(crate) use self::expire::Expiry;
 #[cfg(feature = "json")]
 pub use self::json::{EventView, StateView};
 pub use self::load::{Problem, Version};
@@ -79,7 +81,7 @@ pub(crate) trait KindTypes: Send + Sync {
 
     fn schema(&self) -> StoredSchema;
 
-    fn expire_after(&self) -> Option<Duration>;
+    fn expiry(&self) -> Expiry;
 
     /// Runs the kind's factory.
     fn create(&self, key: &[u8]) -> Result<Box<dyn Instance>, DataError>;

@@ -1,8 +1,8 @@
 //! Changes an entity from outside of its activation.
 //!
 //! A change is an ordinary write against the row as it was read, so it raises the sequence. Every
-//! earlier activation expects a lower one, and can never commit again. The row is never deleted,
-//! because a new row would count up through the numbers of a paused former owner.
+//! earlier activation expects a lower one, and can never commit again. Only a [sweep](super::expire)
+//! deletes a row.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -38,7 +38,7 @@ pub struct Repaired {
 }
 
 /// Fills in a write, given the entity's row. It runs again if the row changes before the commit.
-type Prepare<'a> =
+pub(super) type Prepare<'a> =
     dyn Fn(Activation, Write) -> BoxFuture<'a, Result<Write, DataError>> + Send + Sync + 'a;
 
 /// Returns the durable send that repeats a failed call.
@@ -76,6 +76,8 @@ impl StoredEntity {
 
     /// Deletes the state, the events, the reminders, the waiting durable sends, the failed calls and
     /// the idempotency keys, except that those of transactions are kept until they expire. A row with the key and its counters remains.
+    ///
+    /// The sender of a waiting `send_durable_or` or saga step is told that its call failed.
     ///
     /// An event that a projection has yet to read is deleted once it has. A grain with more than
     /// [`PURGE_RECORDS`] records takes several writes; repeat the call if it fails.
@@ -260,7 +262,7 @@ impl StoredEntity {
         Ok(write)
     }
 
-    fn with_deletion(&self, write: Write) -> Write {
+    pub(super) fn with_deletion(&self, write: Write) -> Write {
         let Ok(mut write) = self.with_state(write, None) else {
             unreachable!("invariant: a deletion has no size to exceed");
         };
@@ -268,38 +270,6 @@ impl StoredEntity {
             .put
             .extend(self.kind.types.deletion_records(&self.id.key));
         write
-    }
-
-    /// Names that start with a zero byte belong to the encrypted store, which needs them as it does
-    /// the row.
-    pub(super) async fn with_purge(&self, write: Write) -> Result<Write, DataError> {
-        let mut write = self.with_deletion(write);
-        let mut records = self.records(1, u8::MAX - 1).take(PURGE_RECORDS);
-        while let Some(record) = records.try_next().await? {
-            write.put.extend(self.retired(&record, write.time));
-            write.delete.push(record.name);
-        }
-        Ok(write)
-    }
-
-    fn retired(&self, record: &Record, now: u64) -> Option<Record> {
-        let ttl = Retention::of(self.kind.types.options()).ttl;
-        let mut retired = retired_key::retire(record, now, ttl)?;
-        // The retired key is no longer encrypted with this grain's data key.
-        if let Ok(KeyRecord {
-            reply: Some(response),
-            ..
-        }) = retired_key::decode(&retired.data)
-            && self
-                .kind
-                .journal
-                .grains
-                .get()
-                .is_some_and(|grains| grains.outlasts_erasure(&response))
-        {
-            retired.data = Bytes::new();
-        }
-        Some(retired)
     }
 
     /// Commits a change, and stops the live activation.
@@ -330,7 +300,10 @@ impl StoredEntity {
         Repaired { unconfirmed }
     }
 
-    async fn commit_change<'a>(&'a self, prepare: &Prepare<'a>) -> Result<Write, DataError> {
+    pub(super) async fn commit_change<'a>(
+        &'a self,
+        prepare: &Prepare<'a>,
+    ) -> Result<Write, DataError> {
         let mut delays = BACKOFF.delays();
         let mut row = self.row().await?;
         for _ in 0..ATTEMPTS {
@@ -369,10 +342,20 @@ impl StoredEntity {
         let journal = &self.kind.journal;
         let state = write.snapshot.as_ref().and_then(|new| new.state.as_ref());
         let bytes = state.map_or(0, Bytes::len);
+        let sends = write
+            .put
+            .iter()
+            .filter(|record| record.due == Some(0) && record.entity != write.entity);
+        let recipients: Vec<_> = sends.map(|record| record.entity.clone()).collect();
         let writes = &journal.connect().await?.writes;
         match writes.submit(write.entity.clone(), write, bytes).await? {
             WriteOutcome::Committed => {
                 journal.notify_written(&self.id.kind);
+                if let Some(grains) = journal.grains.get() {
+                    for recipient in &recipients {
+                        Arc::clone(grains).scheduled(recipient, 0);
+                    }
+                }
                 Ok(true)
             }
             WriteOutcome::Conflict => Ok(false),

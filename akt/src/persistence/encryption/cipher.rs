@@ -115,7 +115,7 @@ impl KeyHeader {
 }
 
 /// The key of one entity.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct DataKey {
     pub(super) generation: u32,
     bytes: [u8; 32],

@@ -88,6 +88,10 @@ impl InspectableStore for Encrypted {
         })
     }
 
+    fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
+        Box::pin(async move { inspectable(&*self.inner)?.remove_rows(kind, rows).await })
+    }
+
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
         Box::pin(async move {
             let found = inspectable(&*self.inner)?.scheduled(after, limit).await?;

@@ -4,8 +4,8 @@
 //! that the stored data is older, and deletes it. The epochs that this store returns contain the
 //! generation, so an earlier activation can never write its state with the new key.
 //!
-//! Only an entity's own writes use a cached key. Reads, transactions and records for other entities
-//! consult the key store, so every node observes an erasure at once.
+//! Every read and commit consults the key store. So every node observes an erasure at once, and nothing
+//! is written under a key that a restore has taken from the key store.
 //!
 //! A value that cannot be decrypted is replaced by the reason, which fails only its own entity.
 
@@ -56,6 +56,7 @@ async fn back_off(attempt: u32) {
 pub(super) struct Encrypted {
     pub(super) inner: Arc<dyn Store>,
     pub(super) encryption: Encryption,
+    /// The keys with which this node has last loaded entities. They are only compared, never used.
     pub(super) cache: Mutex<HashMap<EntityId, DataKey>>,
     clock: Arc<WallClock>,
 }
@@ -154,6 +155,10 @@ impl Encrypted {
         let mut erased = self.inner.due(entity, always, ERASURE_RECORDS).await?;
         let cipher = key.cipher();
         erased.retain(|record| cipher.is_erased(&record.data));
+        let sends = erased
+            .iter()
+            .filter(|record| record.name.starts_with(&[format::SEND_PREFIX]))
+            .count();
         erased.append(&mut found.records);
         found.snapshot = Snapshot {
             state: None,
@@ -184,7 +189,11 @@ impl Encrypted {
         };
         write.put.extend(retired);
         found.sequence += 1;
-        Ok(self.inner.commit(vec![write]).await? == [WriteOutcome::Committed])
+        let is_committed = self.inner.commit(vec![write]).await? == [WriteOutcome::Committed];
+        if is_committed && sends > 0 {
+            crate::persistence::stored_call::report_erased_sends(&entity.kind, sends);
+        }
+        Ok(is_committed)
     }
 
     /// Activates entities, and returns `false` if any of them still has erased data.
@@ -203,29 +212,35 @@ impl Encrypted {
         Ok((found, is_current))
     }
 
-    /// Returns the cached key of each write, and the keys that had to be loaded.
+    /// Reads the keys of the writers and of their recipients.
     async fn keys_for<'a>(
         &self,
         writes: impl IntoIterator<Item = &'a Write>,
-    ) -> Result<(Vec<Option<DataKey>>, Keys), StoreError> {
-        let mut cached = Vec::new();
+    ) -> Result<Keys, StoreError> {
         let mut needed = BTreeSet::new();
         for write in writes {
-            let key = self.cache.lock().get(&write.entity).copied();
-            let key = key.filter(|key| is_key_of(key, write));
-            needed.extend(key.is_none().then(|| write.entity.clone()));
-            cached.push(key);
-            let owners = write.put.iter().map(|record| &record.entity);
-            needed.extend(owners.filter(|owner| **owner != write.entity).cloned());
+            needed.insert(write.entity.clone());
+            needed.extend(write.put.iter().map(|record| record.entity.clone()));
         }
-        Ok((cached, self.encryption.load_or_create(needed).await?))
+        let keys = self.encryption.load_or_create(needed).await;
+        keys.map_err(StoreError::unwritten)
+    }
+
+    /// Returns `true` if the entity was loaded with another key. Its earlier values are then unreadable,
+    /// and so would be any event that builds on them.
+    fn has_changed(&self, entity: &EntityId, key: &DataKey) -> bool {
+        let mut cache = self.cache.lock();
+        // The entity may have been loaded on another node since, so this must not refuse it twice.
+        cache
+            .get(entity)
+            .is_some_and(|loaded| loaded.generation == key.generation && loaded != key)
+            && cache.remove(entity).is_some()
     }
 
     /// Encrypts a write, or returns its outcome if it must not be committed.
     fn encrypt(
         &self,
         mut write: Write,
-        cached: Option<DataKey>,
         loaded: &Keys,
         nonces: &mut Nonces,
     ) -> Result<Write, WriteOutcome> {
@@ -235,11 +250,8 @@ impl Encrypted {
                 WriteOutcome::NoKey
             })
         };
-        let key = match cached {
-            Some(key) => key,
-            None => load(&write.entity).inspect(|key| self.remember(&write.entity, *key))?,
-        };
-        if !is_key_of(&key, &write) {
+        let key = load(&write.entity)?;
+        if !is_key_of(&key, &write) || self.has_changed(&write.entity, &key) {
             return Err(WriteOutcome::Conflict);
         }
         write.epoch &= (1 << EPOCH_BITS) - 1;
@@ -346,13 +358,12 @@ impl Store for Encrypted {
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
         Box::pin(async move {
-            let keys = self.keys_for(&writes).await;
-            let (cached, loaded) = keys.map_err(StoreError::unwritten)?;
+            let loaded = self.keys_for(&writes).await?;
             let mut nonces = Nonces::new()?;
             let mut encrypted = Vec::with_capacity(writes.len());
             let mut refusals = Vec::new();
-            for (write, key) in writes.into_iter().zip(cached) {
-                let result = self.encrypt(write, key, &loaded, &mut nonces);
+            for write in writes {
+                let result = self.encrypt(write, &loaded, &mut nonces);
                 refusals.push(result.map(|write| encrypted.push(write)).err());
             }
             if encrypted.is_empty() {
@@ -367,22 +378,14 @@ impl Store for Encrypted {
         transactions: Vec<Vec<Write>>,
     ) -> StoreFuture<'_, Vec<WriteOutcome>> {
         Box::pin(async move {
-            // A grain of another node is never loaded here, so a cached key could be one that a restore
-            // has taken from the key store.
-            let mut needed = BTreeSet::new();
-            for write in transactions.iter().flatten() {
-                needed.insert(write.entity.clone());
-                needed.extend(write.put.iter().map(|record| record.entity.clone()));
-            }
-            let loaded = self.encryption.load_or_create(needed).await;
-            let loaded = loaded.map_err(StoreError::unwritten)?;
+            let loaded = self.keys_for(transactions.iter().flatten()).await?;
             let mut nonces = Nonces::new()?;
             let mut encrypted = Vec::with_capacity(transactions.len());
             let mut refusals = Vec::new();
             for writes in transactions {
                 let writes = writes
                     .into_iter()
-                    .map(|write| self.encrypt(write, None, &loaded, &mut nonces));
+                    .map(|write| self.encrypt(write, &loaded, &mut nonces));
                 let result: Result<Vec<_>, _> = writes.collect();
                 refusals.push(result.map(|writes| encrypted.push(writes)).err());
             }

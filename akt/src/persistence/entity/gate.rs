@@ -283,6 +283,10 @@ impl Gate for Entity {
         })
     }
 
+    fn take_is_deleted(&self) -> bool {
+        std::mem::take(&mut self.state.lock().inbox.is_deleted)
+    }
+
     fn force_write(&self) {
         self.state.lock().open.changes.force_write();
     }

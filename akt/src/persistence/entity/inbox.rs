@@ -28,6 +28,8 @@ use crate::wire::stable_id;
 
 #[derive(Default)]
 pub(super) struct Inbox {
+    /// The load has found neither a state nor a record that could become due.
+    pub(super) is_deleted: bool,
     /// Tells this activation's envelopes from those of earlier ones.
     pub(super) activation: u64,
     /// The tokens of the envelopes that have no record yet.
@@ -84,6 +86,7 @@ impl Inbox {
             activation,
             unassigned: _,
             overdue: _,
+            is_deleted: _,
             waiting: _,
             queued: _,
             counter,
@@ -336,10 +339,15 @@ impl Entity {
         call.sent = Some(self.now());
         // The names of one sender sort in the order of its sends, and a write inserts its records
         // in the order of their names.
+        let first = match state.row.loaded_epoch() {
+            // An entity whose row was removed has had such an activation before.
+            super::row::NO_ROW => state.inbox.activation / 2,
+            _ => 0,
+        };
         let numbers = [
             stable_id(&self.id.kind),
             state.row.loaded_epoch(),
-            state.inbox.next(),
+            first + state.inbox.next(),
         ]
         .map(u64::to_be_bytes);
         let name = [&[SEND_PREFIX], numbers.as_flattened(), &self.id.key];
@@ -446,6 +454,10 @@ impl Entity {
         state.open.changes.delete(record.name.clone());
         // The call was sent before this entity was erased.
         if record.data.is_empty() {
+            drop(state);
+            if record.name.starts_with(&[SEND_PREFIX]) {
+                crate::persistence::stored_call::report_erased_sends(&self.id.kind, 1);
+            }
             return;
         }
         state.open.record = Some(Box::new(record.clone()));

@@ -91,8 +91,7 @@ impl Entity {
         let began = time::now();
         let (stored, keys) = self.fence_and_read(connection).await?;
         let row = self.confirmed(stored.epoch, stored.sequence);
-        let detector = &self.journal.restore_detector;
-        detector.note_load(&self.system, row, began);
+        self.journal.note_load(&self.system, row, began).await;
         // A long replay must not keep other grains from being admitted.
         if let Some(permit) = admitted_with {
             permit.succeed(Operation::Load);
@@ -110,6 +109,13 @@ impl Entity {
         }
 
         self.state.lock().loaded(&stored, snapshot_event, keys);
+        if stored.sequence > 0
+            && stored.snapshot.state.is_none()
+            && stored.snapshot.event == stored.last_event
+        {
+            let waiting = Box::pin(self.waiting_records(1)).await?;
+            self.state.lock().inbox.is_deleted = waiting.is_empty();
+        }
         if has_overdue {
             Box::pin(self.read_overdue()).await;
         }

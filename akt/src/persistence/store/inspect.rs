@@ -3,6 +3,9 @@
 use bytes::Bytes;
 
 use super::{Activation, EntityId, Record, RecordId, StoreFuture};
+use crate::persistence::StoreError;
+use crate::persistence::format::SWEEP_KIND;
+use crate::persistence::journal::bounded;
 
 /// The operations that list and read entities without changing their epochs.
 ///
@@ -38,6 +41,28 @@ pub trait InspectableStore: Send + Sync {
     /// Returns the first `limit` records that have a due time, belong to the kind of `after`, and
     /// follow it in the order of entity keys and then names.
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>>;
+
+    /// Deletes the rows of those entities of `kind` that still have the listed epoch and sequence, and
+    /// have neither events nor records. It may skip any, and the default skips all.
+    ///
+    /// A store that implements this must give a new row a higher epoch than the `last_event` of the
+    /// entity whose kind is `akt.sweep` and whose key is the row's kind. akt first raises that number to
+    /// the epochs of the rows that it removes, so no former owner can write to a new one.
+    fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
+        let _ = (kind, rows);
+        Box::pin(async { Ok(()) })
+    }
+}
+
+/// Returns the highest epoch that a [removed](InspectableStore::remove_rows) row of `kind` may have had,
+/// or 0.
+pub(crate) async fn epoch_floor(
+    store: &dyn InspectableStore,
+    kind: &str,
+) -> Result<u64, StoreError> {
+    let sweeps = bounded(store.list(SWEEP_KIND, kind.as_bytes(), 1)).await?;
+    let sweep = sweeps.first().filter(|sweep| sweep.key == kind);
+    Ok(sweep.map_or(0, |sweep| sweep.last_event))
 }
 
 /// What one kind has in a store. Sizes count values, without keys and indexes.

@@ -30,6 +30,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 pub use self::indexed::{DueBy, IndexedStore, Loaded, RecordId};
 use self::inspect::FIRST_NAME;
+pub(crate) use self::inspect::epoch_floor;
 pub use self::inspect::{InspectableStore, KindUsage, ListedEntity};
 pub(crate) use self::projections::{ERASURE_RECORD, positions};
 pub use self::projections::{
@@ -188,7 +189,7 @@ pub struct Snapshot {
 /// An entity, as read after its epoch was raised.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Activation {
-    /// The new epoch. The first is 1.
+    /// The new epoch. The first is 1, unless rows of the kind were [removed](InspectableStore::remove_rows).
     pub epoch: u64,
     /// The number of writes so far.
     pub sequence: u64,

@@ -495,6 +495,9 @@ impl Turn {
     /// Continues startup after the state was loaded, or failed to load.
     pub(super) fn recovered(&mut self, outcome: Outcome) {
         let Err(error) = outcome else {
+            if self.drop_outdated_wakeups() {
+                return self.end_before_start();
+            }
             if let Some(behavior) = self.session().and_then(|session| session.behavior.take()) {
                 self.set_behavior(&behavior);
             }
@@ -505,12 +508,8 @@ impl Turn {
             return;
         };
         // A rebuild has failed. As after a failed write, the next activation gets the mailbox.
-        if self.has_savepoint()
-            && let Some(owner) = self.base().owner()
-        {
-            owner.mark_stale();
-            self.enter(Phase::Running);
-            return self.stop_asked(StopKind::Kill);
+        if self.has_savepoint() && self.base().owner().is_some() {
+            return self.end_before_start();
         }
         let is_grain = self.base().owner().is_some();
         let is_first = self.engine().start == Start::First;
@@ -528,6 +527,38 @@ impl Turn {
         }
         self.enter(Phase::Running);
         self.wake_at(time::later(time::now(), STORE_RETRY));
+    }
+
+    /// Stops a grain without running any hook. The next activation gets its mailbox.
+    fn end_before_start(&mut self) {
+        if let Some(owner) = self.base().owner() {
+            owner.mark_stale();
+        }
+        self.enter(Phase::Running);
+        self.stop_asked(StopKind::Kill);
+    }
+
+    /// Returns `true` if a grain was activated only for calls that have been deleted with it. Its start
+    /// hook could set a reminder, and so bring it back.
+    fn drop_outdated_wakeups(&mut self) -> bool {
+        let is_deleted = self.gate().is_some_and(|gate| gate.take_is_deleted());
+        if !is_deleted || self.base().owner().is_none() || self.engine().start != Start::First {
+            return false;
+        }
+        self.dequeue_ahead(STORE_PAGE);
+        let Some(work) = self.work_if_any().filter(|work| !work.front.is_empty()) else {
+            return false;
+        };
+        let is_wakeup = |call: &InboundCall| call.is_wake() || call.is_due();
+        let are_outdated = work
+            .front
+            .messages_mut()
+            .all(|message| with_envelope(&mut **message, is_wakeup) == Some(true));
+        if are_outdated {
+            drop(work.front.extract(|_| true));
+            self.publish_waiting();
+        }
+        are_outdated
     }
 
     /// Puts the stored calls that a restart has interrupted ahead of the mailbox. At its end, they

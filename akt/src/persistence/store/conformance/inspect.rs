@@ -52,5 +52,45 @@ pub(super) async fn check(store: &dyn Store, other: &dyn InspectableStore) -> Ch
     let usage = usage.unwrap_or_default();
     assert_eq!([usage.entities, usage.events, usage.records], [2, 2, 3]);
     assert!(usage.bytes >= 7, "the size includes states and events");
+    check_removal(store, other).await
+}
+
+async fn check_removal(store: &dyn Store, other: &dyn InspectableStore) -> Checked {
+    const KIND: &str = "removed";
+    const FLOOR: u64 = 7;
+    let sweep = EntityId::new(crate::persistence::format::SWEEP_KIND, KIND);
+    commit(
+        store,
+        Write {
+            last_event: FLOOR,
+            ..begin(store, &sweep, 0).await?
+        },
+    )
+    .await?;
+    let [empty, loaded, with_event, with_record] =
+        ["a", "b", "c", "d"].map(|key| EntityId::new(KIND, key));
+    for entity in [&empty, &loaded, &with_record] {
+        activate(store, entity).await?;
+    }
+    let put = vec![record(&with_record, "\0", None)];
+    commit(
+        store,
+        Write {
+            put,
+            ..begin(store, &with_event, 1).await?
+        },
+    )
+    .await?;
+    let rows = other.list(KIND, b"", 9).await?;
+    activate(store, &loaded).await?;
+    other.remove_rows(KIND, rows).await?;
+    assert_eq!(
+        other.list(KIND, b"b", 9).await?.len(),
+        3,
+        "rows in use remain"
+    );
+    if other.read(&empty).await?.is_none() {
+        assert!(activate(store, &empty).await?.epoch > FLOOR);
+    }
     Ok(())
 }

@@ -92,6 +92,30 @@ impl InspectableStore for MemoryStore {
         })
     }
 
+    fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
+        self.run(move |data| {
+            for row in &rows {
+                let id = EntityId::new(kind, row.key.clone());
+                let is_unused = |stored: &Stored| {
+                    listed(&id, stored) == *row
+                        && stored.records.is_empty()
+                        && stored.events.is_empty()
+                };
+                let slice = data.slices.get(&(id.kind.clone(), id.slice()));
+                let has_expired_events = slice.is_some_and(|slice| {
+                    slice
+                        .expired
+                        .iter()
+                        .filter_map(|position| slice.events.get(position))
+                        .any(|event| event.entity == id)
+                });
+                if data.entities.get(&id).is_some_and(is_unused) && !has_expired_events {
+                    data.entities.remove(&id);
+                }
+            }
+        })
+    }
+
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
         self.run(move |data| {
             data.entities

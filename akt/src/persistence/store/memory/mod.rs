@@ -308,8 +308,17 @@ impl Store for MemoryStore {
 
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         self.run(move |data| {
-            let activate = |id| {
+            let activate = |id: &EntityId| {
+                let sweep =
+                    EntityId::new(crate::persistence::format::SWEEP_KIND, id.kind.to_string());
+                let floor = data
+                    .entities
+                    .get(&sweep)
+                    .map_or(0, |sweep| sweep.row.last_event);
                 let stored = data.entity(id);
+                if stored.row.epoch == 0 {
+                    stored.row.epoch = floor;
+                }
                 stored.row.epoch += 1;
                 let records = stored.records.values().map(|stored| &stored.record);
                 let records = records

@@ -86,6 +86,27 @@ impl InspectableStore for PostgresStore {
         })
     }
 
+    fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
+        // Skipping locked rows rules out a deadlock with a batch of writes.
+        const DELETE: &str = "
+            DELETE FROM akt_entities WHERE ctid = ANY (ARRAY (
+                SELECT e.ctid FROM unnest($2::bytea[], $3::bigint[], $4::bigint[]) w (key, epoch, sequence)
+                JOIN akt_entities e USING (key, epoch, sequence) WHERE e.kind = $1
+                AND (SELECT TRUE FROM akt_records r WHERE r.kind = e.kind AND r.key = e.key LIMIT 1) IS NULL
+                AND (SELECT TRUE FROM akt_events v WHERE v.kind = e.kind AND v.key = e.key LIMIT 1) IS NULL
+                FOR UPDATE OF e SKIP LOCKED
+            ))";
+        Box::pin(async move {
+            let keys: Vec<_> = rows.iter().map(|row| &*row.key).collect();
+            let epochs: Vec<_> = rows.iter().map(|row| int(row.epoch)).collect();
+            let sequences: Vec<_> = rows.iter().map(|row| int(row.sequence)).collect();
+            self.readers
+                .query(DELETE, &[&kind, &keys, &epochs, &sequences])
+                .await?;
+            Ok(())
+        })
+    }
+
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
         const SELECT: &str = "
             SELECT kind, key, name, data, due FROM akt_records

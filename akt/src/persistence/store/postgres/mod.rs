@@ -205,7 +205,10 @@ impl Store for PostgresStore {
         // large result unread.
         const RAISE: &str = "
             WITH raised AS (
-                INSERT INTO akt_entities AS e (kind, key) SELECT * FROM unnest($1::text[], $2::bytea[])
+                INSERT INTO akt_entities AS e (kind, key, epoch) SELECT kind, key, 1 + coalesce((
+                    SELECT last_event FROM akt_entities s
+                    WHERE s.kind = 'akt.sweep' AND s.key = convert_to(w.kind, 'UTF8')
+                ), 0) FROM unnest($1::text[], $2::bytea[]) w (kind, key)
                 ON CONFLICT (kind, key) DO UPDATE SET epoch = e.epoch + 1 RETURNING kind, key, epoch
             ) SELECT array_agg(epoch ORDER BY kind, key) FROM raised";
         const READ: &str = "

@@ -75,6 +75,21 @@ impl InspectableStore for SqliteStore {
         })
     }
 
+    fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
+        let kind = kind.to_owned();
+        self.write(move |db| {
+            let mut delete = db.prepare_cached(
+                "DELETE FROM akt_entities WHERE kind = ?1 AND key = ?2 AND epoch = ?3 AND sequence = ?4
+                 AND NOT EXISTS (SELECT 1 FROM akt_records WHERE kind = ?1 AND key = ?2)
+                 AND NOT EXISTS (SELECT 1 FROM akt_events WHERE kind = ?1 AND key = ?2)",
+            )?;
+            for row in &rows {
+                delete.execute((&kind, &*row.key, int(row.epoch), int(row.sequence)))?;
+            }
+            Ok(())
+        })
+    }
+
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
         let RecordId { entity, name } = after.clone();
         Self::read(self, move |db| {

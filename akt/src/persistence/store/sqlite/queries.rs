@@ -57,8 +57,9 @@ pub(super) fn activate(db: &Connection, entity: &EntityId) -> Result<Activation>
     let id = (&*entity.kind, &*entity.key);
     // `RETURNING` would create a temporary table for each row, which costs more than a query.
     let mut raise = db.prepare_cached(
-        "INSERT INTO akt_entities (kind, key) VALUES (?, ?)
-         ON CONFLICT DO UPDATE SET epoch = epoch + 1",
+        "INSERT INTO akt_entities (kind, key, epoch) VALUES (?1, ?2, 1 + coalesce((
+             SELECT last_event FROM akt_entities WHERE kind = 'akt.sweep' AND key = CAST(?1 AS BLOB)
+         ), 0)) ON CONFLICT DO UPDATE SET epoch = epoch + 1",
     )?;
     raise.execute(id)?;
     let mut select = db.prepare_cached(

@@ -1,0 +1,152 @@
+//! What others need when an entity's records are deleted: senders learn that their calls failed, and
+//! the keys of transactions stay in force.
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt};
+use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
+
+use super::{DataError, StoredEntity};
+use crate::actor::StoreError;
+use crate::base::limits::PURGE_RECORDS;
+use crate::persistence::format::{self, SEND_PREFIX};
+use crate::persistence::key_record::{KeyRecord, Retention};
+use crate::persistence::store::{Record, Write};
+use crate::persistence::stored_call::{CallFailure, ReplyTo, StoredCall};
+use crate::persistence::{FailedCall, retired_key};
+use crate::wire::stable_id;
+
+/// The record that says until when the entity has retired keys. It keeps the row from being removed,
+/// because an activation without a row does not look for them.
+pub(super) const RETIRED_UNTIL: &[u8] = b"\0retired";
+
+const REASON: &str = "the recipient was deleted before it handled the call";
+
+impl StoredEntity {
+    /// Names that start with a zero byte belong to akt, which needs them as it does the row.
+    pub(super) async fn with_purge(&self, write: Write) -> Result<Write, DataError> {
+        let mut write = self.with_deletion(write);
+        let mut records = self.records(1, u8::MAX - 1).take(PURGE_RECORDS);
+        let mut retired_until = None;
+        while let Some(record) = records.try_next().await? {
+            if let Some(retired) = self.retired(&record, write.time) {
+                retired_until = retired_until.max(retired.due);
+                write.put.push(retired);
+            }
+            write.put.extend(self.failure_notice(&record, write.time)?);
+            write.delete.push(record.name);
+        }
+        if let Some(time) = retired_until {
+            write.put.push(Record {
+                entity: self.id.clone(),
+                name: RETIRED_UNTIL.into(),
+                data: format::encode(&time)?,
+                due: None,
+            });
+        }
+        Ok(write)
+    }
+
+    /// Deletes the waiting sends and retires the keys, while they can still be decrypted.
+    #[cfg(feature = "encryption")]
+    pub(crate) async fn prepare_erasure(&self) -> Result<(), DataError> {
+        let prepare: &super::repair::Prepare<'_> = &|_, mut write| {
+            Box::pin(async move {
+                let mut records = self.records(1, u8::MAX - 1);
+                while write.delete.len() < PURGE_RECORDS
+                    && let Some(record) = records.try_next().await?
+                {
+                    if let Some(retired) = self.retired(&record, write.time) {
+                        write.put.push(Record {
+                            data: Bytes::new(),
+                            ..retired
+                        });
+                    } else if record.name.starts_with(&[SEND_PREFIX]) {
+                        write.put.extend(self.failure_notice(&record, write.time)?);
+                    } else {
+                        continue;
+                    }
+                    write.delete.push(record.name);
+                }
+                if write.delete.is_empty() {
+                    return Err(DataError::NotFound(self.path()));
+                }
+                Ok(write)
+            })
+        };
+        loop {
+            match self.commit_change(prepare).await {
+                Ok(write) if write.delete.len() == PURGE_RECORDS => {}
+                Ok(_) | Err(DataError::NotFound(_)) => return Ok(()),
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    fn retired(&self, record: &Record, now: u64) -> Option<Record> {
+        let ttl = Retention::of(self.kind.types.options()).ttl;
+        let mut retired = retired_key::retire(record, now, ttl)?;
+        // The retired key is no longer encrypted with this grain's data key.
+        if let Ok(KeyRecord {
+            reply: Some(response),
+            ..
+        }) = retired_key::decode(&retired.data)
+            && self
+                .kind
+                .journal
+                .grains
+                .get()
+                .is_some_and(|grains| grains.outlasts_erasure(&response))
+        {
+            retired.data = Bytes::new();
+        }
+        Some(retired)
+    }
+
+    /// Returns the durable send that tells the sender of a deleted call, if it has asked to be told.
+    fn failure_notice(&self, deleted: &Record, now: u64) -> Result<Option<Record>, StoreError> {
+        let is_send = deleted.name.starts_with(&[SEND_PREFIX]);
+        let Some(Ok(call)) = is_send.then(|| StoredCall::decode(&deleted.data)) else {
+            return Ok(None);
+        };
+        let sender;
+        let mut notice;
+        match call.reply_to {
+            ReplyTo::Nobody => return Ok(None),
+            ReplyTo::Requester(requester) => {
+                sender = requester.sender;
+                notice = StoredCall::respond(
+                    requester.token,
+                    Err(CallFailure::NotHandled(REASON.to_owned())),
+                )?;
+            }
+            ReplyTo::Callback(callback) => {
+                let waiting = self.kind.waiting_call(deleted);
+                let failure = FailedCall {
+                    grain: self.path(),
+                    method: waiting.method,
+                    arguments: waiting.arguments.unwrap_or_default(),
+                    reminder: None,
+                    time: now,
+                    text: REASON.to_owned(),
+                    error: None,
+                };
+                sender = callback.sender;
+                notice = StoredCall::new(callback.method, callback.body);
+                notice.cause = Some(failure.encode()?);
+            }
+        }
+        // A call to itself would bring the grain back.
+        if sender == self.id {
+            return Ok(None);
+        }
+        notice.sent = Some(now);
+        let recipient = xxh3_64_with_seed(&self.id.key, stable_id(&self.id.kind));
+        let unique = xxh3_128_with_seed(&deleted.name, recipient);
+        Ok(Some(Record {
+            entity: sender,
+            name: [&[SEND_PREFIX][..], &unique.to_be_bytes()].concat().into(),
+            data: notice.encode()?,
+            due: Some(0),
+        }))
+    }
+}

@@ -1,0 +1,213 @@
+//! A deleted grain stays deleted, its senders are told, and its row goes too.
+
+use akt::grain::GrainKind;
+use akt::node::NodeBuilder;
+use akt::persistence::StoreSource;
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::store::{EntityId, ListedEntity, Write, WriteOutcome};
+use akt_tests::support::{Warnings, eventually};
+use futures_util::TryStreamExt;
+
+use crate::durable::fixtures::*;
+
+#[grain(key = u64, name = "Member", durable, idle = "1s")]
+#[derive(Default)]
+struct Member(u64);
+
+#[handlers]
+impl Member {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.reminder("fee").every(secs(10), |me| me.add(1));
+    }
+
+    #[handler]
+    pub fn add(&mut self, coins: u64) -> Result<u64, String> {
+        self.0 += coins;
+        Ok(self.0)
+    }
+}
+
+#[grain(key = u64, name = "Payer", durable(idempotency_ttl = "240h"))]
+#[derive(Default)]
+struct Payer(i64);
+
+#[handlers]
+impl Payer {
+    #[handler]
+    pub fn pay(&mut self, to: u64, ctx: &mut Ctx<Self>) {
+        self.0 -= 30;
+        let to = ctx.grain::<Member>(to);
+        ctx.send_durable_or(to.add(30), |me| me.add(30));
+    }
+
+    #[handler]
+    pub fn add(&mut self, coins: i64) -> i64 {
+        self.0 += coins;
+        self.0
+    }
+}
+
+fn encrypted(store: impl Into<StoreSource>) -> NodeBuilder {
+    builder(store).encryption(Encryption::new(
+        MasterKey::new([1; 32]),
+        MemoryKeyStore::new(),
+    ))
+}
+
+async fn rows(store: &dyn Store, kind: &str) -> Vec<ListedEntity> {
+    store
+        .inspectable()
+        .unwrap()
+        .list(kind, &[], 1000)
+        .await
+        .unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn deletion_runs_no_start_hook_even_if_a_reminder_is_due() {
+    let store = MemoryStore::new();
+    let node = encrypted(store.clone())
+        .grain::<Member>()
+        .start()
+        .await
+        .unwrap();
+    store.inject(Fault::Slow(secs(1) / 100));
+    let delete = async |key: u32| {
+        node.grain::<Member>(key.into()).add(1).await.unwrap();
+        let delay = secs(10) - key * secs(1) / 200;
+        let _ = tokio::time::timeout(delay, std::future::pending::<()>()).await;
+        if key % 2 == 0 {
+            node.erase::<Member>(key.into()).await.unwrap();
+        } else {
+            node.stored::<Member>()
+                .entity(&key.into())
+                .unwrap()
+                .purge()
+                .await
+                .unwrap();
+        }
+    };
+    join_all((0..40).map(delete)).await;
+    pass(30).await;
+    let left: Vec<_> = node
+        .stored::<Member>()
+        .keys("")
+        .try_collect()
+        .await
+        .unwrap();
+    assert_eq!(left, [0; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn erasure_keeps_a_transaction_key_for_the_time_of_its_kind() {
+    let node = encrypted(MemoryStore::new())
+        .grain::<Payer>()
+        .start()
+        .await
+        .unwrap();
+    let [erased, other] = [0, 1].map(|key| node.grain::<Payer>(key));
+    let transfer = || {
+        node.transaction((erased.add(-1), other.add(1)))
+            .idempotency_key("a")
+    };
+    transfer().await.unwrap();
+    node.erase::<Payer>(0).await.unwrap();
+    tokio::time::advance(secs(200 * 3600)).await;
+    pass(120).await;
+    transfer().await.unwrap_err();
+    assert_eq!(other.add(0).await, Ok(1));
+}
+
+/// No node hosts the recipients, so the sends wait.
+async fn check_senders_are_told(store: StoreSource) {
+    let node = encrypted(store).grain::<Payer>().start().await.unwrap();
+    let payer = node.grain::<Payer>(0);
+    for to in [1, 1, 2] {
+        payer.pay(to).await.unwrap();
+    }
+    node.stored::<Member>()
+        .entity(&1)
+        .unwrap()
+        .purge()
+        .await
+        .unwrap();
+    node.erase::<Member>(2).await.unwrap();
+    eventually("all are refunded", async || payer.add(0).await == Ok(0)).await;
+    node.shutdown().await;
+}
+
+async fn check_rows_are_removed(source: StoreSource) {
+    let store = source.open().await.unwrap();
+    let kind = GrainKind::<Payer>::default().expire_after(secs(1));
+    let node = builder(source).grain_kind(kind).start().await.unwrap();
+    let warnings = Warnings::capture();
+    let payer = node.grain::<Payer>(0);
+    payer.pay(0).await.unwrap();
+    let former = rows(&*store, "Payer").await.remove(0);
+    join_all((1..300).map(|key| node.grain::<Payer>(key).add(1).into_future())).await;
+    eventually("no row is left", async || {
+        rows(&*store, "Payer").await.is_empty()
+    })
+    .await;
+    assert!(!rows(&*store, "akt.sweep").await[0].has_records);
+
+    payer.pay(0).await.unwrap();
+    let delayed = Write::new(
+        EntityId::new("Payer", former.key),
+        former.epoch,
+        former.sequence,
+    );
+    assert_eq!(
+        store.commit(vec![delayed]).await.unwrap(),
+        [WriteOutcome::Conflict]
+    );
+    let sends: Vec<_> = node.stored::<Member>().calls().try_collect().await.unwrap();
+    assert_eq!(
+        sends.len(),
+        2,
+        "the new grain has replaced a send of the old one"
+    );
+    assert!(!warnings.take().contains("back in time"));
+    node.shutdown().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn deletion_is_complete_in_memory() {
+    check_senders_are_told("memory:".into()).await;
+    check_rows_are_removed(MemoryStore::new().into()).await;
+}
+
+#[tokio::test]
+async fn deletion_is_complete_on_sqlite() {
+    let folder = tempfile::tempdir().unwrap();
+    check_senders_are_told("sqlite::memory:".into()).await;
+    check_rows_are_removed(format!("sqlite:{}/akt.db", folder.path().display()).into()).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn deletion_is_complete_on_postgres() {
+    use crate::durable::postgres::database;
+    check_senders_are_told(database("deleted_sends").await.into()).await;
+    check_rows_are_removed(database("deleted_rows").await.into()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn row_with_events_is_removed_only_if_their_numbers_may_restart() {
+    let kind = || GrainKind::<Account>::default().expire_after(secs(8));
+    for (kind, expected) in [(kind(), 1), (kind().restart_event_numbers(), 0)] {
+        let store = MemoryStore::new();
+        let node = builder(store.clone())
+            .grain_kind(kind)
+            .start()
+            .await
+            .unwrap();
+        node.grain::<Account>("a".into())
+            .emit(vec![Change::Deposited(1)])
+            .await
+            .unwrap();
+        pass(30).await;
+        assert_eq!(rows(&store, "Account").await.len(), expected);
+    }
+}

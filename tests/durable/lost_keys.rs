@@ -1,0 +1,100 @@
+//! Nothing is committed under a data key that the key store has lost.
+
+use akt::persistence::encryption::{Encryption, MasterKey, PostgresKeyStore, SqliteKeyStore};
+use akt_tests::support::eventually;
+
+use crate::durable::aborts::pair;
+use crate::durable::fixtures::*;
+use crate::durable::postgres::connect;
+use crate::durable::postgres_server::Server;
+
+/// Credits twelve accounts, in transactions that another one coordinates.
+async fn transfer(node: &Node, amount: u64) {
+    for key in 10..22 {
+        let [from, to] = [0, key].map(|key| node.grain::<Account>(key.to_string()));
+        let change = || vec![Change::Deposited(amount)];
+        eventually("the transfer is committed", async || {
+            let transaction = node.transaction((from.emit(change()), to.emit(change())));
+            transaction
+                .idempotency_key(format!("{key} {amount}"))
+                .await
+                .is_ok()
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn transfers_after_a_failover_that_lost_keys_can_be_read() {
+    let primary = Server::start();
+    let standby = primary.start_standby();
+    let url = format!(
+        "postgres://akt@127.0.0.1:{},127.0.0.1:{}/postgres",
+        primary.port, standby.port
+    );
+    let encryption = Encryption::new(
+        MasterKey::new([1; 32]),
+        PostgresKeyStore::connect(&url).await.unwrap(),
+    );
+    let host = || {
+        builder(&*url)
+            .grain::<Account>()
+            .encryption(encryption.clone())
+    };
+    let [node, other] = pair(host).await;
+    node.grain::<Account>("0".into())
+        .emit(vec![Change::Deposited(1)])
+        .await
+        .unwrap();
+    standby
+        .wait_for("SELECT count(*) = 1 FROM akt_events")
+        .await;
+    let client = connect(&standby.url()).await;
+    for statement in [
+        "ALTER SYSTEM SET primary_conninfo = ''",
+        "SELECT pg_reload_conf()",
+    ] {
+        client.batch_execute(statement).await.unwrap();
+    }
+    primary
+        .wait_for("SELECT count(*) = 0 FROM pg_stat_replication")
+        .await;
+    transfer(&node, 1).await;
+    drop(primary);
+    standby.shell("pg_ctl -s -D data promote");
+    transfer(&node, 10).await;
+    join_all([node.shutdown(), other.shutdown()]).await;
+
+    let node = host().start().await.unwrap();
+    for key in 10..22 {
+        assert_eq!(
+            node.grain::<Account>(key.to_string()).read().await,
+            Ok((10, 1))
+        );
+    }
+}
+
+#[tokio::test]
+async fn active_grain_cannot_write_once_the_key_store_alone_has_gone_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("keys.db");
+    let encryption = Encryption::new(
+        MasterKey::new([1; 32]),
+        SqliteKeyStore::open(&path).await.unwrap(),
+    );
+    let node = builder("memory:")
+        .grain::<Account>()
+        .encryption(encryption)
+        .start()
+        .await
+        .unwrap();
+    let account = node.grain::<Account>("a".into());
+    let deposit = || account.emit(vec![Change::Deposited(1)]);
+    deposit().await.unwrap();
+    let keys = rusqlite::Connection::open(path).unwrap();
+    keys.execute("DELETE FROM akt_keys WHERE kind = 'Account'", [])
+        .unwrap();
+    assert_eq!(kind(deposit().await), Superseded);
+    assert_eq!(kind(deposit().await), Corrupt);
+}
