@@ -4,6 +4,7 @@
 //! `.ci/network` runs the tests of TCP on faulty networks.
 #![cfg(unix)]
 
+mod environment;
 mod node;
 mod soak;
 

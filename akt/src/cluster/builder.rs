@@ -173,6 +173,11 @@ impl ClusterBuilder {
         if self.settings.discovery.is_some() {
             self.invalid = Some("`discovery` requires `listen`".to_owned());
         }
+        if self.settings.expected_size.is_some_and(|size| size > 1) {
+            tracing::warn!(
+                "`expected_size` or AKT_EXPECTED_SIZE is ignored; set AKT_LISTEN to join a cluster"
+            );
+        }
         let disk = self.prepare(system.name()).await?;
         let cluster = Cluster::alone(system, disk, self.lease, self.settings.metadata);
         cluster.control().restore().await?;

@@ -10,6 +10,7 @@ use crate::cluster::{Cluster, ClusterBuilder, JoinError};
 use crate::dispatch::task;
 use crate::grain::{Grain, GrainKind, GrainSpec, Grains, GrainsBuilder};
 use crate::node::Node;
+use crate::node::environment::{NETWORK_VARIABLES, warn_about_mistakes};
 use crate::node::error::{NodeError, invalid};
 use crate::node::settings::{ADMIN_VARIABLES, Address, Settings, warn_ignored};
 use crate::remote::{
@@ -269,19 +270,31 @@ impl NodeBuilder {
         self.start_boxed().await
     }
 
+    fn with_env(mut self) -> Result<Self, NodeError> {
+        // First, because a warning may explain the error that follows.
+        warn_about_mistakes();
+        self.settings = self.settings.with_env()?;
+        if self.settings.listen.is_none() {
+            warn_ignored(NETWORK_VARIABLES, "set AKT_LISTEN to join a cluster");
+        }
+        if cfg!(not(feature = "admin")) {
+            warn_ignored(ADMIN_VARIABLES, "build with akt's feature `admin`");
+        }
+        #[cfg(not(feature = "persistence"))]
+        warn_ignored(&["AKT_STORE"], "build with akt's feature `persistence`");
+        #[cfg(feature = "persistence")]
+        if let Some(url) = super::settings::var("AKT_STORE")? {
+            self = self.store(url);
+        }
+        Ok(self)
+    }
+
     // An `async fn` would be compiled again in every crate that awaits it.
     #[inline(never)]
     fn start_boxed(mut self) -> BoxFuture<'static, Result<Node, NodeError>> {
         Box::pin(async move {
             if self.reads_env {
-                self.settings = self.settings.with_env()?;
-                if cfg!(not(feature = "admin")) {
-                    warn_ignored(ADMIN_VARIABLES, "build with akt's feature `admin`");
-                }
-                #[cfg(feature = "persistence")]
-                if let Some(url) = super::settings::var("AKT_STORE")? {
-                    self = self.store(url);
-                }
+                self = self.with_env()?;
             }
             if let Some(weight) = self.settings.weight {
                 self = self.weight(weight);
@@ -342,7 +355,7 @@ impl NodeBuilder {
             if started.is_err() {
                 system.shutdown().await;
             }
-            started
+            started.inspect(|node| super::summary::log(node, &self.settings))
         })
     }
 }

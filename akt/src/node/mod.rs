@@ -8,6 +8,7 @@ mod client;
 mod datacenter;
 #[cfg(feature = "encryption")]
 mod encryption;
+mod environment;
 mod error;
 #[cfg(feature = "http")]
 mod http;
@@ -18,6 +19,7 @@ mod saga;
 mod settings;
 #[cfg(feature = "persistence")]
 mod stored;
+mod summary;
 #[cfg(feature = "metrics")]
 mod telemetry;
 

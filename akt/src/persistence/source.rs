@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures_core::future::BoxFuture;
 
 use super::{MemoryStore, Store, StoreError, StoreErrorKind};
-use crate::system::ActorSystemBuilder;
+use crate::system::{ActorSystem, ActorSystemBuilder};
 
 /// A [`Store`], or the URL of one.
 ///
@@ -38,6 +38,17 @@ impl StoreSource {
         };
         let name: String = system.bytes().map(escape).collect();
         Self(Source::File(format!("akt-data/{name}.db")))
+    }
+
+    /// Describes the store of `system` for a log, without credentials.
+    pub(crate) fn describe(system: &ActorSystem) -> String {
+        let configured = system.extension::<Self>();
+        let default = Self::default_for(system.name());
+        match &configured.as_deref().unwrap_or(&default).0 {
+            Source::Url(url) => redact(url.trim()),
+            Source::File(path) => format!("sqlite:{path} (default)"),
+            Source::Open(_) => "opened by the application".to_owned(),
+        }
     }
 
     /// Connects to the store, and creates or migrates its schema.
@@ -86,6 +97,25 @@ impl StoreSource {
     }
 }
 
+/// Removes the user, password and parameters from a URL, which may be malformed.
+fn redact(url: &str) -> String {
+    let Some((scheme @ ("memory" | "sqlite" | "postgres" | "postgresql"), rest)) =
+        url.split_once(':')
+    else {
+        return "invalid URL".to_owned();
+    };
+    let location =
+        |text: &str| -> String { text.chars().take_while(|c| !"?&;=".contains(*c)).collect() };
+    match rest.rsplit_once('@').filter(|_| scheme != "sqlite") {
+        // The `@` may be inside a parameter, so either side of it could be part of a password.
+        Some((before, _)) if before.contains('?') || before.contains("password=") => {
+            scheme.to_owned()
+        }
+        Some((_, host)) => format!("{scheme}://{}", location(host)),
+        None => format!("{scheme}:{}", location(rest)),
+    }
+}
+
 impl<S: Store> From<S> for StoreSource {
     fn from(store: S) -> Self {
         Self(Source::Open(Arc::new(store)))
@@ -122,5 +152,24 @@ impl ActorSystemBuilder {
     /// The default is the SQLite file `akt-data/<system name>.db` in the working directory.
     pub fn store(self, store: impl Into<StoreSource>) -> Self {
         self.extension::<StoreSource>(store.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::redact;
+
+    #[test]
+    fn redacted_url_has_no_password() {
+        for (url, expected) in [
+            ("sqlite:data/a@b.db", "sqlite:data/a@b.db"),
+            ("postgres://me:se@c/ret@db:1/shop", "postgres://db:1/shop"),
+            ("postgres://db/shop?password=secret", "postgres://db/shop"),
+            ("postgres://db/shop?password=se@cret", "postgres"),
+            ("postgres://me:se?cret@db/shop", "postgres"),
+            ("'postgres://me:secret@db'", "invalid URL"),
+        ] {
+            assert_eq!(redact(url), expected);
+        }
     }
 }
