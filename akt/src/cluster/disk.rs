@@ -21,7 +21,7 @@ use crate::base::rng::Rng;
 use crate::base::{is_simulated, time};
 use crate::cluster::contacts::Remembered;
 use crate::cluster::error::JoinError;
-use crate::cluster::member::{Member, Metadata};
+use crate::cluster::member::{Member, Metadata, VOTER_ID};
 use crate::cluster::membership::Membership;
 use crate::dispatch::task;
 use crate::remote::cbor;
@@ -39,8 +39,7 @@ const PROBE: &str = "probe";
 
 pub(super) const MEMBERS: &str = "members";
 
-/// Metadata keys that describe a member as a potential voter.
-const VOTER_ID: &str = "akt.voter";
+/// The metadata key of a member that has a data directory.
 const HAS_DISK: &str = "akt.disk";
 
 /// Identifies a node's stored data. A node that has lost it is a new voter, and so never votes twice.

@@ -17,7 +17,9 @@ use crate::cluster::contacts::Contacts;
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, Notice, Wire};
 use crate::cluster::membership::Membership;
-use crate::cluster::proto::{Health, Join, Monitor, Phase, Verdict, View};
+use crate::cluster::proto::{Duplicate, Health, Join, Monitor, Phase, Verdict, View};
+
+const DATA_DIRECTORY: &str = "The data directory";
 
 /// A command from a handle. The driver stops when all handles are dropped.
 #[derive(Debug)]
@@ -76,7 +78,7 @@ impl Driver {
                 let now = self.now();
                 self.contacts
                     .update(&mut join, now, &self.view, &*self.wire.carrier);
-                match self.join_verdict(&join) {
+                match self.join_verdict(&join, now) {
                     Verdict::Wait if joined.is_closed() => break,
                     Verdict::Wait => joining = Some((join, joined)),
                     Verdict::Ready => {
@@ -90,11 +92,7 @@ impl Driver {
                         let _ = joined.send(Ok(()));
                     }
                     Verdict::GiveUp => {
-                        let _ = joined.send(Err(self.contacts.failure(
-                            self.now(),
-                            &self.view,
-                            &*self.wire.carrier,
-                        )));
+                        let _ = joined.send(Err(self.join_error(now)));
                         break;
                     }
                 }
@@ -122,8 +120,25 @@ impl Driver {
         time::now().saturating_duration_since(self.began)
     }
 
-    fn join_verdict(&mut self, join: &Join) -> Verdict {
-        let now = self.now();
+    fn join_error(&self, now: Duration) -> JoinError {
+        match self.copied_directory(now) {
+            Some(reason) => JoinError::DataDir { reason },
+            None => self.contacts.failure(now, &self.view, &*self.wire.carrier),
+        }
+    }
+
+    /// Describes the problem if another running node has this node's voter ID.
+    fn copied_directory(&self, now: Duration) -> Option<String> {
+        let Duplicate::Running(other) = self.view.duplicate(now)? else {
+            return None;
+        };
+        let me = self.membership.local_node().addr;
+        Some(format!(
+            "{me} and {other} run on copies of one data directory; start the newer node with an empty one"
+        ))
+    }
+
+    fn join_verdict(&mut self, join: &Join, now: Duration) -> Verdict {
         let verdict = join.verdict(now, &self.view);
         if verdict != Verdict::Ready {
             return verdict;
@@ -205,6 +220,12 @@ impl Driver {
         self.view.handle_observations(now, &observations);
         self.view.handle_tick(now);
         self.check_health(now).await;
+        // A copy can have joined while the original was paused or cut off.
+        let misconfigurations = &self.membership.misconfigurations;
+        match self.copied_directory(now) {
+            Some(problem) => misconfigurations.report(DATA_DIRECTORY, &problem),
+            None => misconfigurations.clear(DATA_DIRECTORY),
+        }
         let known = self.membership.size.load(Ordering::Relaxed);
         if let Some(size) = self.contacts.shrink(now, &self.view, known) {
             info!(size, "no longer counting absent members");

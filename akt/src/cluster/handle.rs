@@ -363,6 +363,11 @@ impl Cluster {
         self.members().len() * 2 <= self.shared.membership.size.load(Ordering::Relaxed)
     }
 
+    #[cfg(any(feature = "admin", feature = "datacenter"))]
+    pub(crate) fn misconfigurations(&self) -> &super::Misconfigurations {
+        &self.shared.membership.misconfigurations
+    }
+
     pub(crate) fn control(&self) -> &Arc<Control> {
         &self.shared.control
     }

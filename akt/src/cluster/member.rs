@@ -48,6 +48,7 @@ pub(super) type Metadata = Arc<BTreeMap<String, String>>;
 /// The prefix of the keys that akt itself publishes.
 pub(super) const RESERVED: &str = "akt.";
 pub(super) const ROLE: &str = "akt.role.";
+pub(super) const VOTER_ID: &str = "akt.voter";
 pub(super) const APP_VERSION: &str = "akt.app_version";
 
 impl Member {

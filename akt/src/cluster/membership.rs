@@ -19,6 +19,7 @@ use crate::base::{limits, time};
 use crate::cluster::error::TooFewMembers;
 use crate::cluster::event::{MemberEvent, MemberEvents};
 use crate::cluster::member::{Exclusion, Member};
+use crate::cluster::misconfigurations::Misconfigurations;
 use crate::cluster::placement::Placement;
 use crate::cluster::proto::Workload;
 use crate::remote::NodeId;
@@ -45,6 +46,7 @@ pub(crate) struct Membership {
     events: Mutex<Option<broadcast::Sender<MemberEvent>>>,
     changes: watch::Sender<u64>,
     pub(super) event_counts: Mutex<BTreeMap<&'static str, u64>>,
+    pub(super) misconfigurations: Misconfigurations,
     pub(super) workload: Mutex<Workload>,
     /// Set once this node uses a store.
     pub(super) store: OnceLock<Arc<Pulse>>,
@@ -72,6 +74,7 @@ impl Membership {
             events: Mutex::new(Some(broadcast::channel(limits::EVENT_BUFFER).0)),
             changes: watch::Sender::new(0),
             event_counts: Mutex::new(MemberEvent::LABELS.map(|label| (label, 0)).into()),
+            misconfigurations: Misconfigurations::default(),
             workload: Mutex::default(),
             store: OnceLock::new(),
             unreachable: Mutex::default(),

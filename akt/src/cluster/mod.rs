@@ -37,6 +37,7 @@ mod hosts;
 mod launch;
 mod member;
 mod membership;
+mod misconfigurations;
 mod placement;
 mod proto;
 #[cfg(any(feature = "crdt", feature = "pubsub"))]
@@ -54,4 +55,5 @@ pub use handle::Cluster;
 pub(crate) use hosts::{Hosts, Placements, group_marker, reads_markers, weight_marker};
 pub(crate) use member::Exclusion;
 pub use member::{Member, MemberStatus};
+pub(crate) use misconfigurations::Misconfigurations;
 pub(crate) use placement::{Placement, shard_of, strict_kind};

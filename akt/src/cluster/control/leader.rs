@@ -189,7 +189,8 @@ async fn lead(
     tokio::join!(
         leader.expire_sessions(),
         leader.announce(control),
-        leader.manage_voters(control)
+        leader.manage_voters(control),
+        leader.check_durability(control)
     );
 }
 

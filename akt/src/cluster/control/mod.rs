@@ -25,6 +25,7 @@
 //! rejects an epoch below the highest that it has seen, and the store fences a durable grain's write.
 //! A recipient in another datacenter does not check the epoch.
 
+mod durability;
 mod founding;
 mod ids;
 mod leader;

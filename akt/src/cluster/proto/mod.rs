@@ -17,4 +17,4 @@ mod view;
 pub(crate) use detector::Detection;
 pub(crate) use health::{Health, Monitor, Workload};
 pub(crate) use join::{Join, Verdict};
-pub(crate) use view::{Founding, Heartbeat, Observation, Phase, View};
+pub(crate) use view::{Duplicate, Founding, Heartbeat, Observation, Phase, View};

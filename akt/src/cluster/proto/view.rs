@@ -19,11 +19,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cluster::event::MemberEvent;
-use crate::cluster::member::{Exclusion, Member, MemberStatus, Metadata};
+use crate::cluster::member::{Exclusion, Member, MemberStatus, Metadata, VOTER_ID};
 use crate::cluster::proto::detector::{Detection, Judgement, Silence};
 use crate::cluster::proto::health::{Health, Neighbor};
 use crate::cluster::proto::origins::Origins;
 use crate::remote::NodeId;
+
+/// How often a heartbeat must advance to prove that its node is running. That of a crashed node can
+/// advance a few times, while its last values spread.
+const ADVANCES_IF_RUNNING: u32 = 10;
+/// The gossip intervals without a heartbeat after which a duplicate counts as stopped.
+const DUPLICATE_SILENCE: u32 = 15;
+
+/// Another node with this node's voter ID, and so with the same data directory or a copy of it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Duplicate {
+    /// It may be this node's previous process, which crashed at another address.
+    Unconfirmed,
+    Running(SocketAddr),
+}
 
 /// The phase that a node publishes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -117,6 +131,8 @@ struct Peer {
     heartbeat: Heartbeat,
     /// Whether the heartbeat has advanced since the node was discovered or marked down.
     moved: bool,
+    /// How often the heartbeat has been seen to advance.
+    advances: u32,
     first_seen: Duration,
     silence: Silence,
 }
@@ -212,6 +228,36 @@ impl View {
         let peers = self.peers.iter();
         let joiners = peers.filter(|(_, peer)| is_joining(peer) && self.has_peer());
         joiners.map(|(node, _)| *node).collect()
+    }
+
+    /// Looks for this node's voter ID among the members and, until it has joined, the older joiners.
+    pub(crate) fn duplicate(&self, now: Duration) -> Option<Duplicate> {
+        let id = self.metadata.get(VOTER_ID)?;
+        let limit = self
+            .detection
+            .gossip_interval
+            .saturating_mul(DUPLICATE_SILENCE);
+        let age_order = |node: NodeId| (node.incarnation, node.addr);
+        self.peers
+            .iter()
+            .filter(|(_, peer)| {
+                peer.metadata.get(VOTER_ID) == Some(id) && peer.silence.age(now) < limit
+            })
+            .filter(|(node, peer)| match peer.phase {
+                Phase::Up => true,
+                Phase::Joining => {
+                    self.phase == Phase::Joining && age_order(**node) < age_order(self.me)
+                }
+                Phase::Leaving => false,
+            })
+            .map(|(node, peer)| {
+                if peer.advances >= ADVANCES_IF_RUNNING {
+                    Duplicate::Running(node.addr)
+                } else {
+                    Duplicate::Unconfirmed
+                }
+            })
+            .max()
     }
 
     /// The live members other than this node.
@@ -396,6 +442,7 @@ impl View {
             standing: Standing::Seen,
             heartbeat: observation.heartbeat,
             moved: false,
+            advances: 0,
             first_seen: now,
             silence: Silence::new(now, &detection),
         });
@@ -413,6 +460,7 @@ impl View {
             (peer.health.as_ref()).is_some_and(|health| self.origins.is_foreign(&health.origins));
         if observation.heartbeat > peer.heartbeat {
             peer.heartbeat = observation.heartbeat;
+            peer.advances = peer.advances.saturating_add(1);
             if peer.is_live() {
                 peer.silence.heard(now);
             } else {
