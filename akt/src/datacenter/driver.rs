@@ -7,7 +7,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use futures_util::future::join4;
+use futures_util::future::join5;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -24,6 +24,7 @@ use crate::remote::Remote;
 use crate::system::{ActorSystem, Phase};
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(10);
+const REFRESHES_PER_HOME_CHECK: u32 = 5;
 
 /// The system extension through which handlers find the driver.
 struct Registered(Weak<Driver>);
@@ -79,11 +80,12 @@ impl Driver {
         let running = Arc::clone(&driver);
         let closing = Arc::clone(&driver);
         let task = TaskHandle::new(&task::spawn_on(system.runtime(), async move {
-            join4(
+            join5(
                 running.reserve_addresses(),
                 running.refresh_forever(),
                 running.sync_forever(),
                 running.track_staleness(),
+                running.compare_homes(),
             )
             .await;
         }));
@@ -254,6 +256,15 @@ impl Driver {
         let own = entries.iter().find(|entry| entry.name == *self.links.local);
         let record = own.and_then(|entry| Record::decode(&entry.name, &entry.value).ok());
         Ok((own.map(|entry| entry.version), record))
+    }
+
+    async fn compare_homes(&self) {
+        let interval = self
+            .config
+            .interval()
+            .saturating_mul(REFRESHES_PER_HOME_CHECK);
+        let reports = self.grains.cluster().misconfigurations();
+        self.links.compare_homes(interval, reports).await;
     }
 
     async fn sync_forever(&self) {

@@ -383,6 +383,10 @@ impl GrainsBuilder {
         if let Some(remote) = self.cluster.remote() {
             self.kinds.iter().for_each(|kind| (kind.announce)(remote));
             self.hosting.links = Links::start(remote, self.homes);
+            #[cfg(feature = "datacenter")]
+            if let Some(links) = &self.hosting.links {
+                links.serve_homes(self.hosting.kinds.clone());
+            }
         }
         self.cluster
             .set_workload(ids.len() + self.actors.len(), durable);

@@ -239,6 +239,14 @@ impl Host {
     }
 
     fn create(&self, kind: &Registration, entry: &Entry) -> Result<Box<dyn Any>, SendFault> {
+        #[cfg(feature = "datacenter")]
+        if let Some(links) = self.router.links() {
+            links.sample_home(
+                self.name.kind_id(),
+                self.name.text,
+                entry.bytes().as_slice(),
+            );
+        }
         if self.router.links().is_some()
             && let Some(home) = self
                 .router

@@ -21,11 +21,13 @@ use crate::wire::KindId;
 pub(in crate::grain) type Home = Box<dyn Fn(&[u8]) -> Option<String> + Send + Sync>;
 
 pub(crate) struct Links {
-    remote: Remote,
+    pub(super) remote: Remote,
     pub(crate) local: Arc<str>,
     /// One for each trusted datacenter.
     pub(crate) others: BTreeMap<Arc<str>, Arc<Members>>,
-    homes: BTreeMap<KindId, Home>,
+    pub(super) homes: BTreeMap<KindId, Home>,
+    #[cfg(feature = "datacenter")]
+    pub(super) samples: super::homes::Samples,
 }
 
 pub(in crate::grain) struct Destination<'a> {
@@ -52,6 +54,8 @@ impl Links {
             local: Arc::clone(&boundary.local),
             others: others.collect(),
             homes,
+            #[cfg(feature = "datacenter")]
+            samples: super::homes::Samples::default(),
         });
         let weak = Arc::downgrade(&links);
         remote.handle(move |node, Leaving| {
@@ -78,11 +82,15 @@ impl Links {
 
     /// Returns the home of a grain if its kind has one and it is another datacenter.
     pub(in crate::grain) fn foreign_home(&self, kind: KindId, key: &[u8]) -> Option<String> {
+        self.home(kind, key).filter(|name| **name != *self.local)
+    }
+
+    pub(super) fn home(&self, kind: KindId, key: &[u8]) -> Option<String> {
         let home = self.homes.get(&kind)?;
         // After a panic, no datacenter may activate the grain.
         let mut name = Some(String::new());
         contain(|| name = home(key));
-        name.filter(|name| **name != *self.local)
+        name
     }
 
     /// Returns where a serialized call must go.

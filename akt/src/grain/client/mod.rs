@@ -1,5 +1,7 @@
 //! Calls from a client or another datacenter: their view of a cluster, and their grain references.
 
+#[cfg(feature = "datacenter")]
+mod homes;
 mod links;
 mod members;
 mod routes;
