@@ -35,6 +35,8 @@ pub(super) enum Query {
     Drain,
     /// Whether the node could take over the grains of another.
     IsStaying,
+    /// The problems that the node has detected, by subject.
+    Misconfigurations,
 }
 
 impl Request for Query {
@@ -109,6 +111,10 @@ fn answer(state: Arc<State>, query: Query) -> BoxFuture<'static, ApiResult<Value
             }
             Query::Locate { kind, key } => Ok(explain::locate(&state, &kind, &key)),
             Query::Drain => drain::begin(&state).await.map(|()| Value::Null),
+            Query::Misconfigurations => {
+                let problems = state.cluster()?.misconfigurations().current();
+                Ok(json!(problems))
+            }
             Query::IsStaying => Ok(drain::is_staying(&state).into()),
         }
     })

@@ -2,6 +2,7 @@
 //!
 //! The admin token may read them, so they hold counts and no stored values.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::{Column, Format, Rows, Scope, Table};
 use crate::admin::error::{ApiError, ApiResult};
+use crate::admin::peers::{self, Query};
 use crate::admin::state::State;
 use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CALLS};
 use crate::base::time;
@@ -53,7 +55,7 @@ pub(super) const BACKLOG: Table = Table {
 pub(super) const ATTENTION: Table = Table {
     name: "attention",
     title: "Needs attention",
-    description: "A failing store, wrong clocks, failing calls, suspended sagas and stuck projections.",
+    description: "A failing store, wrong settings or clocks, failing calls, suspended sagas and stuck projections.",
     columns: &[
         Column::new("status", "Status", Format::Status),
         Column::new("subject", "Subject", Format::Text),
@@ -63,10 +65,12 @@ pub(super) const ATTENTION: Table = Table {
     scope: Scope::Cluster,
     rows: |state| {
         Box::pin(async move {
-            let rows = match problems(state).await {
+            let (found, misconfigured) = tokio::join!(problems(state), misconfigurations(state));
+            let mut rows = match found {
                 Ok(rows) => rows,
                 Err(error) => vec![problem("store", "failing", "The store", &error.message)],
             };
+            rows.extend(misconfigured);
             Ok(Rows { rows, note: None })
         })
     },
@@ -98,6 +102,21 @@ fn backlog_row(backlog: &Backlog) -> Value {
 /// `topic` tells a client where to look next.
 fn problem(topic: &str, status: &str, subject: &str, problem: &str) -> Value {
     json!({ "topic": topic, "status": status, "subject": subject, "problem": problem })
+}
+
+async fn misconfigurations(state: &Arc<State>) -> Vec<Value> {
+    let mut members = peers::members(state).unwrap_or_default();
+    members.retain(|member| member.is_at_least_0_1_3);
+    let (reports, _) = peers::gather(state, &members, &Query::Misconfigurations).await;
+    // Several members can report the same subject.
+    let mut merged = BTreeMap::<String, String>::new();
+    for (_, report) in reports {
+        merged.append(&mut serde_json::from_value(report).unwrap_or_default());
+    }
+    merged
+        .iter()
+        .map(|(subject, text)| problem("settings", "misconfigured", subject, text))
+        .collect()
 }
 
 async fn wrong_clocks(cluster: &Cluster) -> Vec<Value> {
