@@ -132,6 +132,48 @@ async fn damaged_export_imports_nothing() {
     assert!(matches!(refused, Err(BackupError::Unsupported(_))));
 }
 
+/// Permissions do not bind root, so a dangling link keeps SQLite from creating its lock file.
+#[cfg(unix)]
+#[tokio::test]
+async fn export_needs_no_lock_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name);
+    let live = sqlite(folder.path(), "live.db");
+    generate(&live, 3).await;
+    let db = connect(&live);
+    db.execute_batch("DELETE FROM akt_events WHERE slice = 1")
+        .unwrap();
+    fs::copy(path("live.db"), path("with log.db")).unwrap();
+    fs::copy(path("live.db-wal"), path("with log.db-wal")).unwrap();
+    drop(db);
+    fs::copy(path("live.db"), path("closed.db")).unwrap();
+    for name in ["with log.db", "closed.db"] {
+        std::os::unix::fs::symlink("missing/file", path(&format!("{name}-shm"))).unwrap();
+        let file = path(&format!("{name}.akt"));
+        let totals = backup::export(&sqlite(folder.path(), name), file, |_| {}).await;
+        assert_eq!(totals.unwrap().events, 2, "{name}");
+    }
+}
+
+/// A server whose log fills the disk also ends the session in the middle of a `COPY`.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn import_reports_why_the_server_ended_the_session() {
+    const TRIGGER: &str = "
+        CREATE FUNCTION quit() RETURNS trigger LANGUAGE plpgsql
+        AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()); RETURN NEW; END';
+        CREATE TRIGGER quit BEFORE INSERT ON akt_entities FOR EACH ROW EXECUTE FUNCTION quit()";
+    let folder = tempfile::tempdir().unwrap();
+    let source = sqlite(folder.path(), "source.db");
+    generate(&source, 200).await;
+    let target = crate::durable::postgres::database("ended_import").await;
+    StoreSource::from(&*target).open().await.unwrap();
+    let client = crate::durable::postgres::connect(&target).await;
+    client.batch_execute(TRIGGER).await.unwrap();
+    let error = backup::copy(&source, &target, |_| {}).await.unwrap_err();
+    assert!(error.to_string().contains("57P01"), "{error}");
+}
+
 /// Creates entities that each have a state of 100 bytes and one event.
 async fn generate(url: &str, count: u64) {
     StoreSource::from(url).open().await.unwrap();

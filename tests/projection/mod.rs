@@ -1,6 +1,7 @@
 //! Queries, projections and publishers. `.ci/services` runs the ignored tests, except for Kafka's,
 //! which `.ci/kafka` runs.
 
+mod backups;
 mod brokers;
 mod cluster;
 mod control;
@@ -13,3 +14,4 @@ mod queries;
 mod rebuilds;
 mod retention;
 mod sql;
+mod versions;

@@ -10,6 +10,8 @@
 
 use std::collections::BTreeMap;
 
+use bytes::Buf;
+
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
@@ -17,6 +19,7 @@ use crate::base::time;
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
 use crate::persistence::{Store, format};
+use crate::wire::stable_id;
 
 /// The kind of the entities that mark projections as started. It is part of the stored format.
 const MARKER_KIND: &str = "akt.projection";
@@ -27,6 +30,8 @@ const FIRST_KEY: u16 = 0x8000;
 
 const READS_STATES: u8 = 1;
 const IS_INCOMPLETE: u8 = 2;
+const HAS_STORE_ID: u8 = 4;
+const HAS_PIN: u8 = 8;
 
 /// Differs between projections, and between the builds of each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,14 +56,47 @@ pub(super) struct Build {
     pub(super) reads_states: bool,
     /// Some events had been deleted before the setup.
     pub(super) is_incomplete: bool,
+    /// The store in which the tables are known to match the offsets. Nodes of version 0.1.2 drop
+    /// this field and the next.
+    pub(super) store_id: Option<u64>,
+    pub(super) pin: Option<VersionPin>,
+}
+
+/// The hash of an `app_version`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct AppVersion(pub(super) u64);
+
+/// Restricts a build to the nodes of one version.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct VersionPin {
+    pub(super) version: AppVersion,
+    /// When the build began, in milliseconds since the Unix epoch.
+    pub(super) time: u64,
 }
 
 impl Build {
-    /// Adds the build to `failures`, as a byte of flags and the big-endian generation.
+    pub(super) fn new(generation: Generation, reads_states: bool) -> Self {
+        Self {
+            generation,
+            reads_states,
+            is_incomplete: false,
+            store_id: None,
+            pin: None,
+        }
+    }
+
+    /// Adds the build to `failures`, as a byte of flags and its big-endian numbers.
     pub(super) fn insert_into(self, failures: &mut BTreeMap<u16, u64>) {
         let flags = (u8::from(self.reads_states) * READS_STATES)
-            | (u8::from(self.is_incomplete) * IS_INCOMPLETE);
-        let bytes = std::iter::once(flags).chain(self.generation.0.to_be_bytes());
+            | (u8::from(self.is_incomplete) * IS_INCOMPLETE)
+            | (u8::from(self.store_id.is_some()) * HAS_STORE_ID)
+            | (u8::from(self.pin.is_some()) * HAS_PIN);
+        let mut numbers = vec![self.generation.0];
+        numbers.extend(self.store_id);
+        if let Some(pin) = self.pin {
+            numbers.extend([pin.version.0, pin.time]);
+        }
+        let bytes = std::iter::once(flags).chain(numbers.into_iter().flat_map(u64::to_be_bytes));
         for (index, byte) in (0..).zip(bytes) {
             failures.insert(FIRST_KEY + u16::from_be_bytes([index, byte]), 0);
         }
@@ -68,13 +106,28 @@ impl Build {
     pub(super) fn take_from(failures: &mut BTreeMap<u16, u64>) -> Option<Self> {
         let keys = failures.split_off(&FIRST_KEY).into_keys();
         let bytes: Vec<_> = keys.map(u16::to_be_bytes).map(|[_, byte]| byte).collect();
-        let (flags, rest) = bytes.split_first()?;
-        Some(Self {
-            generation: Generation(u64::from_be_bytes(*rest.first_chunk()?)),
-            reads_states: flags & READS_STATES != 0,
-            is_incomplete: flags & IS_INCOMPLETE != 0,
-        })
+        let (flags, mut rest) = bytes.split_first()?;
+        let mut number = || rest.try_get_u64().ok();
+        let mut build = Self::new(Generation(number()?), flags & READS_STATES != 0);
+        build.is_incomplete = flags & IS_INCOMPLETE != 0;
+        if flags & HAS_STORE_ID != 0 {
+            build.store_id = number();
+        }
+        if flags & HAS_PIN != 0 {
+            build.pin = Some(VersionPin {
+                version: AppVersion(number()?),
+                time: number()?,
+            });
+        }
+        Some(build)
     }
+}
+
+/// Returns the same ID for a store with and without encryption, which flips these bits of it.
+pub(super) fn store_id(store: &dyn Store) -> u64 {
+    store
+        .id()
+        .min(store.id() ^ stable_id(format::ENCRYPTION_KIND))
 }
 
 fn marker(name: &str) -> EntityId {

@@ -84,6 +84,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
             handler(event, sql).map(|()| None).map_err(Failure::new)
         });
         projection.options.uses_sql = true;
+        projection.options.is_exactly_once = true;
         projection
     }
 
@@ -103,6 +104,8 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
                 is_timeout_transient: false,
                 starts_at_end: false,
                 uses_sql: false,
+                is_exactly_once: false,
+                tables: Vec::new(),
                 setup: None,
                 setup_sql: Vec::new(),
                 on_resume: None,
@@ -123,6 +126,16 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     pub fn setup_sql(mut self, statements: impl IntoIterator<Item = &'static str>) -> Self {
         let statements = statements.into_iter().map(|sql| Statement::new(sql, ()));
         self.options.setup_sql = statements.collect();
+        self.options.uses_sql = true;
+        self
+    }
+
+    /// Names the projection's tables, so that an export or a copy of the store includes their rows.
+    ///
+    /// A name is `table` or `schema.table`, without quotes and in the case that the database stores.
+    /// An import creates the tables with [`setup_sql`](Self::setup_sql), unless they all exist.
+    pub fn tables(mut self, names: impl IntoIterator<Item = &'static str>) -> Self {
+        self.options.tables = names.into_iter().collect();
         self.options.uses_sql = true;
         self
     }

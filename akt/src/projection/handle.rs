@@ -200,10 +200,14 @@ impl ProjectionHandle {
         };
         let heads = poll(read_heads).await?;
         poll(|| async {
+            let record = self.load(&*store).await?;
+            let has_failure = record.pending(&record.control.failures).count() > 0;
             let Record {
                 control, offsets, ..
-            } = self.load(&*store).await?;
-            if control.is_set_up && page::unread(&offsets, &heads).is_empty() {
+            } = record;
+            // A halt for lost tables leaves no event unread.
+            let is_lost = control.mode == Mode::Halted && !has_failure;
+            if control.is_set_up && !is_lost && page::unread(&offsets, &heads).is_empty() {
                 Ok(Some(()))
             } else if control.mode == Mode::Halted {
                 let error = control.last_error.unwrap_or_default();
@@ -433,13 +437,10 @@ impl ProjectionHandle {
 
 /// Returns the data of a new build. The owners stay, so that the setup waits until they have
 /// finished their batches.
-fn rebuilt(record: &Record) -> Control {
+pub(super) fn rebuilt(record: &Record) -> Control {
     let control = &record.control;
-    let build = Build {
-        generation: Generation::replacing(record.version),
-        reads_states: control.build.is_some_and(|build| build.reads_states),
-        is_incomplete: false,
-    };
+    let reads_states = control.build.is_some_and(|build| build.reads_states);
+    let build = Build::new(Generation::replacing(record.version), reads_states);
     Control {
         build: Some(build),
         runners: control.runners.clone(),

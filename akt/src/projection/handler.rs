@@ -158,6 +158,9 @@ pub(super) struct Options {
     pub(super) is_timeout_transient: bool,
     pub(super) starts_at_end: bool,
     pub(super) uses_sql: bool,
+    /// The handler's only effect is its SQL.
+    pub(super) is_exactly_once: bool,
+    pub(super) tables: Vec<&'static str>,
     pub(super) setup: Option<Hook<ActorSystem>>,
     pub(super) setup_sql: Vec<Statement>,
     pub(super) on_resume: Option<Box<dyn Fn() + Send + Sync>>,

@@ -20,6 +20,7 @@ mod handle;
 mod handler;
 mod heads;
 mod history;
+mod import;
 mod page;
 mod publish;
 mod query;
@@ -30,6 +31,7 @@ mod seek;
 mod service;
 mod stall;
 mod status;
+mod tables;
 
 pub use builder::{OnError, Projection};
 pub use error::{BoxError, ProjectionError};

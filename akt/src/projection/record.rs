@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::build::{Build, Generation};
+use super::build::{Build, Generation, VersionPin};
 use super::page::{SlicePosition, position};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::journal::bounded;
@@ -105,6 +105,22 @@ impl Control {
 
     pub(super) fn is_incomplete(&self) -> bool {
         self.build.is_some_and(|build| build.is_incomplete)
+    }
+
+    pub(super) fn store_id(&self) -> Option<u64> {
+        self.build?.store_id
+    }
+
+    pub(super) fn set_store_id(&mut self, store_id: Option<u64>) {
+        self.build = self.build.map(|build| Build { store_id, ..build });
+    }
+
+    pub(super) fn pin(&self) -> Option<VersionPin> {
+        self.build?.pin
+    }
+
+    pub(super) fn set_pin(&mut self, pin: Option<VersionPin>) {
+        self.build = self.build.map(|build| Build { pin, ..build });
     }
 
     pub(super) fn owns(&self, node: &str, slice: u16) -> bool {

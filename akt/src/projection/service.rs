@@ -17,7 +17,7 @@ use super::page::{SlicePosition, position};
 use super::record::{Control, Record};
 use super::runner::Runner;
 use super::stall::Backlog;
-use super::{ProjectionError, ProjectionHandle, Projections};
+use super::{ProjectionError, ProjectionHandle, Projections, import};
 use crate::actor::StoreError;
 use crate::base::limits::{
     PROJECTION_BATCH, PROJECTION_NAME_BYTES, PROJECTION_PURGE_INTERVAL, PROJECTION_STOP_TIMEOUT,
@@ -143,7 +143,8 @@ impl Definition {
             if self.options.uses_sql {
                 bounded(store.projections().query(Statement::new("SELECT 1", ()))).await?;
             }
-            let record = load_or_create(&*store, &self.options).await?;
+            let now = cluster.system().wall_time();
+            let record = import::load_checked(&*store, &self.options, now).await?;
             build::mark_started(&*store, name).await?;
             Ok(Registered {
                 record,
@@ -190,11 +191,8 @@ async fn create(store: &dyn Store, options: &Options) -> Result<(), StoreError> 
         control: Control::default(),
     };
     // The version is random, so no other projection has this one's idempotency keys.
-    record.control.build = Some(Build {
-        generation: Generation::replacing(record.version),
-        reads_states: options.reads_states,
-        is_incomplete: false,
-    });
+    let generation = Generation::replacing(record.version);
+    record.control.build = Some(Build::new(generation, options.reads_states));
     if options.starts_at_end {
         record.offsets = bounded(store.projections().heads(options.kind)).await?;
     }
@@ -216,11 +214,7 @@ async fn add_build(
         true => Generation::replacing(record.version),
         false => Generation::FIRST,
     };
-    record.control.build = Some(Build {
-        generation,
-        reads_states: options.reads_states,
-        is_incomplete: false,
-    });
+    record.control.build = Some(Build::new(generation, options.reads_states));
     let change = ProjectionChange::Update {
         data: record.control.encode()?,
         rewinds: false,

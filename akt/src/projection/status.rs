@@ -53,7 +53,8 @@ pub enum State {
     Pausing,
     /// It was paused.
     Paused,
-    /// An event has failed under [`OnError::Halt`](super::OnError::Halt).
+    /// An event has failed under [`OnError::Halt`](super::OnError::Halt), or the output needs an
+    /// operator's decision. The last error has the reason.
     Halted,
     /// No member runs it. It still holds back retention.
     Stopped,

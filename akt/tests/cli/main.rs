@@ -2,6 +2,8 @@
 #![cfg(test)]
 #![cfg(unix)]
 
+#[cfg(all(feature = "encryption", feature = "sqlite"))]
+mod backup;
 #[cfg(all(feature = "postgres", feature = "sqlite"))]
 mod bank;
 

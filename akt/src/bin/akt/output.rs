@@ -15,15 +15,14 @@ pub(crate) struct Output {
 impl Output {
     /// Prints `value` on one line, or else the lines of `text`.
     pub(crate) fn print(self, value: &Value, text: impl FnOnce() -> Vec<String>) -> Result {
+        write(&self.format(value, text))
+    }
+
+    pub(crate) fn format(self, value: &Value, text: impl FnOnce() -> Vec<String>) -> String {
         if self.is_json {
-            return write(&format!("{value}\n"));
+            return format!("{value}\n");
         }
-        write(
-            &text()
-                .iter()
-                .map(|line| printable(line) + "\n")
-                .collect::<String>(),
-        )
+        text().iter().map(|line| printable(line) + "\n").collect()
     }
 }
 

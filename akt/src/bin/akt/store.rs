@@ -20,12 +20,18 @@ pub(crate) enum StoreCommand {
     Export {
         /// The store, as `sqlite:PATH` or `postgres://…`.
         store: String,
-        /// The file to create.
+        /// The file to create, or `-` for standard output.
         file: PathBuf,
+        /// A separate key store, which is exported after the store.
+        #[arg(long, value_name = "URL", requires = "key_file")]
+        key_store: Option<String>,
+        /// The file to create for the key store. Keep it apart from the other.
+        #[arg(long, value_name = "FILE", requires = "key_store")]
+        key_file: Option<PathBuf>,
     },
     /// Fill an empty store from a backup.
     Import {
-        /// The file that `export` wrote.
+        /// The file that `export` wrote, or `-` for standard input.
         file: PathBuf,
         /// The store, as `sqlite:PATH` or `postgres://…`.
         store: String,
@@ -40,7 +46,7 @@ pub(crate) enum StoreCommand {
     /// Find the grains that cannot be loaded and the calls that are failing.
     Check {
         /// Read this export file or store URL instead of asking a node. Without the program's types,
-        /// this finds only malformed values.
+        /// this finds only malformed values. `-` is standard input.
         source: Option<String>,
         /// Check only this kind.
         #[arg(long, conflicts_with = "source")]
@@ -176,48 +182,121 @@ pub(crate) async fn run(_: StoreCommand, _: Output) -> Result {
 /// The commands that open databases and files themselves.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 mod offline {
+    use std::io::{self, IsTerminal, Write};
+    use std::path::{Path, PathBuf};
+
     use akt::persistence::backup::{self, CheckReport, Totals};
     use serde_json::{Value, json};
 
     use super::{Progress, StoreCommand, print_problems};
     use crate::error::{Error, Result};
-    use crate::output::Output;
+    use crate::output::{self, Output};
 
     pub(crate) async fn run(command: StoreCommand, output: Output) -> Result {
-        let mut progress = Progress::new();
-        let report = move |totals: &Totals| progress.report(|| describe(totals));
         let (verb, totals) = match command {
-            StoreCommand::Export { store, file } => {
-                ("exported", backup::export(&store, file, report).await)
+            StoreCommand::Export {
+                store,
+                file,
+                key_store,
+                key_file,
+            } => {
+                let keys = key_store
+                    .zip(key_file)
+                    .map(|(store, file)| Export { store, file });
+                return export(Export { store, file }, keys, output).await;
             }
+            StoreCommand::Import { file, store } if is_stream(&file) => (
+                "imported",
+                backup::import_from(io::stdin(), &store, report()).await,
+            ),
             StoreCommand::Import { file, store } => {
-                ("imported", backup::import(file, &store, report).await)
+                ("imported", backup::import(file, &store, report()).await)
             }
-            StoreCommand::Copy { from, to } => ("copied", backup::copy(&from, &to, report).await),
+            StoreCommand::Copy { from, to } => ("copied", backup::copy(&from, &to, report()).await),
             StoreCommand::Check { source, .. } => {
-                let checked = backup::check(&source.unwrap_or_default(), report).await;
+                let checked = match source.as_deref().unwrap_or_default() {
+                    "-" => backup::check_from(io::stdin(), report()).await,
+                    source => backup::check(source, report()).await,
+                };
                 return print_check(&checked.map_err(Error::failed)?, output);
             }
         };
         let totals = totals.map_err(Error::failed)?;
-        output.print(&totals_json(&totals), || {
-            let mut lines = vec![format!("{verb} {}", describe(&totals))];
-            if totals.is_encrypted && totals.data_keys == 0 {
-                lines.push("the values are encrypted; now do the same with the key store".into());
-            }
-            if verb == "exported" && totals.is_encrypted && totals.data_keys > 0 {
-                lines.push(
-                    "the file has data keys too, so a grain that is erased later stays readable in it"
-                        .into(),
-                );
-            }
-            lines.extend(totals.projections.iter().map(|name| {
-                format!(
-                    "the projection {name} keeps its offsets, but its own tables are not included"
-                )
-            }));
-            lines
-        })
+        output.print(&totals_json(&totals), || summary(verb, &totals))
+    }
+
+    fn report() -> impl FnMut(&Totals) + Send {
+        let mut progress = Progress::new();
+        move |totals: &Totals| progress.report(|| describe(totals))
+    }
+
+    fn is_stream(file: &Path) -> bool {
+        file.as_os_str() == "-"
+    }
+
+    struct Export {
+        store: String,
+        file: PathBuf,
+    }
+
+    impl Export {
+        async fn run(&self) -> Result<Totals> {
+            let totals = if !is_stream(&self.file) {
+                backup::export(&self.store, &self.file, report()).await
+            } else if io::stdout().is_terminal() {
+                return Err(Error::failed("an export is binary; redirect the output"));
+            } else {
+                backup::export_to(&self.store, io::stdout(), report()).await
+            };
+            totals.map_err(Error::failed)
+        }
+    }
+
+    async fn export(data: Export, keys: Option<Export>, output: Output) -> Result {
+        if let Some(keys) = &keys
+            && (keys.file == data.file || (!is_stream(&keys.file) && keys.file.exists()))
+        {
+            return Err(Error::failed("--key-file must be a new, separate file"));
+        }
+        let mut totals = data.run().await?;
+        let has_own_keys = totals.is_encrypted && totals.data_keys > 0;
+        // A key is stored before its data, so a later snapshot has the keys of an earlier one.
+        if let Some(keys) = &keys {
+            let failed =
+                |error: Error| Error::failed(format!("the key store was not exported: {error}"));
+            let exported = keys.run().await.map_err(failed)?;
+            totals.data_keys += exported.data_keys;
+            totals.bytes += exported.bytes;
+        }
+        let mut lines = summary("exported", &totals);
+        if has_own_keys {
+            let note =
+                "the file has data keys too, so a grain that is erased later stays readable in it";
+            lines.push(note.into());
+        }
+        let text = output.format(&totals_json(&totals), || lines);
+        if is_stream(&data.file) || keys.is_some_and(|keys| is_stream(&keys.file)) {
+            return io::stderr()
+                .write_all(text.as_bytes())
+                .map_err(Error::failed);
+        }
+        output::write(&text)
+    }
+
+    fn summary(verb: &str, totals: &Totals) -> Vec<String> {
+        let mut lines = vec![format!("{verb} {}", describe(totals))];
+        if totals.is_encrypted && totals.data_keys == 0 {
+            lines.push("the values are encrypted; now do the same with the key store".into());
+        }
+        for name in &totals.projections {
+            let tables = if totals.projections_with_tables.contains(name) {
+                " and its tables"
+            } else {
+                ", but its own tables are not included"
+            };
+            lines.push(format!("the projection {name} keeps its offsets{tables}"));
+        }
+        lines
     }
 
     fn describe(totals: &Totals) -> String {
@@ -239,6 +318,8 @@ mod offline {
             "data_keys": totals.data_keys,
             "bytes": totals.bytes,
             "projections": totals.projections,
+            "projections_with_tables": totals.projections_with_tables,
+            "projection_rows": totals.projection_rows,
             "is_encrypted": totals.is_encrypted,
         })
     }

@@ -4,7 +4,7 @@ use futures_util::future::{BoxFuture, join};
 use tokio::sync::mpsc;
 
 use super::tables::{Item, Row, Table, TableId};
-use super::{BackupError, Location, Progress, QUEUED_BATCHES, Totals, bytes_of};
+use super::{BackupError, Progress, QUEUED_BATCHES, Source, Totals, bytes_of};
 use crate::persistence::format::{self, DELETED, ENCRYPTED, is_internal_kind};
 use crate::persistence::store::EntityId;
 use crate::wire::is_well_formed;
@@ -63,7 +63,7 @@ fn damage(table: &Table, row: &Row) -> Option<DamagedValue> {
 }
 
 pub(super) fn run(
-    source: Location,
+    source: Source,
     progress: Progress<'_>,
 ) -> BoxFuture<'_, Result<CheckReport, BackupError>> {
     Box::pin(async move {
@@ -71,6 +71,8 @@ pub(super) fn run(
         let check = async move {
             let mut report = CheckReport::default();
             while let Some(item) = items.recv().await {
+                report.totals.add(&item);
+                progress(&report.totals);
                 let Item::Rows(table, rows) = item else {
                     continue;
                 };
@@ -80,8 +82,6 @@ pub(super) fn run(
                         report.damaged.push(damaged);
                     }
                 }
-                report.totals.add(table, &rows);
-                progress(&report.totals);
             }
             report
         };

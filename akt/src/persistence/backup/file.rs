@@ -1,13 +1,17 @@
 //! The export format. Every release must read the versions of earlier ones.
 //!
 //! ```text
-//! file    = "akt-export" version:u16 begin rows… end        numbers are little-endian
+//! file    = "akt-export" version:u16 begin rows… [tables output…] end
 //! frame   = type:u8 length:u32 payload checksum:u64
 //!   0     begin   has_store:u8 has_keys:u8
 //!   1–7   rows    value…                                    the type is the table's ID
+//!   8     tables  value…                                    the rows of `akt_projection_tables`
+//!   9     output  table:value count:value column:value… value…
 //!   255   end
-//! value   = 0 (null) | 1 i64 | 2 length:u32 text | 3 length:u32 bytes
+//! value   = 0 (null) | 1 i64 | 2 length:u32 text | 3 length:u32 bytes | 4 f64
 //! ```
+//!
+//! Numbers are little-endian. Only a file with `tables` has version 2, so that akt 0.1.2 reads the rest.
 //!
 //! A checksum is the XXH3 of the frame's payload. Its seed is the previous checksum plus the frame's
 //! type, so a missing or misplaced frame is detected too.
@@ -21,14 +25,22 @@ use tokio::sync::mpsc;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::BackupError::{self, Damaged};
+use super::STREAM;
+use super::outputs::OutputTable;
 use super::tables::{Contents, Item, Row, Table, Type};
 use crate::persistence::store::Value;
+use crate::persistence::store::manifest::Manifest;
 
 const MAGIC: [u8; 10] = *b"akt-export";
-const VERSION: u16 = 1;
+const VERSION: u16 = 2;
+const VERSION_WITHOUT_OUTPUTS: u16 = 1;
 
 const BEGIN: u8 = 0;
+const MANIFESTS: u8 = 8;
+const OUTPUT: u8 = 9;
 const END: u8 = 255;
+
+const MANIFEST_COLUMNS: usize = 4;
 
 /// Far more than a batch and the largest row, so that a damaged length allocates little.
 const FRAME_BYTES: u32 = 64 << 20;
@@ -65,6 +77,15 @@ pub(super) fn write(
         drop(fs::remove_file(&partial));
     }
     published.map(drop).map_err(file_error(path))
+}
+
+pub(super) fn write_stream(
+    output: impl Write,
+    contents: Contents,
+    items: mpsc::Receiver<Item>,
+) -> Result<(), BackupError> {
+    let written = write_frames(output, contents, items);
+    written.map(drop).map_err(file_error(Path::new(STREAM)))
 }
 
 fn refuse_existing(path: &Path) -> io::Result<()> {
@@ -105,13 +126,18 @@ fn publish(file: &File, partial: &Path, path: &Path) -> io::Result<()> {
 
 /// Returns `false` if the source stopped early.
 fn write_frames(
-    file: &File,
+    output: impl Write,
     contents: Contents,
     mut items: mpsc::Receiver<Item>,
 ) -> io::Result<bool> {
-    let mut out = BufWriter::new(file);
+    let mut out = BufWriter::new(output);
     out.write_all(&MAGIC)?;
-    out.write_all(&VERSION.to_le_bytes())?;
+    let version = if contents.has_outputs {
+        VERSION
+    } else {
+        VERSION_WITHOUT_OUTPUTS
+    };
+    out.write_all(&version.to_le_bytes())?;
     let mut sum = 0;
     let mut next = Some(Item::Begin(contents));
     while let Some(item) = next {
@@ -122,9 +148,21 @@ fn write_frames(
                 BEGIN
             }
             Item::Rows(table, rows) => {
-                let values = rows.iter().flatten();
-                values.for_each(|value| put_value(value, &mut payload));
+                put_rows(rows, &mut payload);
                 table.id as u8
+            }
+            Item::Manifests(manifests) => {
+                for manifest in manifests {
+                    put_rows(&manifest.rows(), &mut payload);
+                }
+                MANIFESTS
+            }
+            Item::Output(table, rows) => {
+                let mut header = vec![Value::from(&table.name), table.columns.len().into()];
+                header.extend(table.columns.iter().map(Value::from));
+                put_rows(&[header], &mut payload);
+                put_rows(rows, &mut payload);
+                OUTPUT
             }
             Item::End => END,
         };
@@ -144,10 +182,19 @@ fn write_frames(
     Ok(false)
 }
 
+fn put_rows(rows: &[Row], out: &mut Vec<u8>) {
+    for value in rows.iter().flatten() {
+        put_value(value, out);
+    }
+}
+
 fn put_value(value: &Value, out: &mut Vec<u8>) {
     let (tag, bytes) = match value {
-        // No column has floating-point numbers.
-        Value::Null | Value::Real(_) => return out.push(0),
+        Value::Null => return out.push(0),
+        Value::Real(number) => {
+            out.push(4);
+            return out.extend(number.to_le_bytes());
+        }
         Value::Integer(number) => {
             out.push(1);
             return out.extend(number.to_le_bytes());
@@ -161,7 +208,7 @@ fn put_value(value: &Value, out: &mut Vec<u8>) {
 }
 
 struct Reader<'a> {
-    input: BufReader<File>,
+    input: BufReader<Box<dyn Read + Send>>,
     path: &'a Path,
     sum: u64,
 }
@@ -199,8 +246,17 @@ impl Reader<'_> {
 }
 
 pub(super) fn read(path: &Path, out: &mpsc::Sender<Item>) -> Result<(), BackupError> {
+    let file = File::open(path).map_err(file_error(path))?;
+    read_stream(Box::new(file), path, out)
+}
+
+pub(super) fn read_stream(
+    input: Box<dyn Read + Send>,
+    path: &Path,
+    out: &mpsc::Sender<Item>,
+) -> Result<(), BackupError> {
     let mut reader = Reader {
-        input: BufReader::new(File::open(path).map_err(file_error(path))?),
+        input: BufReader::new(input),
         path,
         sum: 0,
     };
@@ -208,7 +264,7 @@ pub(super) fn read(path: &Path, out: &mpsc::Sender<Item>) -> Result<(), BackupEr
         return Err(Damaged("it has another format"));
     }
     let version = u16::from_le_bytes(reader.array()?);
-    if version != VERSION {
+    if !(VERSION_WITHOUT_OUTPUTS..=VERSION).contains(&version) {
         return Err(BackupError::Unsupported(format!(
             "the export has format version {version}, but this build reads up to {VERSION}; upgrade akt"
         )));
@@ -220,8 +276,11 @@ pub(super) fn read(path: &Path, out: &mpsc::Sender<Item>) -> Result<(), BackupEr
     let contents = Contents {
         has_store: has_store != 0,
         has_keys: has_keys != 0,
+        has_outputs: version > VERSION_WITHOUT_OUTPUTS,
     };
     let mut item = Item::Begin(contents.check()?);
+    // A target takes an item that is out of order for the end of a failed source.
+    let mut is_in_outputs = false;
     while out.blocking_send(item).is_ok() {
         let kind = reader.frame(&mut payload)?;
         if kind == END {
@@ -232,9 +291,19 @@ pub(super) fn read(path: &Path, out: &mpsc::Sender<Item>) -> Result<(), BackupEr
             break;
         }
         let table = contents.tables().find(|table| table.id as u8 == kind);
-        let table = table.ok_or(Damaged("it has an unknown table"))?;
-        let rows = take_rows(table, &payload).ok_or(Damaged("a row is malformed"))?;
-        item = Item::Rows(table, rows);
+        let taken = match table {
+            Some(table) if !is_in_outputs => {
+                take_rows(table, &payload).map(|rows| Item::Rows(table, rows))
+            }
+            None if kind == MANIFESTS && contents.has_outputs && !is_in_outputs => {
+                is_in_outputs = true;
+                let rows = take_untyped_rows(MANIFEST_COLUMNS, &payload);
+                rows.map(|rows| Item::Manifests(Manifest::from_rows(&rows)))
+            }
+            None if kind == OUTPUT && is_in_outputs => take_output(&payload),
+            _ => return Err(Damaged("it has an unknown table")),
+        };
+        item = taken.ok_or(Damaged("a row is malformed"))?;
     }
     Ok(())
 }
@@ -243,22 +312,46 @@ fn take_rows(table: &Table, mut input: &[u8]) -> Option<Vec<Row>> {
     let mut rows = Vec::new();
     while !input.is_empty() {
         let columns = table.columns.iter();
-        let row = columns.map(|(_, ty)| take_value(*ty, &mut input));
+        let row = columns.map(|(_, ty)| take_value(Some(*ty), &mut input));
         rows.push(row.collect::<Option<_>>()?);
     }
     Some(rows)
 }
 
-fn take_value(ty: Type, input: &mut &[u8]) -> Option<Value> {
+fn take_output(mut input: &[u8]) -> Option<Item> {
+    let text = |input: &mut &[u8]| take_value(None, input)?.as_str().map(str::to_owned);
+    let name = text(&mut input)?;
+    let count = take_value(None, &mut input)?
+        .as_i64()
+        .filter(|count| *count > 0)?;
+    let columns = (0..count).map(|_| text(&mut input));
+    let columns = columns.collect::<Option<Vec<_>>>()?;
+    let rows = take_untyped_rows(columns.len(), input)?;
+    Some(Item::Output(OutputTable { name, columns }, rows))
+}
+
+fn take_untyped_rows(columns: usize, mut input: &[u8]) -> Option<Vec<Row>> {
+    let mut rows = Vec::new();
+    while !input.is_empty() {
+        let row = (0..columns).map(|_| take_value(None, &mut input));
+        rows.push(row.collect::<Option<Row>>()?);
+    }
+    Some(rows)
+}
+
+fn take_value(ty: Option<Type>, input: &mut &[u8]) -> Option<Value> {
     let sized = |input: &mut &[u8]| {
         let length = input.try_get_u32_le().ok()?;
         input.split_off(..length as usize).map(<[u8]>::to_vec)
     };
     Some(match (input.try_get_u8().ok()?, ty) {
         (0, _) => Value::Null,
-        (1, Type::Integer | Type::Flag) => Value::Integer(input.try_get_i64_le().ok()?),
-        (2, Type::Text) => Value::Text(String::from_utf8(sized(input)?).ok()?),
-        (3, Type::Bytes) => Value::Bytes(sized(input)?),
+        (1, None | Some(Type::Integer | Type::Flag)) => {
+            Value::Integer(input.try_get_i64_le().ok()?)
+        }
+        (2, None | Some(Type::Text)) => Value::Text(String::from_utf8(sized(input)?).ok()?),
+        (3, None | Some(Type::Bytes)) => Value::Bytes(sized(input)?),
+        (4, None) => Value::Real(input.try_get_f64_le().ok()?),
         _ => return None,
     })
 }

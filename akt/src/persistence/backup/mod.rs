@@ -3,16 +3,17 @@
 //! These functions take the URLs of SQLite and PostgreSQL databases, and need none of the program's
 //! types. They read one consistent snapshot, also while nodes are writing, and hold only a few
 //! megabytes of it in memory. They copy akt's tables, including those of a key store in the same
-//! database. Encrypted values stay encrypted.
+//! database, and the tables that projections have named. Encrypted values stay encrypted.
 //!
 //! A target must be empty, and is filled in one transaction, so an interrupted run can be repeated.
 //! It keeps its own [ID](super::Store::id), which stops a cluster from using both stores.
 
 mod check;
 mod file;
+pub(super) mod outputs;
 pub(super) mod tables;
 
-use std::io;
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use futures_util::future::{BoxFuture, join3};
@@ -69,16 +70,34 @@ pub struct Totals {
     pub data_keys: u64,
     /// The size of all keys and values.
     pub bytes: u64,
-    /// The names of the projections. Their offsets are included, and their own tables are not.
+    /// The names of the projections. Their offsets are included.
     pub projections: Vec<String>,
+    /// The projections whose own tables are included too.
+    pub projections_with_tables: Vec<String>,
+    /// The rows of those tables.
+    pub projection_rows: u64,
     /// Whether the values are encrypted, so that they are useless without the key store.
     pub is_encrypted: bool,
 }
 
 impl Totals {
-    fn add(&mut self, table: &Table, rows: &[Row]) {
+    fn add(&mut self, item: &Item) {
+        if let Item::Rows(_, rows) | Item::Output(_, rows) = item {
+            self.bytes += rows.iter().map(|row| tables::size(row) as u64).sum::<u64>();
+        }
+        match item {
+            Item::Rows(table, rows) => self.add_rows(table, rows),
+            Item::Manifests(manifests) => {
+                let names = manifests.iter().map(|manifest| manifest.projection.clone());
+                self.projections_with_tables.extend(names);
+            }
+            Item::Output(_, rows) => self.projection_rows += rows.len() as u64,
+            Item::Begin(_) | Item::End => {}
+        }
+    }
+
+    fn add_rows(&mut self, table: &Table, rows: &[Row]) {
         let count = rows.len() as u64;
-        self.bytes += rows.iter().map(|row| tables::size(row) as u64).sum::<u64>();
         let mut names = rows.iter().filter_map(|row| row.first()?.as_str());
         match table.id {
             TableId::Entities => {
@@ -109,10 +128,26 @@ pub async fn export(
     mut progress: impl FnMut(&Totals) + Send,
 ) -> Result<Totals, BackupError> {
     let file = Location::File(file.as_ref().to_owned());
-    transfer(Location::database(store)?, file, &mut progress).await
+    let store = Source::At(Location::database(store)?);
+    transfer(store, Target::At(file), &mut progress).await
+}
+
+/// Like [`export`], but writes to a stream, on a thread that may block.
+///
+/// # Errors
+/// As [`export`], with the path `-`. An import refuses the partial output.
+pub async fn export_to(
+    store: &str,
+    output: impl Write + Send + 'static,
+    mut progress: impl FnMut(&Totals) + Send,
+) -> Result<Totals, BackupError> {
+    let store = Source::At(Location::database(store)?);
+    transfer(store, Target::Stream(Box::new(output)), &mut progress).await
 }
 
 /// Fills the empty store at the URL `store` from an export, and creates its tables if necessary.
+///
+/// This runs the setup SQL of the projections in the export, so import only files that you trust.
 ///
 /// # Errors
 /// Fails if the file is damaged, or if the store is not empty or cannot be written. It is then left
@@ -123,7 +158,21 @@ pub async fn import(
     mut progress: impl FnMut(&Totals) + Send,
 ) -> Result<Totals, BackupError> {
     let file = Location::File(file.as_ref().to_owned());
-    transfer(file, Location::database(store)?, &mut progress).await
+    let store = Target::At(Location::database(store)?);
+    transfer(Source::At(file), store, &mut progress).await
+}
+
+/// Like [`import`], but reads a stream to its end, on a thread that may block.
+///
+/// # Errors
+/// As [`import`], with the path `-`.
+pub async fn import_from(
+    input: impl Read + Send + 'static,
+    store: &str,
+    mut progress: impl FnMut(&Totals) + Send,
+) -> Result<Totals, BackupError> {
+    let store = Target::At(Location::database(store)?);
+    transfer(Source::Stream(Box::new(input)), store, &mut progress).await
 }
 
 /// Copies the store at the URL `from` to the empty one at `to`.
@@ -136,7 +185,8 @@ pub async fn copy(
     mut progress: impl FnMut(&Totals) + Send,
 ) -> Result<Totals, BackupError> {
     let from = Location::database(from)?;
-    transfer(from, Location::database(to)?, &mut progress).await
+    let to = Location::database(to)?;
+    transfer(Source::At(from), Target::At(to), &mut progress).await
 }
 
 /// Reads an export file, or the store at a URL, and reports the states, events and waiting calls that
@@ -157,7 +207,57 @@ pub async fn check(
     } else {
         Location::File(source.into())
     };
-    check::run(source, &mut progress).await
+    check::run(Source::At(source), &mut progress).await
+}
+
+/// Like [`check`](fn@check), but reads an export from a stream, on a thread that may block.
+///
+/// # Errors
+/// Fails if the stream cannot be read, or is a damaged export.
+pub async fn check_from(
+    input: impl Read + Send + 'static,
+    mut progress: impl FnMut(&Totals) + Send,
+) -> Result<CheckReport, BackupError> {
+    check::run(Source::Stream(Box::new(input)), &mut progress).await
+}
+
+/// The path of a stream in errors.
+const STREAM: &str = "-";
+
+enum Source {
+    At(Location),
+    Stream(Box<dyn Read + Send>),
+}
+
+impl Source {
+    async fn read(self, out: mpsc::Sender<Item>) -> Result<(), BackupError> {
+        match self {
+            Self::At(location) => location.read(out).await,
+            Self::Stream(input) => {
+                blocking(move || file::read_stream(input, Path::new(STREAM), &out)).await
+            }
+        }
+    }
+}
+
+enum Target {
+    At(Location),
+    Stream(Box<dyn Write + Send>),
+}
+
+impl Target {
+    async fn write(self, mut items: mpsc::Receiver<Item>) -> Result<(), BackupError> {
+        // Nothing is created for a source that cannot be opened.
+        let Some(Item::Begin(contents)) = items.recv().await else {
+            return Ok(());
+        };
+        match self {
+            Self::At(location) => location.write(contents, items).await,
+            Self::Stream(output) => {
+                blocking(move || file::write_stream(output, contents, items)).await
+            }
+        }
+    }
 }
 
 /// An end of a transfer.
@@ -202,11 +302,11 @@ impl Location {
     }
 
     /// Writes the items, and keeps them only if the last is [`Item::End`].
-    async fn write(self, mut items: mpsc::Receiver<Item>) -> Result<(), BackupError> {
-        // Nothing is created for a source that cannot be opened.
-        let Some(Item::Begin(contents)) = items.recv().await else {
-            return Ok(());
-        };
+    async fn write(
+        self,
+        contents: Contents,
+        items: mpsc::Receiver<Item>,
+    ) -> Result<(), BackupError> {
         match self {
             Self::File(path) => blocking(move || file::write(&path, contents, items)).await,
             #[cfg(feature = "sqlite")]
@@ -240,8 +340,8 @@ const QUEUED_BATCHES: usize = 2;
 // An `async fn` would be compiled again in every crate that awaits it.
 #[inline(never)]
 fn transfer(
-    from: Location,
-    to: Location,
+    from: Source,
+    to: Target,
     progress: Progress<'_>,
 ) -> BoxFuture<'_, Result<Totals, BackupError>> {
     Box::pin(async move {
@@ -250,9 +350,7 @@ fn transfer(
         let meter = async move {
             let mut totals = Totals::default();
             while let Some(item) = unmetered.recv().await {
-                if let Item::Rows(table, rows) = &item {
-                    totals.add(table, rows);
-                }
+                totals.add(&item);
                 if metered.send(item).await.is_err() {
                     break;
                 }

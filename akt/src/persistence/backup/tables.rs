@@ -1,7 +1,9 @@
 //! The tables that a backup holds, in a form that both databases and the export file share.
 
 use super::BackupError;
+use super::outputs::OutputTable;
 use crate::persistence::store::Value;
+use crate::persistence::store::manifest::Manifest;
 use crate::persistence::store::schema::{Installed, Schema};
 
 /// A batch ends at this number of rows or bytes.
@@ -11,9 +13,12 @@ const BATCH_BYTES: usize = 1 << 20;
 pub(in crate::persistence) type Row = Vec<Value>;
 
 /// One step of a transfer: `Begin`, the rows of each table in the order of [`TABLES`], and `End`.
+/// If projections have named tables, one `Manifests` and their `Output` precede `End`.
 pub(in crate::persistence) enum Item {
     Begin(Contents),
     Rows(&'static Table, Vec<Row>),
+    Manifests(Vec<Manifest>),
+    Output(OutputTable, Vec<Row>),
     End,
 }
 
@@ -22,6 +27,8 @@ pub(in crate::persistence) enum Item {
 pub(in crate::persistence) struct Contents {
     pub(in crate::persistence) has_store: bool,
     pub(in crate::persistence) has_keys: bool,
+    /// The tables of projections.
+    pub(in crate::persistence) has_outputs: bool,
 }
 
 impl Contents {
@@ -192,15 +199,28 @@ pub(super) fn size(row: &Row) -> usize {
     row.iter().map(size).sum()
 }
 
+enum BatchTable {
+    Own(&'static Table),
+    Output(OutputTable),
+}
+
 /// Collects the rows of one table into batches.
 pub(in crate::persistence) struct Batch {
-    table: &'static Table,
+    table: BatchTable,
     rows: Vec<Row>,
     bytes: usize,
 }
 
 impl Batch {
     pub(in crate::persistence) fn new(table: &'static Table) -> Self {
+        Self::of(BatchTable::Own(table))
+    }
+
+    pub(in crate::persistence) fn of_output(table: OutputTable) -> Self {
+        Self::of(BatchTable::Output(table))
+    }
+
+    fn of(table: BatchTable) -> Self {
         Self {
             table,
             rows: Vec::new(),
@@ -218,6 +238,10 @@ impl Batch {
 
     pub(in crate::persistence) fn take(&mut self) -> Item {
         self.bytes = 0;
-        Item::Rows(self.table, std::mem::take(&mut self.rows))
+        let rows = std::mem::take(&mut self.rows);
+        match self.table {
+            BatchTable::Own(table) => Item::Rows(table, rows),
+            BatchTable::Output(ref table) => Item::Output(table.clone(), rows),
+        }
     }
 }

@@ -13,6 +13,7 @@ mod commit;
 mod deferred;
 mod ownership;
 mod retry;
+mod versions;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,14 +22,14 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use self::retry::Retry;
-use super::build::Build;
+use super::build::{Build, store_id};
 use super::handler::Definition;
 use super::heads::Heads;
 use super::page::{self, Page, SlicePosition, position};
 use super::record::{Mode, Record, StoredError};
 use super::service::{Progress, Registered};
 use super::stall::Backlog;
-use super::{BoxError, history};
+use super::{BoxError, history, tables};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
     PROJECTION_BACKOFF_MIN, PROJECTION_BATCH, PROJECTION_ERROR_BYTES, PROJECTION_STORE_BACKOFF_MAX,
@@ -120,6 +121,9 @@ impl Runner {
     async fn step(&mut self, is_stopping: bool) -> Result<(), BoxError> {
         if time::now() >= self.reload_at || self.signal.has_changed().unwrap_or(false) {
             self.reload().await?;
+            if !is_stopping {
+                self.release_version_pin().await?;
+            }
         }
         let updated = self.update_control(is_stopping).await;
         // A runner that cannot write the record must still show that it is stalled.
@@ -223,6 +227,8 @@ impl Runner {
             generation: control.generation(),
             reads_states: options.reads_states,
             is_incomplete,
+            store_id: options.uses_sql.then(|| store_id(&*self.store)),
+            pin: control.pin(),
         });
         if is_incomplete {
             let message = format!(
@@ -234,9 +240,11 @@ impl Runner {
             control.last_error = Some(StoredError { time, message });
         }
         control.reassign(&self.node);
+        let mut statements = options.setup_sql.clone();
+        statements.extend(tables::manifest_update(&*self.store, options).await?);
         // The statements and `is_set_up` are committed together, so the statements run once in each
         // build, and before those of any event.
-        match self.replace(control, options.setup_sql.clone()).await? {
+        match self.replace(control, statements).await? {
             SaveOutcome::Rejected { reason, .. } => Err(failed(reason)),
             _ => Ok(()),
         }

@@ -11,14 +11,20 @@ use crate::base::time;
 use crate::cluster::Exclusion;
 use crate::persistence::journal::millis;
 use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement};
-use crate::projection::BoxError;
 use crate::projection::record::{Control, Mode, StoredError};
 use crate::projection::service::load_or_create;
+use crate::projection::{BoxError, import};
 
 impl Runner {
     pub(super) async fn reload(&mut self) -> Result<(), BoxError> {
         self.signal.mark_unchanged();
-        self.record = load_or_create(&*self.store, &self.definition.options).await?;
+        let options = &self.definition.options;
+        self.record = if self.record.control.mode == Mode::Running {
+            load_or_create(&*self.store, options).await?
+        } else {
+            let now = self.cluster.system().wall_time();
+            Box::pin(import::load_checked(&*self.store, options, now)).await?
+        };
         self.reload_at = time::now() + PROJECTION_POLL_INTERVAL;
         // A pause completes only after each owner has read it here. A node without slices can miss it.
         let control = &self.record.control;
@@ -36,6 +42,7 @@ impl Runner {
             self.update_retries();
             let mut control = self.record.control.clone();
             self.update_runners(&mut control.runners, is_stopping);
+            self.apply_version_pin(&mut control);
             self.add_failures(&mut control);
             control.reassign(&self.node);
             if control == self.record.control {

@@ -4,16 +4,17 @@
 
 use std::pin::pin;
 
-use futures_util::TryStreamExt;
+use bytes::{BufMut, Bytes};
+use futures_util::{SinkExt, TryStreamExt};
 use tokio::sync::mpsc;
-use tokio_postgres::binary_copy::{BinaryCopyInWriter, BinaryCopyOutRow, BinaryCopyOutStream};
-use tokio_postgres::types::{self, ToSql};
+use tokio_postgres::binary_copy::{BinaryCopyOutRow, BinaryCopyOutStream};
+use tokio_postgres::types;
 use tokio_postgres::{Client, Error};
 
 use super::error::classify;
 use super::migrate::Revisions;
 use super::pool::{Database, Pool};
-use super::{PostgresStore, SCHEMA};
+use super::{PostgresStore, SCHEMA, outputs};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::backup::BackupError;
 use crate::persistence::backup::tables::{
@@ -23,17 +24,28 @@ use crate::persistence::store::Value;
 use crate::persistence::store::schema::Installed;
 
 /// A transfer takes as long as its data needs, and pauses whenever its other end does. The server
-/// counts output that the client leaves unread against `tcp_user_timeout`.
+/// counts output that the client leaves unread against `tcp_user_timeout`. `transaction_timeout` exists
+/// from PostgreSQL 17 on.
 const NO_TIMEOUTS: &str = "
     SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
-    SET LOCAL tcp_user_timeout = 0";
+    SET LOCAL tcp_user_timeout = 0;
+    SELECT set_config(name, '0', true) FROM pg_settings WHERE name = 'transaction_timeout'";
 
 /// The revision that added the column `ordinal`.
 const ORDINAL_REVISION: i64 = 2;
 
 /// Nothing is written before the commit.
-fn failed(error: Error) -> BackupError {
-    classify(error).unwritten().into()
+pub(super) fn failed(error: Error) -> BackupError {
+    // A server that cannot write its log stops, and only one of its sessions is told why.
+    let hint = if error.is_closed() {
+        "; see the server's log, and check whether its disk is full"
+    } else {
+        ""
+    };
+    let error = classify(error).unwritten();
+    error
+        .with_detail(format!("{}{hint}", error.detail()))
+        .into()
 }
 
 /// Connects without creating or migrating any table.
@@ -81,19 +93,32 @@ pub(in crate::persistence) async fn read(
     client.batch_execute(NO_TIMEOUTS).await.map_err(failed)?;
     let store = installed(client, SCHEMA.meta).await.map_err(failed)?;
     let keys = installed(client, "akt_keys_meta").await.map_err(failed)?;
-    let contents = Contents {
+    let mut contents = Contents {
         has_store: store.version > 0,
         has_keys: keys.version > 0,
+        has_outputs: false,
     };
     if contents.check()?.has_store {
         check_schema(&SCHEMA, store)?;
     }
     check_keys_version(keys.version)?;
+    let mut manifests = Vec::new();
+    if contents.has_store {
+        manifests = outputs::manifests(&transaction).await.map_err(failed)?;
+        outputs::lock(client, &manifests).await?;
+        contents.has_outputs = !manifests.is_empty();
+        let own_path = format!("SET LOCAL search_path = {}", pool.database.namespace.quoted);
+        client.batch_execute(&own_path).await.map_err(failed)?;
+    }
 
     let mut is_wanted = out.send(Item::Begin(contents)).await.is_ok();
     for table in contents.tables() {
         let sent = send_rows(client, table, store.revision, out);
         is_wanted = is_wanted && sent.await.map_err(failed)?;
+    }
+    if is_wanted && contents.has_outputs {
+        let sent = outputs::send(&transaction, manifests, out);
+        is_wanted = sent.await.map_err(failed)?;
     }
     if is_wanted {
         transaction.commit().await.map_err(failed)?;
@@ -160,15 +185,21 @@ pub(in crate::persistence) async fn write(
     let lock = format!("LOCK {} IN EXCLUSIVE MODE; {NO_TIMEOUTS}", names.join(", "));
     client.batch_execute(&lock).await.map_err(failed)?;
     require_empty(client, contents).await?;
-    loop {
+    let manifests = loop {
         match items.recv().await {
             Some(Item::Rows(table, rows)) => insert(client, table, &rows).await.map_err(failed)?,
-            Some(Item::End) => break,
-            Some(Item::Begin(_)) | None => return Ok(()),
+            Some(Item::Manifests(manifests)) => break Some(manifests),
+            Some(Item::End) => break None,
+            Some(Item::Begin(_) | Item::Output(..)) | None => return Ok(()),
         }
-    }
+    };
     let analyze = format!("ANALYZE {}", names.join(", "));
     client.batch_execute(&analyze).await.map_err(failed)?;
+    if let Some(manifests) = manifests
+        && !outputs::write(&transaction, &manifests, &mut items).await?
+    {
+        return Ok(());
+    }
     let committed = transaction.commit().await;
     Ok(committed.map_err(classify)?)
 }
@@ -204,25 +235,38 @@ async fn require_empty(client: &Client, contents: Contents) -> Result<(), Backup
 async fn insert(client: &Client, table: &Table, rows: &[Row]) -> Result<(), Error> {
     let columns = table.column_list();
     let copy = format!("COPY {} ({columns}) FROM STDIN (FORMAT binary)", table.name);
-    let sink = client.copy_in(&copy).await?;
-    let mut writer = pin!(BinaryCopyInWriter::new(sink, &column_types(table)));
-    for row in rows {
-        let values: Vec<_> = row.iter().zip(table.columns).map(parameter).collect();
-        writer.as_mut().write(&values).await?;
-    }
-    writer.finish().await.map(drop)
+    copy_in(client, &copy, binary_rows(table, rows)).await
 }
 
-fn parameter<'a>((value, (_, ty)): (&'a Value, &(&str, Type))) -> &'a (dyn ToSql + Sync) {
-    match (value, ty) {
-        (Value::Integer(0), Type::Flag) => &false,
-        (_, Type::Flag) => &true,
-        (Value::Integer(number), _) => number,
-        (Value::Real(number), _) => number,
-        (Value::Text(text), _) => text,
-        (Value::Bytes(bytes), _) => bytes,
-        (Value::Null, Type::Integer) => &None::<i64>,
-        (Value::Null, Type::Text) => &None::<&str>,
-        (Value::Null, Type::Bytes) => &None::<&[u8]>,
+/// Sends the data as one message. If the server ends the session, as for a full disk, the driver fails
+/// any further message with "connection closed", and never reads the server's reason.
+pub(super) async fn copy_in(client: &Client, copy: &str, data: Vec<u8>) -> Result<(), Error> {
+    let mut sink = pin!(client.copy_in::<_, Bytes>(copy).await?);
+    sink.feed(Bytes::from(data)).await?;
+    sink.finish().await.map(drop)
+}
+
+/// Encodes rows in the binary format of `COPY`.
+fn binary_rows(table: &Table, rows: &[Row]) -> Vec<u8> {
+    const HEADER: &[u8] = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0";
+    let put = |out: &mut Vec<u8>, field: &[u8]| {
+        out.put_i32(i32::try_from(field.len()).unwrap_or(i32::MAX));
+        out.put_slice(field);
+    };
+    let mut out = HEADER.to_vec();
+    for row in rows {
+        out.put_i16(i16::try_from(row.len()).unwrap_or(i16::MAX));
+        for (value, (_, ty)) in row.iter().zip(table.columns) {
+            match value {
+                _ if *ty == Type::Flag => put(&mut out, &[u8::from(value.as_i64() != Some(0))]),
+                Value::Null => out.put_i32(-1),
+                Value::Integer(number) => put(&mut out, &number.to_be_bytes()),
+                Value::Real(number) => put(&mut out, &number.to_be_bytes()),
+                Value::Text(text) => put(&mut out, text.as_bytes()),
+                Value::Bytes(bytes) => put(&mut out, bytes),
+            }
+        }
     }
+    out.put_i16(-1);
+    out
 }

@@ -1,12 +1,14 @@
 //! Reads and fills all tables of an SQLite file, for [`backup`](crate::persistence::backup).
 
+use std::error::Error as _;
 use std::path::Path;
 
-use rusqlite::{Connection, OpenFlags, TransactionBehavior};
+use rusqlite::{Connection, ErrorCode, TransactionBehavior};
 use tokio::sync::mpsc;
 
 use super::migrate::installed;
-use super::{SCHEMA, SqliteStore, commit_failed, connect, failed, url, wait};
+use super::read_only::ReadOnly;
+use super::{SCHEMA, SqliteStore, commit_failed, connect, failed, outputs, url};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::backup::BackupError;
 use crate::persistence::backup::tables::{
@@ -15,7 +17,15 @@ use crate::persistence::backup::tables::{
 use crate::persistence::store::Value;
 
 fn in_file(path: &Path, error: &StoreError) -> StoreError {
-    error.with_detail(format!("{path:?}: {}", error.detail()))
+    let source = error
+        .source()
+        .and_then(|source| source.downcast_ref::<rusqlite::Error>());
+    // SQLite reports a quota, or a log index that cannot grow, as a general I/O error.
+    let hint = match source.and_then(rusqlite::Error::sqlite_error_code) {
+        Some(ErrorCode::SystemIoFailure) => "; check whether the disk is full",
+        _ => "",
+    };
+    error.with_detail(format!("{path:?}: {}{hint}", error.detail()))
 }
 
 pub(in crate::persistence) fn read(
@@ -28,18 +38,16 @@ pub(in crate::persistence) fn read(
         let detail = format!("{path:?} does not exist");
         return Err(StoreError::new(StoreErrorKind::Config, detail).into());
     }
-    // Unlike a read-only connection, this one removes the log files when it is the last to close.
-    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE;
-    let mut db = Connection::open_with_flags(&path, flags).map_err(failed)?;
-    db.busy_handler(Some(wait)).map_err(failed)?;
-    db.execute_batch("PRAGMA query_only = ON").map_err(failed)?;
+    let source = ReadOnly::open(&path).map_err(failed)?;
     // The snapshot begins with the transaction's first read.
-    let db = db.transaction().map_err(failed)?;
+    let db = source.db.unchecked_transaction().map_err(failed)?;
     let store = installed(&db, SCHEMA.meta).map_err(failed)?;
     let keys = installed(&db, "akt_keys_meta").map_err(failed)?;
+    let manifests = outputs::manifests(&db).map_err(failed)?;
     let contents = Contents {
         has_store: store.version > 0,
         has_keys: keys.version > 0,
+        has_outputs: !manifests.is_empty(),
     };
     if contents.check()?.has_store {
         check_schema(&SCHEMA, store)?;
@@ -49,6 +57,13 @@ pub(in crate::persistence) fn read(
     let mut is_wanted = out.blocking_send(Item::Begin(contents)).is_ok();
     for table in contents.tables() {
         is_wanted = is_wanted && send_rows(&db, table, store.revision, out).map_err(failed)?;
+    }
+    if is_wanted && contents.has_outputs {
+        is_wanted = outputs::send(&db, manifests, out).map_err(failed)?;
+    }
+    if !source.was_consistent() {
+        let detail = format!("{path:?} cannot be locked, and was written meanwhile; try again");
+        return Err(StoreError::new(StoreErrorKind::Unavailable, detail).into());
     }
     if is_wanted {
         drop(out.blocking_send(Item::End));
@@ -113,10 +128,26 @@ pub(in crate::persistence) fn write(
     }
     loop {
         match items.blocking_recv() {
-            Some(Item::Rows(table, rows)) => insert(&transaction, table, &rows).map_err(failed)?,
-            Some(Item::End) => return Ok(transaction.commit().map_err(commit_failed)?),
-            Some(Item::Begin(_)) | None => return Ok(()),
+            Some(Item::Rows(table, rows)) => {
+                let target = format!("{} ({})", table.name, table.column_list());
+                insert(&transaction, &target, table.columns.len(), &rows).map_err(failed)?;
+            }
+            Some(Item::Manifests(manifests)) => {
+                if outputs::write(&transaction, &manifests, &mut items)? {
+                    break;
+                }
+                return Ok(());
+            }
+            Some(Item::End) => break,
+            Some(Item::Begin(_) | Item::Output(..)) | None => return Ok(()),
         }
+    }
+    match transaction.commit() {
+        Ok(()) => Ok(()),
+        Err(error) if error.sqlite_error_code() == Some(ErrorCode::DiskFull) => {
+            Err(failed(error).into())
+        }
+        Err(error) => Err(in_file(&path, &commit_failed(error)).into()),
     }
 }
 
@@ -133,14 +164,20 @@ fn create_tables(path: &Path, contents: Contents) -> Result<(), BackupError> {
     Ok(())
 }
 
-fn insert(db: &Connection, table: &Table, rows: &[Row]) -> rusqlite::Result<()> {
-    let parameters = vec!["?"; table.columns.len()].join(", ");
-    let columns = table.column_list();
-    let sql = format!(
-        "INSERT INTO {} ({columns}) VALUES ({parameters})",
-        table.name
-    );
-    let mut insert = db.prepare_cached(&sql)?;
+pub(super) fn insert(
+    db: &Connection,
+    target: &str,
+    columns: usize,
+    rows: &[Row],
+) -> rusqlite::Result<()> {
+    let parameters = vec!["?"; columns].join(", ");
+    let sql = format!("INSERT INTO {target} VALUES ({parameters})");
+    execute_rows(db, &sql, rows)
+}
+
+/// Runs a statement once for each row of parameters.
+pub(super) fn execute_rows(db: &Connection, sql: &str, rows: &[Row]) -> rusqlite::Result<()> {
+    let mut insert = db.prepare_cached(sql)?;
     for row in rows {
         for (index, value) in (1_usize..).zip(row) {
             match value {

@@ -1,0 +1,77 @@
+//! Rebuilds while two versions of an application run.
+
+use crate::projection::fixtures::*;
+
+async fn join(
+    store: &MemoryStore,
+    version: &str,
+    seed: Option<&Node>,
+    projection: Projection<String, Change>,
+) -> Node {
+    let builder = builder(store.clone())
+        .app_version(version)
+        .listen("127.0.0.1:0")
+        .seeds(seed.map(|seed| seed.cluster().local_node().addr))
+        .identity(Identity::development("a phrase that the tests share").unwrap());
+    builder.projection(projection).start().await.unwrap()
+}
+
+struct Upgrade {
+    old: Node,
+    new: Node,
+    seen_by_old: Seen,
+    projection: ProjectionHandle,
+}
+
+/// Has the old version handle 20 accounts, adds a node of the new one, and starts a rebuild.
+async fn rebuild_with(new: Projection<String, Change>) -> Upgrade {
+    let store = MemoryStore::new();
+    let seen_by_old = Seen::default();
+    let old = join(&store, "old", None, seen_by_old.projection()).await;
+    let projection = old.projection("p");
+    join_all((0..20).map(|key| deposit(&old, key, [1]))).await;
+    caught_up(&projection).await;
+    let new = join(&store, "new", Some(&old), new).await;
+    for node in [&old, &new] {
+        status(&node.projection("p"), |status| status.nodes.len() == 2).await;
+    }
+    projection.rebuild().await.unwrap();
+    Upgrade {
+        old,
+        new,
+        seen_by_old,
+        projection,
+    }
+}
+
+#[tokio::test]
+async fn only_the_new_version_rebuilds() {
+    let seen = Seen::default();
+    let upgrade = rebuild_with(seen.projection()).await;
+    caught_up(&upgrade.projection).await;
+    for key in 0..20 {
+        assert_eq!(seen.of(key), [1]);
+        assert_eq!(upgrade.seen_by_old.of(key), [1]);
+    }
+    // After a rollback, the old version continues the complete build.
+    upgrade.new.shutdown().await;
+    status(&upgrade.projection, |status| !status.nodes.is_empty()).await;
+    deposit(&upgrade.old, "later", [2]).await;
+    caught_up(&upgrade.projection).await;
+    assert_eq!(upgrade.seen_by_old.of("later"), [2]);
+    upgrade.old.shutdown().await;
+}
+
+#[tokio::test]
+async fn rollback_halts_an_unfinished_build() {
+    let upgrade = rebuild_with(Seen::default().unless(|_| true)).await;
+    let projection = &upgrade.projection;
+    status(projection, |status| status.state == State::Retrying).await;
+    upgrade.new.shutdown().await;
+    let halted = status(projection, |status| status.state == State::Halted).await;
+    assert!(last_error(&halted).contains("app_version"));
+    projection.rebuild().await.unwrap();
+    caught_up(projection).await;
+    assert_eq!(upgrade.seen_by_old.of(0), [1, 1]);
+    upgrade.old.shutdown().await;
+}
