@@ -124,7 +124,8 @@ impl ClusterBuilder {
 
     /// States the application's version, such as `env!("CARGO_PKG_VERSION")` or a commit hash.
     ///
-    /// akt only reports it: in [`Member::app_version`](crate::cluster::Member::app_version), the
+    /// A projection that is rebuilt during a rolling upgrade runs on only one version.
+    /// akt also reports it in [`Member::app_version`](crate::cluster::Member::app_version), the
     /// admin server's members table and the metric `akt_build_info`. It must have 1 to
     /// [`APP_VERSION_BYTES_MAX`](limits::APP_VERSION_BYTES_MAX) bytes and no control characters.
     pub fn app_version(mut self, version: impl Into<String>) -> Self {

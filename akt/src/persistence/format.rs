@@ -26,7 +26,7 @@ const VERSION: u8 = 1;
 pub(super) const ENCRYPTED: u8 = 0xE1;
 
 /// The kind of the entity that marks a store as encrypted, with a record that is always due.
-pub(super) const ENCRYPTION_KIND: &str = "akt.encryption";
+pub(crate) const ENCRYPTION_KIND: &str = "akt.encryption";
 
 /// The kind of the entities that hold the tasks which delete old records.
 pub(super) const EXPIRY_KIND: &str = "akt.expiry";

@@ -12,6 +12,7 @@
 pub mod conformance;
 mod indexed;
 mod inspect;
+pub(crate) mod manifest;
 pub(super) mod memory;
 #[cfg(feature = "postgres")]
 pub(super) mod postgres;

@@ -17,6 +17,7 @@ pub(in crate::persistence) mod keys;
 mod liveness;
 mod migrate;
 mod namespace;
+mod outputs;
 mod parameters;
 mod password;
 mod pool;

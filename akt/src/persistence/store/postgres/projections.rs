@@ -348,7 +348,7 @@ fn bound(statement: &Statement) -> Vec<&(dyn ToSql + Sync)> {
 }
 
 /// Leaves the types of the parameters to the server.
-fn untyped(statement: &Statement) -> Vec<(&(dyn ToSql + Sync), Type)> {
+pub(super) fn untyped(statement: &Statement) -> Vec<(&(dyn ToSql + Sync), Type)> {
     let parameters = statement.parameters.iter();
     parameters
         .map(|value| (value as _, Type::UNKNOWN))

@@ -6,8 +6,10 @@ mod inspect;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
 mod migrate;
+mod outputs;
 mod projections;
 mod queries;
+mod read_only;
 mod url;
 
 use std::path::{Path, PathBuf};

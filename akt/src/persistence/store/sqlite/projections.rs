@@ -260,7 +260,7 @@ fn try_run(db: &Connection, statement: &Statement) -> Result<Result<Vec<Vec<Valu
     rows.collect::<Result<_>>().map(Ok)
 }
 
-fn value(value: ValueRef<'_>) -> Value {
+pub(super) fn value(value: ValueRef<'_>) -> Value {
     match value {
         ValueRef::Null => Value::Null,
         ValueRef::Integer(number) => number.into(),
