@@ -91,7 +91,7 @@ async fn has_rows_only_for_written_entities() {
     check_first_write_is_fenced(&url).await;
     let rows = connect(&url)
         .await
-        .query("SELECT FROM akt_entities", &[])
+        .query("SELECT FROM akt_entities WHERE kind NOT LIKE 'akt.%'", &[])
         .await;
     assert_eq!(rows.unwrap().len(), 1);
 }

@@ -292,7 +292,8 @@ async fn staging_does_not_share_the_tables_of_production() {
 
     let node = node_at(&*staging, 0).await;
     list(&node, "a").push(1).await.unwrap();
-    assert_eq!(count(&client, "SELECT FROM staging.akt_entities").await, 1);
+    let grains = "SELECT FROM staging.akt_entities WHERE kind NOT LIKE 'akt.%'";
+    assert_eq!(count(&client, grains).await, 1);
     assert_eq!(count(&client, "SELECT FROM public.akt_entities").await, 0);
     assert_eq!(count(&client, "SELECT FROM staging.akt_keys_meta").await, 1);
     let indexes = "SELECT FROM pg_class c JOIN pg_index ON indexrelid = c.oid WHERE relname = 'akt_records_order' AND indisvalid";

@@ -11,7 +11,7 @@ const RESTORES: &str = "akt_store_errors_total{operation=\"restore\"}";
 
 #[grain(key = u8, name = "Strict", durable, consistency = strict)]
 #[derive(Default)]
-struct Strict(u64);
+pub struct Strict(u64);
 
 #[handlers]
 impl Strict {

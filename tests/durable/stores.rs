@@ -155,7 +155,8 @@ async fn sqlite_has_rows_only_for_written_entities() {
     read_unknown_keys(&url).await;
     check_first_write_is_fenced(&url).await;
     let db = Connection::open(path).unwrap();
-    let rows = db.query_row("SELECT count(*) FROM akt_entities", [], |row| row.get(0));
+    let select = "SELECT count(*) FROM akt_entities WHERE kind NOT LIKE 'akt.%'";
+    let rows = db.query_row(select, [], |row| row.get(0));
     assert_eq!(rows, Ok(1_i64));
 }
 

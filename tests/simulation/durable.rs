@@ -7,7 +7,7 @@ use crate::simulation::{SECOND, seed};
 
 #[grain(key = u64, name = "Meter", durable, consistency = strict)]
 #[derive(Default)]
-struct Meter(u64);
+pub struct Meter(u64);
 
 #[handlers]
 impl Meter {

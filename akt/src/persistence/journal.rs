@@ -15,6 +15,7 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 use super::batch::Batcher;
 use super::entity::transaction::{Part, Resolution};
 use super::restore::RestoreDetector;
+use super::sharing::Sharing;
 use super::store::{
     Activation, DueBy, EntityId, IndexedStore, InspectableStore, Loaded, Record, RecordId,
     StoreFuture, Write, WriteOutcome,
@@ -46,6 +47,7 @@ pub(crate) struct Journal {
     /// Starts the task that deletes expired records.
     pub(super) expiry: Once,
     pub(super) restore_detector: RestoreDetector,
+    pub(crate) sharing: Sharing,
     /// By kind.
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
     /// The name of each kind, and the initial state of its first entity. Entities share both.
@@ -56,6 +58,8 @@ pub(crate) struct Journal {
 
 pub(crate) struct Connection {
     pub(crate) store: Arc<dyn Store>,
+    /// The same store, for records that hold no user data and must not depend on the key store.
+    pub(crate) unencrypted: Arc<dyn Store>,
     pub(super) activations: Arc<Batcher<EntityId, Activation>>,
     pub(super) writes: Arc<Batcher<Write, WriteOutcome>>,
     pub(super) transactions: Arc<Batcher<Vec<Write>, WriteOutcome>>,
@@ -187,6 +191,7 @@ impl Journal {
                 pulse: Arc::default(),
                 expiry: Once::new(),
                 restore_detector: RestoreDetector::default(),
+                sharing: Sharing::default(),
                 write_watchers: RwLock::default(),
                 kinds: RwLock::default(),
                 unstored_work: Mutex::default(),
@@ -268,6 +273,15 @@ impl Journal {
         }
     }
 
+    /// Returns a read that tests the key store, or `None` if there is no key store.
+    pub(crate) fn probe_keys(&self) -> Option<StoreFuture<'_, ()>> {
+        #[cfg(feature = "encryption")]
+        if let Some(encryption) = &self.encryption {
+            return Some(Box::pin(bounded(encryption.probe())));
+        }
+        None
+    }
+
     pub(crate) fn is_open(&self) -> bool {
         self.connection.initialized()
     }
@@ -278,8 +292,8 @@ impl Journal {
             return Ok(connection);
         }
         let open = || async {
-            let store = self.source.open().await?;
-            let store = self.with_encryption(store).await?;
+            let unencrypted = self.source.open().await?;
+            let store = self.with_encryption(Arc::clone(&unencrypted)).await?;
             let writers = store.concurrent_commits().max(1);
             Ok(Connection {
                 // With one worker, a canceled activation cannot overtake its successor.
@@ -321,6 +335,7 @@ impl Journal {
                     read_due,
                 ),
                 store,
+                unencrypted,
             })
         };
         Box::pin(bounded(self.connection.get_or_try_init(open)))

@@ -95,6 +95,7 @@ impl Turn {
         #[cfg(feature = "persistence")]
         if self.vtable().is_durable()
             && (self.leave_to_successor(message, origin)
+                || self.defer_for_verification(message, origin)
                 || self.withhold(message, origin)
                 || self.defer_for_gate(message, origin))
         {

@@ -196,6 +196,9 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// state is stale.
     fn verify(self: Arc<Self>);
 
+    /// Returns `true` if a message may only run after a [check](Self::verify) that follows its arrival.
+    fn must_verify_message(&self) -> bool;
+
     /// Returns `true` if no write or output is pending. Otherwise the actor is woken later.
     fn is_flushed(&self) -> bool;
 

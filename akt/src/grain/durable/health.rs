@@ -4,16 +4,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join;
+
 use crate::base::limits::{
     CONTEST_CHECK_RATE, RESTORE_CHECK_INTERVAL, STORE_PROBE_INTERVAL, STORE_PROBE_TIMEOUT,
 };
-use crate::base::time;
+use crate::base::time::{self, Pulse};
 use crate::grain::proto::Contest;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
 use crate::system::ActorSystem;
 
-/// Probes the store whenever nothing else has used it for a while.
+/// Tells the cluster whether the store and the key store respond.
 pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) {
     let cluster = &service.coordinator().cluster;
     let journal = Journal::of(cluster.system());
@@ -23,7 +25,28 @@ pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) 
     }
     // The store gets as long to respond for the first time as for any other.
     journal.pulse.beat();
-    cluster.watch_store(Arc::clone(&journal.pulse));
+    let mut pulses = vec![Arc::clone(&journal.pulse)];
+    let keys = Arc::new(Pulse::default());
+    if journal.probe_keys().is_some() {
+        keys.beat();
+        pulses.push(Arc::clone(&keys));
+    }
+    cluster.watch_store(pulses);
+    join(probe_writes(&journal), probe_keys(&journal, &keys)).await;
+}
+
+/// Probes the key store even on a busy node, because writes with cached keys do not reach it.
+async fn probe_keys(journal: &Journal, pulse: &Pulse) {
+    while let Some(probe) = journal.probe_keys() {
+        if matches!(time::within(STORE_PROBE_TIMEOUT, probe).await, Some(Ok(()))) {
+            pulse.beat();
+        }
+        time::sleep(STORE_PROBE_INTERVAL).await;
+    }
+}
+
+/// Probes the store whenever nothing else has used it for a while.
+async fn probe_writes(journal: &Journal) {
     loop {
         if journal.pulse.silence() >= STORE_PROBE_INTERVAL {
             // Opening the store may take long, for example to migrate it.

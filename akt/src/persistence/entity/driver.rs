@@ -259,8 +259,11 @@ impl Entity {
         self.write_as_owner(pending.write, pending.bytes).await
     }
 
-    /// Reads what a write still needs from the store.
+    /// Waits until the entity may write, and reads what the write still needs from the store.
     pub(super) async fn complete(&self, pending: &mut PendingWrite) -> Result<(), StoreError> {
+        if self.is_strict() && !self.journal.sharing.is_writable() {
+            Box::pin(self.journal.sharing.until_writable()).await?;
+        }
         if !pending.unsettled.is_empty() {
             let unsettled = std::mem::take(&mut pending.unsettled);
             let kept = Box::pin(self.keep_ticks(&mut pending.write, unsettled));

@@ -88,6 +88,13 @@ impl Gate for Entity {
         self.drive(state);
     }
 
+    fn must_verify_message(&self) -> bool {
+        // The sharing may have ended since the cell asked for the status.
+        self.is_strict()
+            && (self.journal.sharing.may_be_shared(&self.id.kind)
+                || self.state.lock().contests != self.contests())
+    }
+
     fn open_reply(&self) -> Option<OpenReply> {
         self.actor.base().owner().map(OpenReply::new)
     }

@@ -32,6 +32,7 @@
 //!
 //! A step that writes nothing does not reach the store, so a stale activation can still serve reads.
 //! It checks the store when the node learns of a possible second owner ([`Status::Contested`]).
+//! A strict one checks for each message while [another cluster](super::sharing) may host it.
 
 mod admission;
 mod changes;
@@ -218,10 +219,22 @@ impl Entity {
         None
     }
 
+    /// Returns `true` if the actor runs under a lease.
+    fn is_strict(&self) -> bool {
+        #[cfg(feature = "cluster")]
+        if self.actor.base().grant().is_some() {
+            return true;
+        }
+        false
+    }
+
     /// Counts the occasions on which the store may have stopped matching the state.
     fn contests(&self) -> u32 {
         let owner = self.actor.base().owner();
-        let contests = owner.map_or(0, |owner| owner.contests());
+        let mut contests = owner.map_or(0, |owner| owner.contests());
+        if self.is_strict() {
+            contests = contests.wrapping_add(self.journal.sharing.contests());
+        }
         contests.wrapping_add(self.journal.restore_detector.restores())
     }
 

@@ -285,6 +285,26 @@ impl Turn {
         true
     }
 
+    /// Defers the message until the state is checked against the store, and returns `true` if it did.
+    /// If the state is stale, the next activation gets the message.
+    pub(super) fn defer_for_verification(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        mut origin: Origin,
+    ) -> bool {
+        let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
+            return false;
+        };
+        if origin.is_verified || !session.gate.must_verify_message() {
+            return false;
+        }
+        let gate = Arc::clone(&session.gate);
+        origin.is_verified = true;
+        self.put_back(message, origin);
+        gate.verify();
+        true
+    }
+
     /// Makes a dequeued message the next one again.
     pub(super) fn put_back(&mut self, message: &mut dyn AnyMessage, mut origin: Origin) {
         if origin.place == 0 {

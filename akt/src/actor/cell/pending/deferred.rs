@@ -10,6 +10,9 @@ const KEPT: usize = 64;
 /// The origin of a message that reaches the actor.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::actor::cell) struct Origin {
+    /// A durable actor has checked its state against the store since the message arrived.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    pub(in crate::actor::cell) is_verified: bool,
     /// The sequence number from `OwnedExtras::next_id`, or 0 if the message was never deferred.
     pub(in crate::actor::cell) place: u64,
     /// The sender, if the message still holds a mailbox permit.

@@ -22,6 +22,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::base::rng::Rng;
 use crate::base::time;
+use crate::persistence::format::HOSTS_KIND;
 use crate::persistence::journal::unavailable;
 
 /// A store for tests, which keeps its data in memory. Clones share their data and faults.
@@ -141,7 +142,8 @@ impl MemoryStore {
         *self.data.lock() = data;
     }
 
-    /// Returns the number of write transactions so far, not counting activations and offsets.
+    /// Returns the number of write transactions so far, not counting activations, offsets and the
+    /// list of hosts.
     #[must_use]
     pub fn commits(&self) -> u64 {
         self.data.lock().commits
@@ -336,7 +338,8 @@ impl Store for MemoryStore {
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
         self.write(move |data| {
-            data.commits += 1;
+            let is_host = writes.iter().any(|write| &*write.entity.kind == HOSTS_KIND);
+            data.commits += u64::from(!is_host);
             writes.iter().map(|write| data.apply(write)).collect()
         })
     }

@@ -1,0 +1,164 @@
+//! The stored list of hosts: one entity, with a record per process.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::actor::StoreError;
+use crate::base::backoff::Backoff;
+use crate::base::time;
+use crate::persistence::format::HOSTS_KIND;
+use crate::persistence::journal::{indexed, inspectable, unavailable};
+use crate::persistence::store::{EntityId, Record, RecordId, Store, Write, WriteOutcome};
+use crate::remote::cbor;
+use crate::wire::KindId;
+
+const HOSTS_MAX: usize = 16_384;
+
+/// How often a write is tried while those of other nodes come first.
+const ATTEMPTS: usize = 32;
+
+/// What a process says about itself. It is stored as CBOR, so the field names must not change.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct HostRecord {
+    pub(super) cluster: String,
+    pub(super) datacenter: Option<String>,
+    /// The address and incarnation, unless the node does not listen.
+    pub(super) node: Option<String>,
+    /// The founders of its cluster, which a partition does not change.
+    pub(super) origins: Vec<u64>,
+    /// The durable kinds that it hosts.
+    pub(super) kinds: Vec<KindId>,
+    /// The kinds whose grains each have one home datacenter.
+    pub(super) with_home: Vec<KindId>,
+    pub(super) heartbeat: u64,
+}
+
+impl HostRecord {
+    /// A damaged record has no kinds, and expires like any other.
+    pub(super) fn decode(data: &[u8]) -> Self {
+        cbor::decode(data).unwrap_or_default()
+    }
+
+    /// Returns `true` if the two are in different clusters, and can activate the same grain of `kind`.
+    pub(super) fn conflicts_with(&self, other: &Self, kind: KindId) -> bool {
+        let is_coordinated = if self.datacenter == other.datacenter {
+            self.cluster == other.cluster
+                && self.origins.iter().any(|own| other.origins.contains(own))
+        } else {
+            self.with_home.contains(&kind) && other.with_home.contains(&kind)
+        };
+        !is_coordinated && self.kinds.contains(&kind) && other.kinds.contains(&kind)
+    }
+
+    pub(super) fn describe(&self) -> String {
+        let cluster = &self.cluster;
+        match (&self.node, &self.datacenter) {
+            (None, _) => format!("a node of {cluster:?} without AKT_LISTEN"),
+            (Some(node), None) => format!("{node} of {cluster:?}"),
+            (Some(node), Some(name)) => format!("{node} of {cluster:?} in datacenter {name:?}"),
+        }
+    }
+}
+
+fn entity() -> EntityId {
+    EntityId::new(HOSTS_KIND, Bytes::new())
+}
+
+/// Returns the name of the record of the process with this random ID.
+pub(super) fn name(id: u64) -> Bytes {
+    format!("h{id:016x}").into()
+}
+
+pub(super) async fn read(store: &dyn Store) -> Result<Vec<Record>, StoreError> {
+    let list = entity();
+    indexed(store)?.scan(&list, b"h", b"i", HOSTS_MAX).await
+}
+
+pub(super) async fn put(
+    store: &dyn Store,
+    name: &Bytes,
+    host: &HostRecord,
+) -> Result<(), StoreError> {
+    let list = entity();
+    let backoff = Backoff::exponential(Duration::from_millis(5), Duration::from_millis(250));
+    let mut delays = backoff.jitter(1.0).delays();
+    for _ in 0..ATTEMPTS {
+        // The epoch is not raised, so one of several concurrent writes always succeeds.
+        let row = match inspectable(store)?.read(&list).await? {
+            Some(row) => row,
+            None => store
+                .activate(vec![entity()])
+                .await?
+                .pop()
+                .unwrap_or_default(),
+        };
+        let mut write = Write::new(entity(), row.epoch, row.sequence);
+        write.put.push(Record {
+            entity: entity(),
+            name: name.clone(),
+            data: cbor::encode(host).into(),
+            due: None,
+        });
+        if store.commit(vec![write]).await? == [WriteOutcome::Committed] {
+            return Ok(());
+        }
+        time::sleep(delays.advance()).await;
+    }
+    Err(unavailable("other nodes are updating the list of hosts"))
+}
+
+pub(super) async fn remove(store: &dyn Store, name: Bytes) -> Result<(), StoreError> {
+    let store = indexed(store)?;
+    let id = RecordId {
+        entity: entity(),
+        name,
+    };
+    let found = store.find(vec![id]).await?;
+    store.remove(found).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const WITH_HOME: KindId = KindId(1);
+    const WITHOUT_HOME: KindId = KindId(2);
+
+    fn host(datacenter: &str, origin: u64) -> HostRecord {
+        HostRecord {
+            cluster: "shop".to_owned(),
+            datacenter: Some(datacenter.to_owned()),
+            node: Some("127.0.0.1:7000#1".to_owned()),
+            origins: vec![origin],
+            kinds: vec![WITH_HOME, WITHOUT_HOME],
+            with_home: vec![WITH_HOME],
+            heartbeat: 3,
+        }
+    }
+
+    #[test]
+    fn home_separates_only_different_datacenters() {
+        let own = host("eu", 7);
+        assert!(!own.conflicts_with(&host("eu", 7), WITHOUT_HOME));
+        assert!(own.conflicts_with(&host("eu", 8), WITH_HOME));
+        assert!(own.conflicts_with(&host("us", 8), WITHOUT_HOME));
+        assert!(!own.conflicts_with(&host("us", 8), WITH_HOME));
+    }
+
+    #[test]
+    fn golden_file_loads() {
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../tests/compat/host-record-1.cbor"
+        );
+        let expected = host("eu", 7);
+        let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
+        if may_write && !std::fs::exists(path).unwrap() {
+            std::fs::write(path, cbor::encode(&expected)).unwrap();
+        }
+        assert_eq!(HostRecord::decode(&std::fs::read(path).unwrap()), expected);
+    }
+}

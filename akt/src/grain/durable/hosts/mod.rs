@@ -1,0 +1,167 @@
+//! Detects another cluster that hosts the same durable kinds on this node's store.
+//!
+//! Each host has a record in the store's [`list`], and reads the list once a second. It writes
+//! heartbeats only while the list has a node that is not a member, so an idle cluster writes nothing.
+//!
+//! A record of another cluster may be left from a crash. It is enough to make strict grains check the
+//! store (`persistence::sharing`), but only its heartbeats are reported.
+//!
+//! A node removes its record when it shuts down. Any node removes one that is not a member's and has
+//! no heartbeats. If that process is alive after all, it adds its record again.
+
+mod list;
+mod monitor;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use self::list::HostRecord;
+use self::monitor::Monitor;
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::limits::STORE_TIMEOUT;
+use crate::base::rng::Rng;
+use crate::base::time;
+use crate::cluster::Cluster;
+use crate::dispatch::task::{self, TaskHandle};
+use crate::persistence::journal::{Journal, unavailable};
+use crate::remote::Remote;
+use crate::system::{ActorSystem, Phase};
+use crate::wire::KindId;
+
+const READ_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A host of another cluster counts as running for this long after a heartbeat.
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A failing store must not hold up a shutdown. The record then expires.
+const REMOVAL_TIMEOUT: Duration = Duration::from_millis(500);
+
+const ADVICE: &str =
+    "form one cluster with AKT_LISTEN and AKT_SEEDS, or give each cluster its own store";
+
+/// The extension that says whether a conflict refuses the start.
+pub(crate) struct ExclusiveStore(pub(crate) bool);
+
+/// A kind that a running node of another cluster also hosts.
+#[derive(Clone)]
+pub(crate) struct Conflict {
+    pub(crate) kind: &'static str,
+    pub(crate) host: String,
+}
+
+impl fmt::Display for Conflict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { kind, host } = self;
+        write!(
+            f,
+            "another cluster hosts `{kind}` on the same store: {host}"
+        )
+    }
+}
+
+#[derive(Default)]
+struct Findings {
+    /// The kinds for which another cluster is listed, whether or not it is running.
+    shared: Vec<&'static str>,
+    conflicts: Vec<Conflict>,
+}
+
+/// `None` until this node is listed. The channel is closed if the store cannot keep the list.
+struct Latest(watch::Receiver<Option<Findings>>);
+
+/// Starts to monitor the list for the durable `kinds`, unless that has started.
+pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_home: Vec<KindId>) {
+    let system = cluster.system();
+    if kinds.is_empty() || system.extension::<Latest>().is_some() {
+        return;
+    }
+    let (findings, latest) = watch::channel(None);
+    system.insert_extension(Arc::new(Latest(latest)));
+    let journal = Journal::of(system);
+    journal.sharing.set_unlisted();
+    let remote = cluster.remote();
+    let boundary = remote.and_then(Remote::boundary);
+    let name = list::name(Rng::from_os().next_u64());
+    let monitor = Monitor {
+        cluster: cluster.clone(),
+        journal: Arc::clone(&journal),
+        name: name.clone(),
+        own: HostRecord {
+            cluster: remote.map_or(system.name(), Remote::cluster_id).to_owned(),
+            datacenter: boundary.map(|boundary| boundary.local.to_string()),
+            node: remote.map(|_| cluster.local_node().to_string()),
+            kinds: kinds.iter().copied().map(KindId::of).collect(),
+            with_home,
+            ..HostRecord::default()
+        },
+        kinds,
+        written: time::now(),
+        others: BTreeMap::new(),
+        findings,
+    };
+    let running = TaskHandle::new(&task::spawn_on(system.runtime(), monitor.run()));
+    let leave = move || async move {
+        drop(running);
+        if journal.is_open()
+            && let Ok(connection) = journal.connect().await
+        {
+            let removal = list::remove(&*connection.unencrypted, name);
+            drop(time::within(REMOVAL_TIMEOUT, removal).await);
+        }
+    };
+    // The grains have stopped by then, so none writes after the record is gone.
+    drop(system.on_shutdown_of_part(Phase::CLOSE, "store hosts", leave));
+}
+
+/// Gives this node time to list itself. With [`ExclusiveStore`], fails if there is a conflict.
+pub(in crate::grain) async fn check(system: &ActorSystem) -> Result<(), StoreError> {
+    let Some(latest) = system.extension::<Latest>() else {
+        return Ok(());
+    };
+    let is_exclusive = system
+        .extension::<ExclusiveStore>()
+        .is_some_and(|option| option.0);
+    let mut latest = latest.0.clone();
+    let listed = async { latest.wait_for(Option::is_some).await.is_ok() };
+    if !is_exclusive {
+        time::within(READ_INTERVAL, listed).await;
+        return Ok(());
+    }
+    let is_supported = time::within(STORE_TIMEOUT, listed)
+        .await
+        .ok_or_else(|| unavailable("this node cannot update the store's list of hosts"))?;
+    if !is_supported {
+        let detail =
+            "`exclusive_store` needs a store that implements `IndexedStore` and `InspectableStore`";
+        return Err(StoreError::new(StoreErrorKind::Config, detail));
+    }
+    let is_decided = |findings: &Option<Findings>| {
+        findings
+            .as_ref()
+            .is_some_and(|found| found.shared.is_empty() || !found.conflicts.is_empty())
+    };
+    let decided = async { latest.wait_for(is_decided).await.is_ok() };
+    time::within(HEARTBEAT_TIMEOUT, decided).await;
+    conflicts(system).first().map_or(Ok(()), |conflict| {
+        Err(StoreError::new(
+            StoreErrorKind::Config,
+            format!("{conflict}; {ADVICE}"),
+        ))
+    })
+}
+
+/// Returns the current conflicts, at most one for each kind.
+pub(crate) fn conflicts(system: &ActorSystem) -> Vec<Conflict> {
+    let Some(latest) = system.extension::<Latest>() else {
+        return Vec::new();
+    };
+    let findings = latest.0.borrow();
+    findings
+        .as_ref()
+        .map(|found| found.conflicts.clone())
+        .unwrap_or_default()
+}

@@ -1,0 +1,217 @@
+//! Keeps this node in the list of hosts, and follows the other records.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::sync::watch;
+
+use super::list::{self, HostRecord};
+use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT, READ_INTERVAL};
+use crate::actor::StoreError;
+use crate::base::limits::STORE_RETRY;
+use crate::base::time::{self, Instant};
+use crate::cluster::Cluster;
+use crate::persistence::journal::{Journal, bounded, indexed};
+use crate::persistence::store::{Record, Store};
+use crate::wire::KindId;
+
+/// How long a record outlasts its last heartbeat, unless it is a member's.
+const EXPIRY: Duration = Duration::from_secs(30);
+
+/// The time between heartbeats that only keep a record from expiring.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
+
+pub(super) struct Monitor {
+    pub(super) cluster: Cluster,
+    pub(super) journal: Arc<Journal>,
+    pub(super) kinds: Vec<&'static str>,
+    pub(super) name: Bytes,
+    pub(super) own: HostRecord,
+    pub(super) written: Instant,
+    /// By the names of their records.
+    pub(super) others: BTreeMap<Bytes, Other>,
+    pub(super) findings: watch::Sender<Option<Findings>>,
+}
+
+/// Another process in the list. The times are this node's, so clock skew does not matter.
+pub(super) struct Other {
+    record: Record,
+    host: HostRecord,
+    last_heartbeat: Option<Instant>,
+    expires: Instant,
+    is_member: bool,
+    /// The members of two merged clusters have no origin in common.
+    was_member: bool,
+}
+
+impl Other {
+    fn new(record: Record, now: Instant) -> Self {
+        Self {
+            host: HostRecord::decode(&record.data),
+            record,
+            last_heartbeat: None,
+            expires: now + EXPIRY,
+            is_member: false,
+            was_member: false,
+        }
+    }
+
+    fn updated(mut self, record: Record, now: Instant) -> Self {
+        if record != self.record {
+            let host = HostRecord::decode(&record.data);
+            // A restore of the store also changes a record, but lowers the number.
+            if host.heartbeat > self.host.heartbeat {
+                self.last_heartbeat = Some(now);
+            }
+            self.host = host;
+            self.record = record;
+            self.expires = now + EXPIRY;
+        }
+        self
+    }
+
+    fn is_alive(&self, now: Instant) -> bool {
+        self.last_heartbeat
+            .is_some_and(|last| now < last + HEARTBEAT_TIMEOUT)
+    }
+}
+
+impl Monitor {
+    pub(super) async fn run(mut self) {
+        let journal = Arc::clone(&self.journal);
+        let store = loop {
+            match journal.connect().await {
+                Ok(connection) => break &*connection.unencrypted,
+                Err(_) => time::sleep(STORE_RETRY).await,
+            }
+        };
+        if store.indexed().is_none() || store.inspectable().is_none() {
+            return journal.sharing.turn_off();
+        }
+        loop {
+            let mut round = Box::pin(bounded(self.round(store)));
+            let result = loop {
+                match time::within(READ_INTERVAL, &mut round).await {
+                    Some(result) => break result,
+                    None => journal.sharing.note_unreadable(),
+                }
+            };
+            drop(round);
+            if let Err(error) = result {
+                tracing::debug!(%error, "failed to update the store's list of hosts");
+                journal.sharing.note_unreadable();
+                // The fault may also be blocking the heartbeats of the others.
+                for other in self.others.values_mut() {
+                    other.expires = time::now() + EXPIRY;
+                }
+            }
+            time::sleep(READ_INTERVAL).await;
+        }
+    }
+
+    async fn round(&mut self, store: &dyn Store) -> Result<(), StoreError> {
+        self.own.origins = self.cluster.origins();
+        let mut began = time::now();
+        let mut records = list::read(store).await?;
+        if !records.iter().any(|record| record.name == self.name) {
+            self.journal.sharing.set_unlisted();
+            self.write_heartbeat(store).await?;
+            // Each node reads after it writes, so of two that start together, one sees the other.
+            began = time::now();
+            records = list::read(store).await?;
+        }
+        self.observe(records);
+        let findings = self.evaluate();
+        let is_renewal_due = began >= self.written + RENEWAL_INTERVAL
+            && self.others.values().any(|other| !other.is_member);
+        let needs_heartbeat = is_renewal_due || !findings.shared.is_empty();
+        self.journal
+            .sharing
+            .set_listed(began, findings.shared.clone());
+        self.report(findings);
+        if needs_heartbeat {
+            self.write_heartbeat(store).await?;
+        }
+        let expired = self.expired(began);
+        if !expired.is_empty() {
+            indexed(store)?.remove(expired).await?;
+        }
+        Ok(())
+    }
+
+    async fn write_heartbeat(&mut self, store: &dyn Store) -> Result<(), StoreError> {
+        self.own.heartbeat += 1;
+        list::put(store, &self.name, &self.own).await?;
+        self.written = time::now();
+        Ok(())
+    }
+
+    fn observe(&mut self, mut records: Vec<Record>) {
+        let now = time::now();
+        let members = self.cluster.members();
+        let members: BTreeSet<_> = members
+            .iter()
+            .map(|member| member.node.to_string())
+            .collect();
+        let mut known = std::mem::take(&mut self.others);
+        records.retain(|record| record.name != self.name);
+        for record in records {
+            let mut other = match known.remove(&record.name) {
+                Some(other) => other.updated(record, now),
+                None => Other::new(record, now),
+            };
+            other.is_member = other
+                .host
+                .node
+                .as_ref()
+                .is_some_and(|node| members.contains(node));
+            if other.is_member {
+                other.was_member = true;
+                other.expires = now + EXPIRY;
+            }
+            self.others.insert(other.record.name.clone(), other);
+        }
+    }
+
+    fn expired(&self, now: Instant) -> Vec<Record> {
+        let expired = self.others.values().filter(|other| now >= other.expires);
+        expired.map(|other| other.record.clone()).collect()
+    }
+
+    fn evaluate(&self) -> Findings {
+        let now = time::now();
+        let mut findings = Findings::default();
+        for &kind in &self.kinds {
+            let id = KindId::of(kind);
+            let mut foreign = self
+                .others
+                .values()
+                .filter(|other| !other.was_member && self.own.conflicts_with(&other.host, id))
+                .peekable();
+            if foreign.peek().is_some() {
+                findings.shared.push(kind);
+            }
+            if let Some(other) = foreign.find(|other| other.is_alive(now)) {
+                let host = other.host.describe();
+                findings.conflicts.push(Conflict { kind, host });
+            }
+        }
+        findings
+    }
+
+    fn report(&self, findings: Findings) {
+        let conflicts = findings.conflicts.clone();
+        let before = self.findings.send_replace(Some(findings));
+        let before = before.unwrap_or_default().conflicts;
+        for conflict in &conflicts {
+            if !before.iter().any(|known| known.kind == conflict.kind) {
+                tracing::error!("{conflict}; {ADVICE}");
+            }
+        }
+        if conflicts.is_empty() && !before.is_empty() {
+            tracing::info!("no other cluster hosts this node's kinds on its store anymore");
+        }
+    }
+}

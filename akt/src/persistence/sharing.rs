@@ -1,0 +1,136 @@
+//! Keeps strict grains linearizable if another cluster hosts them on the same store.
+//!
+//! A lease excludes only the members of one cluster. So each node lists itself in the store, and
+//! reads the list periodically (`grain::durable::hosts`).
+//!
+//! 1. A strict grain trusts its state only if a read of the list began less than [`VALIDITY`] ago
+//!    and showed no other cluster with its kind. Otherwise, it checks the store for each message.
+//! 2. A node that finds another cluster when it lists itself waits longer than that before a strict
+//!    grain writes. By then, the other cluster checks each message.
+//! 3. When the checks end, each strict grain checks once more.
+//!
+//! A node that knows of no other cluster and cannot read the list assumes that it is unchanged.
+//! Otherwise, an outage of the store would fail the strict reads of a correctly configured cluster.
+
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use parking_lot::RwLock;
+
+use super::StoreError;
+use super::journal::unavailable;
+use crate::base::limits::STORE_TIMEOUT;
+use crate::base::time::{self, Instant};
+
+const VALIDITY: Duration = Duration::from_millis(2500);
+
+/// [`VALIDITY`], plus a margin for clock drift.
+const WRITE_DELAY: Duration = Duration::from_secs(3);
+
+const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+#[derive(Default)]
+pub(crate) struct Sharing {
+    state: RwLock<State>,
+    contests: AtomicU32,
+}
+
+#[derive(Default)]
+enum State {
+    /// The system hosts no durable grains, or its store cannot keep the list.
+    #[default]
+    Off,
+    Unlisted,
+    Listed(Listed),
+}
+
+struct Listed {
+    /// When the last successful read began.
+    read: Instant,
+    valid_until: Instant,
+    writable_from: Instant,
+    /// The kinds that another cluster may be hosting.
+    shared: Vec<&'static str>,
+}
+
+impl Sharing {
+    pub(crate) fn turn_off(&self) {
+        *self.state.write() = State::Off;
+    }
+
+    pub(crate) fn set_unlisted(&self) {
+        *self.state.write() = State::Unlisted;
+    }
+
+    /// Records a read of the list that `began` then, and that included this node.
+    pub(crate) fn set_listed(&self, began: Instant, shared: Vec<&'static str>) {
+        let now = time::now();
+        let mut state = self.state.write();
+        let writable_from = match &*state {
+            State::Listed(last) => last.writable_from,
+            _ if shared.is_empty() => now,
+            _ => now + WRITE_DELAY,
+        };
+        // Between two reads that are far apart, another cluster may have come, written and left.
+        let is_unchanged = matches!(
+            &*state,
+            State::Listed(last) if last.shared == shared && now < last.read + VALIDITY
+        );
+        if !is_unchanged {
+            self.contests.fetch_add(1, Ordering::AcqRel);
+        }
+        *state = State::Listed(Listed {
+            read: began,
+            valid_until: began + VALIDITY,
+            writable_from,
+            shared,
+        });
+    }
+
+    /// Records that a read of the list has failed or is overdue.
+    pub(crate) fn note_unreadable(&self) {
+        if let State::Listed(listed) = &mut *self.state.write()
+            && listed.shared.is_empty()
+        {
+            listed.valid_until = time::now() + VALIDITY;
+        }
+    }
+
+    /// Counts the occasions on which each strict grain must check the store once.
+    pub(super) fn contests(&self) -> u32 {
+        self.contests.load(Ordering::Acquire)
+    }
+
+    /// Returns `true` if another cluster may be writing to the strict grains of `kind`.
+    pub(super) fn may_be_shared(&self, kind: &str) -> bool {
+        match &*self.state.read() {
+            State::Off => false,
+            State::Unlisted => true,
+            State::Listed(listed) => {
+                time::now() >= listed.valid_until || listed.shared.contains(&kind)
+            }
+        }
+    }
+
+    /// Returns `true` if no other cluster would miss a strict grain's write.
+    pub(super) fn is_writable(&self) -> bool {
+        match &*self.state.read() {
+            State::Off => true,
+            State::Unlisted => false,
+            State::Listed(listed) => {
+                (listed.writable_from..listed.valid_until).contains(&time::now())
+            }
+        }
+    }
+
+    pub(super) async fn until_writable(&self) -> Result<(), StoreError> {
+        let writable = async {
+            while !self.is_writable() {
+                time::sleep(WRITE_POLL_INTERVAL).await;
+            }
+        };
+        time::within(STORE_TIMEOUT, writable)
+            .await
+            .ok_or_else(|| unavailable("this node cannot update the store's list of hosts"))
+    }
+}
