@@ -75,6 +75,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The store went back in time and lost committed changes
+      - alert: AktStoreShared
+        expr: akt_store_shared_kinds > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Another cluster hosts the same durable kinds on this store
       - alert: AktProjectionStuck
         expr: akt_projection_failing_slices > 0
         for: 5m

@@ -206,3 +206,13 @@ tests:
         exp_alerts:
           - exp_labels: { operation: restore, instance: faulty, severity: critical }
             exp_annotations: { summary: The store went back in time and lost committed changes }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_store_shared_kinds{instance="faulty"}', values: 1x20 }
+      - { series: 'akt_store_shared_kinds{instance="healthy"}', values: 0x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktStoreShared
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: critical }
+            exp_annotations: { summary: Another cluster hosts the same durable kinds on this store }

@@ -35,6 +35,7 @@ mod renamed;
 mod restore;
 mod retries;
 mod schema_lock;
+mod sharing;
 mod snapshots;
 mod sqlite_urls;
 mod stash;

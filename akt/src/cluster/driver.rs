@@ -205,7 +205,7 @@ impl Driver {
             warn!("this node withdraws from hosting until its links work again");
         } else if after.without_store.is_some() && before.without_store.is_none() {
             warn!(
-                "this node cannot reach the store; other nodes take its durable grains and projections"
+                "this node cannot reach the store or its key store; other nodes take its durable grains and projections"
             );
         } else if after.is_none() && !before.is_none() {
             info!("this node hosts again");
@@ -240,6 +240,10 @@ impl Driver {
     }
 
     fn publish(&mut self) {
+        self.membership
+            .origins
+            .lock()
+            .clone_from(&self.view.origins().0);
         if !self.view.take_changed() {
             return;
         }

@@ -343,10 +343,16 @@ impl Cluster {
         self.shared.membership.workload.lock().is_sole_host = is_sole_host;
     }
 
-    /// Makes this node report whether its store responds.
+    /// Makes this node report whether its store and its key store respond.
     #[cfg(feature = "persistence")]
-    pub(crate) fn watch_store(&self, pulse: Arc<crate::base::time::Pulse>) {
-        self.shared.membership.store.get_or_init(|| pulse);
+    pub(crate) fn watch_store(&self, pulses: Vec<Arc<crate::base::time::Pulse>>) {
+        self.shared.membership.store.get_or_init(|| pulses);
+    }
+
+    /// Returns the IDs of the cluster's founders, if they are known.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn origins(&self) -> Vec<u64> {
+        self.shared.membership.origins.lock().to_vec()
     }
 
     pub(crate) fn is_store_silent(&self) -> bool {

@@ -48,8 +48,10 @@ pub(crate) struct Membership {
     pub(super) event_counts: Mutex<BTreeMap<&'static str, u64>>,
     pub(super) misconfigurations: Misconfigurations,
     pub(super) workload: Mutex<Workload>,
-    /// Set once this node uses a store.
-    pub(super) store: OnceLock<Arc<Pulse>>,
+    /// Set once this node uses a store. A key store has a pulse of its own.
+    pub(super) store: OnceLock<Vec<Arc<Pulse>>>,
+    /// The founders of the cluster. Empty until they are known, and without a network.
+    pub(super) origins: Mutex<Arc<[u64]>>,
     /// The live members with which this node has no direct link, by either's report.
     pub(super) unreachable: Mutex<Vec<SocketAddr>>,
     /// Runs once the snapshot shows this node as withdrawn, before the other members are told.
@@ -77,6 +79,7 @@ impl Membership {
             misconfigurations: Misconfigurations::default(),
             workload: Mutex::default(),
             store: OnceLock::new(),
+            origins: Mutex::default(),
             unreachable: Mutex::default(),
             on_withdrawal: OnceLock::new(),
         }
@@ -106,8 +109,9 @@ impl Membership {
     }
 
     pub(super) fn workload(&self) -> Workload {
+        let pulses = self.store.get().into_iter().flatten();
         Workload {
-            store_silence: self.store.get().map(|pulse| pulse.silence()),
+            store_silence: pulses.map(|pulse| pulse.silence()).max(),
             ..self.workload.lock().clone()
         }
     }

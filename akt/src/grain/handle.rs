@@ -345,7 +345,17 @@ impl GrainsBuilder {
             .filter(|kind| kind.vtable.is_durable)
             .map(|kind| kind.name().text)
             .collect();
-        super::durable::check_before_start(&self.cluster, &kinds).await
+        super::durable::check_before_start(&self.cluster, &kinds).await?;
+        self.monitor_hosts();
+        super::durable::hosts::check(self.cluster.system()).await
+    }
+
+    #[cfg(feature = "persistence")]
+    fn monitor_hosts(&self) {
+        let durable = self.kinds.iter().filter(|kind| kind.vtable.is_durable);
+        let kinds = durable.map(|kind| kind.name().text).collect();
+        let with_home = self.homes.keys().copied().collect();
+        super::durable::hosts::start(&self.cluster, kinds, with_home);
     }
 
     /// Starts the service and announces its kinds. Calls can be made at once.
@@ -354,7 +364,7 @@ impl GrainsBuilder {
     /// Fails if a kind is registered twice or shares its [wire name](WireNameTaken) with another
     /// type, or if the system already has a grain service.
     pub fn start(mut self) -> Result<Grains, GrainsError> {
-        self.invalid.map_or(Ok(()), Err)?;
+        self.invalid.take().map_or(Ok(()), Err)?;
         let weight = self.hosting.weight;
         if !(1..=limits::NODE_WEIGHT_MAX).contains(&weight) {
             return Err(GrainsError::InvalidWeight { weight });
@@ -380,6 +390,8 @@ impl GrainsBuilder {
         if Service::is_running(system) {
             return Err(GrainsError::AlreadyRunning);
         }
+        #[cfg(feature = "persistence")]
+        self.monitor_hosts();
         if let Some(remote) = self.cluster.remote() {
             self.kinds.iter().for_each(|kind| (kind.announce)(remote));
             self.hosting.links = Links::start(remote, self.homes);

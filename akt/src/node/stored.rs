@@ -1,9 +1,20 @@
 //! The methods of a node that concern stored grains.
 
-use super::Node;
+use super::{Node, NodeBuilder};
+use crate::grain::durable::hosts::ExclusiveStore;
 use crate::grain::{Grain, StoredGrains};
 use crate::persistence::Durable;
 use crate::persistence::data::{DataError, KindUsage};
+
+impl NodeBuilder {
+    /// Sets whether the start fails if a running node of another cluster hosts one of this node's
+    /// durable kinds on the same store. Defaults to `false`, which only reports it.
+    ///
+    /// After a crash of the whole cluster, the check takes 5 seconds.
+    pub fn exclusive_store(self, enabled: bool) -> Self {
+        self.system(|system| system.extension(ExclusiveStore(enabled)))
+    }
+}
 
 impl Node {
     /// Refers to the stored grains of a kind. See [`Grains::stored`](crate::grain::Grains::stored).

@@ -31,6 +31,9 @@ pub(crate) const ENCRYPTION_KIND: &str = "akt.encryption";
 /// The kind of the entities that hold the tasks which delete old records.
 pub(super) const EXPIRY_KIND: &str = "akt.expiry";
 
+/// The kind of the entity that lists the nodes which host durable grains.
+pub(crate) const HOSTS_KIND: &str = "akt.hosts";
+
 /// The kind of the entities that note when the others were last written.
 pub(super) const SWEEP_KIND: &str = "akt.sweep";
 
@@ -42,6 +45,7 @@ pub(crate) fn is_internal_kind(kind: &str) -> bool {
     [
         ENCRYPTION_KIND,
         EXPIRY_KIND,
+        HOSTS_KIND,
         SWEEP_KIND,
         SUSPENDED_SAGAS_KIND,
     ]

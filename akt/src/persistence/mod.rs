@@ -39,6 +39,7 @@ pub(crate) mod listing;
 mod measures;
 mod restore;
 mod retired_key;
+mod sharing;
 mod source;
 pub mod store;
 pub(crate) mod stored_call;

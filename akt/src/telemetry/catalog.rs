@@ -280,6 +280,8 @@ const BACKLOG: &[Definition] = metrics! {
         => |s| backlogs(s, |b| b.failing as f64);
     Gauge akt_durable_call_wait_seconds(kind) "How long the oldest of them has been due."
         => |s| backlogs(s, |b| b.age.as_secs_f64());
+    Gauge akt_store_shared_kinds() "Durable kinds of this node that another cluster also hosts on the same store."
+        => |s| single(crate::grain::durable::hosts::conflicts(s.system).len() as f64);
 };
 
 #[cfg(feature = "saga")]

@@ -15,7 +15,7 @@ use crate::admin::state::State;
 use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CALLS};
 use crate::base::time;
 use crate::cluster::Cluster;
-use crate::grain::durable::clock;
+use crate::grain::durable::{clock, hosts};
 use crate::persistence::StoreErrorKind;
 use crate::persistence::data::DataError;
 use crate::persistence::journal::unix_millis;
@@ -55,7 +55,7 @@ pub(super) const BACKLOG: Table = Table {
 pub(super) const ATTENTION: Table = Table {
     name: "attention",
     title: "Needs attention",
-    description: "A failing store, wrong settings or clocks, failing calls, suspended sagas and stuck projections.",
+    description: "A failing or shared store, wrong settings or clocks, failing calls, suspended sagas and stuck projections.",
     columns: &[
         Column::new("status", "Status", Format::Status),
         Column::new("subject", "Subject", Format::Text),
@@ -148,6 +148,13 @@ async fn problems(state: &State) -> ApiResult<Vec<Value>> {
             let text = format!("It does not accept the writes of {}", member.name);
             rows.push(problem("store", "failing", "The store", &text));
         }
+    }
+    for conflict in hosts::conflicts(&state.system) {
+        let text = format!(
+            "Another cluster hosts it on the same store: {}",
+            conflict.host
+        );
+        rows.push(problem("store", "failing", conflict.kind, &text));
     }
     for backlog in backlogs(state).await?.iter() {
         if backlog.failing > 0 {

@@ -20,7 +20,7 @@ const UNKNOWN_FOUNDER: u64 = 0;
 ///
 /// They never change afterwards, so both nodes of a pair always come to the same conclusion.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Origins(pub(super) Arc<[u64]>);
+pub(crate) struct Origins(pub(in crate::cluster) Arc<[u64]>);
 
 impl Origins {
     /// Returns the origins of all `members`, or a new one if `me` is alone.

@@ -9,6 +9,7 @@ pub(super) mod encoded;
 mod erase;
 mod failed;
 mod health;
+pub(crate) mod hosts;
 mod renamed;
 mod scanner;
 mod stored;

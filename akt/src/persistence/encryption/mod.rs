@@ -18,6 +18,8 @@ use std::sync::Arc;
 
 pub use self::cipher::MasterKey;
 pub use self::key_store::{KeyStore, MemoryKeyStore, StoredKey};
+use super::format::ENCRYPTION_KIND;
+use super::store::EntityId;
 #[cfg(feature = "postgres")]
 pub use super::store::postgres::keys::PostgresKeyStore;
 #[cfg(feature = "sqlite")]
@@ -61,6 +63,12 @@ impl Encryption {
     pub async fn wrap(&self, store: Arc<dyn Store>) -> Result<Arc<dyn Store>, StoreError> {
         self.wrap_with_clock(store, Arc::new(WallClock::of_machine()))
             .await
+    }
+
+    /// Checks that the key store responds.
+    pub(super) async fn probe(&self) -> Result<(), StoreError> {
+        let marker = EntityId::new(ENCRYPTION_KIND, Vec::new());
+        self.keys.load(vec![marker]).await.map(drop)
     }
 
     pub(super) async fn wrap_with_clock(
