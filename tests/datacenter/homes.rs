@@ -35,8 +35,9 @@ async fn disagreement_needs_attention_until_it_is_fixed() {
         .listen("127.0.0.1:0")
         .token("a-token-for-the-tests");
     let us = bare(config("us", &plane).trust(["eu"])).grain_kind(kind);
-    let (eu, _us) = pair(builder("eu", &plane).admin(admin), us).await;
+    let (eu, us) = pair(builder("eu", &plane).admin(admin), us).await;
     assert_eq!(eu.grain::<Account>(2).add().await, Ok(at("eu", 1)));
+    assert_eq!(us.grain::<Account>(2).add().await, Ok(at("us", 1)));
     let admin = eu.admin().unwrap();
     eventually("the report", async || needs_attention(admin).await).await;
     IS_FIXED.store(true, Ordering::Relaxed);

@@ -1,9 +1,10 @@
 //! Detects datacenters whose `home` functions disagree.
 //!
-//! Functions can only be compared by their results, so a node asks the other datacenters about the
-//! keys that it activated last. It keeps asking about a disputed key until they agree.
+//! Functions can only be compared by their results, so a node asks the other datacenters whether they
+//! have activated any of the grains that it activated last. It sends hashes, because a key may be
+//! personal data that must stay in its home. It keeps asking about a disputed grain until they agree.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +13,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::Links;
 use crate::base::{limits, time};
@@ -20,7 +22,7 @@ use crate::remote::{Permissions, Request};
 use crate::wire::KindId;
 
 /// The number of recent keys that are compared for each kind.
-const SAMPLE_KEYS: usize = 64;
+const SAMPLE_KEYS: usize = 1024;
 
 #[derive(Default)]
 pub(super) struct Samples(Mutex<BTreeMap<KindId, Sample>>);
@@ -32,18 +34,18 @@ struct Sample {
 }
 
 #[derive(Serialize, Deserialize)]
-struct FindHomes {
+struct FindShared {
     kind: KindId,
-    keys: Vec<Bytes>,
+    hashes: BTreeSet<u64>,
 }
 
-impl Request for FindHomes {
+impl Request for FindShared {
     const NAME: &'static str = "akt.datacenter.homes";
     const REQUIRES: Permissions = Permissions::CALL;
-    /// The home of each key, or `None` if the member does not know it.
-    type Response = Vec<Option<String>>;
+    /// The hash of a grain whose home the member takes to be its own datacenter.
+    type Response = Option<u64>;
 
-    /// Keeps the keys off the control lane.
+    /// Keeps the hashes off the control lane.
     fn key(&self) -> u64 {
         1
     }
@@ -66,20 +68,29 @@ impl Links {
 
     pub(in crate::grain) fn serve_homes(self: &Arc<Self>, hosted: Vec<KindId>) {
         let weak = Arc::downgrade(self);
-        self.remote.handle(move |_, FindHomes { kind, keys }| {
-            let home = |key: &Bytes| {
-                let links = weak.upgrade()?;
+        self.remote.handle(move |_, FindShared { kind, hashes }| {
+            ready(weak.upgrade().and_then(|links| {
                 if links.homes.contains_key(&kind) {
-                    links.home(kind, key)
-                } else {
-                    // A host without a `home` function activates every key.
-                    hosted.contains(&kind).then(|| links.local.to_string())
+                    return links.find_shared(kind, &hashes);
                 }
-            };
-            // A disputed key precedes the sample.
-            let homes: Vec<_> = keys.iter().take(SAMPLE_KEYS + 1).map(home).collect();
-            ready(homes)
+                // A host without a `home` function activates every key.
+                hashes.first().copied().filter(|_| hosted.contains(&kind))
+            }))
         });
+    }
+
+    fn find_shared(&self, kind: KindId, hashes: &BTreeSet<u64>) -> Option<u64> {
+        let Sample { kind_name, keys } = self.samples.0.lock().get(&kind)?.clone();
+        let is_local = |key: &[u8]| {
+            self.home(kind, key)
+                .is_some_and(|home| *home == *self.local)
+        };
+        let key = keys
+            .iter()
+            .find(|key| hashes.contains(&xxh3_64(key)) && is_local(key))?;
+        // It must still be in the sample when the other side asks again.
+        self.sample_home(kind, kind_name, key);
+        Some(xxh3_64(key))
     }
 
     /// Keeps comparing homes with the datacenters that may call this one's grains.
@@ -102,58 +113,47 @@ impl Links {
         interval: Duration,
         reports: &Misconfigurations,
     ) {
-        let mut disputed = BTreeMap::<KindId, Bytes>::new();
         loop {
             time::sleep(interval).await;
             let samples = self.samples.0.lock().clone();
             for (kind, sample) in samples {
-                let keys = disputed
-                    .get(&kind)
-                    .into_iter()
-                    .chain(&sample.keys)
-                    .cloned()
-                    .collect();
-                let request = FindHomes { kind, keys };
-                let Some(homes) = self.find_homes(datacenter, &request).await else {
-                    continue;
-                };
                 let subject = format!("{} in {datacenter}", sample.kind_name);
-                disputed.remove(&kind);
-                for (key, theirs) in request.keys.into_iter().zip(homes) {
-                    if let Some(theirs) = theirs
-                        && let Some(ours) = self.home(kind, &key)
-                        && ours != theirs
-                    {
+                match self.is_disputed(datacenter, kind, &sample).await {
+                    Some(true) => {
                         let problem = format!(
-                            "datacenters disagree on a grain's home: `{}` says {ours:?}, and \
-                             `{datacenter}` says {theirs:?}; use the same `home` function everywhere",
+                            "datacenters disagree on a grain's home: both `{}` and `{datacenter}` \
+                             activate it; use the same `home` function everywhere",
                             self.local
                         );
                         reports.report(&subject, &problem);
-                        disputed.insert(kind, key);
-                        break;
                     }
-                }
-                if !disputed.contains_key(&kind) {
-                    reports.clear(&subject);
+                    Some(false) => reports.clear(&subject),
+                    None => {}
                 }
             }
         }
     }
 
     /// Returns `None` if the datacenter is unreachable or does not serve the request.
-    async fn find_homes(
-        &self,
-        datacenter: &str,
-        request: &FindHomes,
-    ) -> Option<Vec<Option<String>>> {
-        let host = self
-            .others
-            .get(datacenter)?
-            .route(request.kind, request.keys.first()?)?;
-        let response = self.remote.request(host, request);
-        time::within(limits::DATACENTER_TIMEOUT, response)
-            .await?
-            .ok()
+    async fn is_disputed(&self, datacenter: &str, kind: KindId, sample: &Sample) -> Option<bool> {
+        let other = self.others.get(datacenter)?;
+        let mut by_host = BTreeMap::<_, BTreeSet<u64>>::new();
+        for key in &sample.keys {
+            by_host
+                .entry(other.route(kind, key)?)
+                .or_default()
+                .insert(xxh3_64(key));
+        }
+        for (host, hashes) in by_host {
+            let request = FindShared { kind, hashes };
+            let response = self.remote.request(host, &request);
+            let shared = time::within(limits::DATACENTER_TIMEOUT, response)
+                .await?
+                .ok()?;
+            if shared.is_some_and(|hash| self.find_shared(kind, &[hash].into()).is_some()) {
+                return Some(true);
+            }
+        }
+        Some(false)
     }
 }

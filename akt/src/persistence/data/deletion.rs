@@ -123,7 +123,7 @@ impl StoredEntity {
                 let waiting = self.kind.waiting_call(deleted);
                 let failure = FailedCall {
                     grain: self.path(),
-                    method: waiting.method,
+                    method: waiting.method.unwrap_or_default().to_owned(),
                     arguments: waiting.arguments.unwrap_or_default(),
                     reminder: None,
                     time: now,
