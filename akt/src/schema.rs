@@ -1,7 +1,7 @@
 //! Schema lock files, which detect unintended changes to wire types and names.
 //!
 //! A lock file records the names, IDs and fingerprints of the actors, protocols and messages that a
-//! test lists, and the stored fields and events of those that are durable. Commit the file, so that
+//! test lists, and the keys, stored fields and events of those that are durable. Commit the file, so that
 //! changes that affect older nodes or stored data show up in code review.
 //!
 //! ```
@@ -39,6 +39,7 @@ use crate::wire::{Wire, fingerprint};
 const VARIABLE: &str = "AKT_LOCK";
 
 /// The kinds of the entries for stored data.
+const KEY: &str = "key";
 const STATE: &str = "state";
 const EVENTS: &str = "events";
 
@@ -59,7 +60,7 @@ impl SchemaLock {
     }
 
     /// Adds the name, methods and method fingerprints of an actor or grain. If it is durable, also
-    /// adds its stored fields and its events.
+    /// adds its key, its stored fields and its events.
     pub fn actor<A: Actor>(self) -> Self {
         let methods = <A::Protocol as WireProtocol>::methods();
         let name = <A::Protocol as WireProtocol>::name().text;
@@ -79,7 +80,10 @@ impl SchemaLock {
         for (field, types) in schema.fields {
             let _ = write!(text, "\n  field {field} types {types:016x}");
         }
-        let lock = self.add(STATE, name.to_owned(), text);
+        let mut lock = self.add(STATE, name.to_owned(), text);
+        if let Some(key) = schema.key {
+            lock = lock.add(KEY, name.to_owned(), format!(" {key}"));
+        }
         match schema.events {
             Some(types) => lock.add(EVENTS, name.to_owned(), format!(" types {types:016x}")),
             None => lock,
@@ -151,6 +155,7 @@ impl SchemaLock {
     /// variable `AKT_LOCK` is `write`.
     ///
     /// A file without any stored state, such as one written by akt 0.1.1, is compared without it.
+    /// The same holds for a file without any keys.
     ///
     /// # Errors
     ///
@@ -188,6 +193,9 @@ fn differences(agreed: &str, now: &str) -> String {
     if !agreed.iter().any(|line| is_stored(line)) {
         now.retain(|line| !is_stored(line));
     }
+    if !agreed.iter().any(|line| is_key(line)) {
+        now.retain(|line| !is_key(line));
+    }
     let mut differences = String::new();
     for line in agreed.iter().filter(|line| !now.contains(line)) {
         let _ = writeln!(differences, "- {line}");
@@ -196,6 +204,10 @@ fn differences(agreed: &str, now: &str) -> String {
         let _ = writeln!(differences, "+ {line}");
     }
     differences
+}
+
+fn is_key(line: &str) -> bool {
+    line.split(' ').next() == Some(KEY)
 }
 
 fn is_stored(line: &str) -> bool {

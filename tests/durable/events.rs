@@ -38,7 +38,10 @@ async fn panic_in_apply_commits_none_of_the_events() {
         Err(AskError::Panicked)
     );
     assert!(account.withdraw(1).await.is_err());
-    assert_eq!((account.read().await, store.commits()), (Ok((0, 0)), 0));
+    assert_eq!(
+        (account.read().await, store.commits()),
+        (Ok((0, 0)), SCHEMA_COMMIT)
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,11 +6,13 @@ use akt::telemetry::Metrics;
 
 use crate::durable::fixtures::*;
 
-/// Starts a node that runs the release `G` of a kind, and returns its grain `a`.
+/// Starts a node that runs the release `G` of a kind, and returns its grain `a`. It skips the
+/// schema check, so that the tests see what an activation does with data that does not fit.
 pub async fn deploy<G: GrainSpec<Key = String>>(
     store: &(impl Into<StoreSource> + Clone),
 ) -> (Node, G::Ref) {
     let builder = builder(store.clone()).metrics().grain::<G>();
+    let builder = builder.accept_schema("Cart").accept_schema("Tally");
     let node = builder.start().await.unwrap();
     let grain = node.grain::<G>("a".into());
     (node, grain)

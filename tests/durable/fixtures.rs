@@ -19,6 +19,9 @@ pub use futures_util::future::join_all;
 /// An alias that the macro cannot recognize as a `Result`.
 pub type Aliased<T> = Result<T, String>;
 
+/// The commit in which the first node on a store records its schemas.
+pub const SCHEMA_COMMIT: u64 = 1;
+
 pub type Script = Box<dyn FnOnce(&mut List, &mut Ctx<List>) + Send>;
 
 #[grain(key = String, name = "List", durable(idempotency_window = 3), states(Open, Closed), reentrancy = all)]

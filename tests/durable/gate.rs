@@ -21,7 +21,7 @@ async fn writes_share_commits_and_replies_wait_for_them() {
     store.heal();
     assert!(join_all(calls).await.iter().all(Result::is_ok));
     assert_eq!(read.await.unwrap().len(), 50);
-    assert!(store.commits() <= 4, "{}", store.commits());
+    assert!(store.commits() <= SCHEMA_COMMIT + 4, "{}", store.commits());
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,7 +6,7 @@ use akt_tests::support::{Warnings, eventually};
 use crate::durable::cluster::{identity, join};
 use crate::durable::fixtures::*;
 
-const WARNING: &str = r#"unhosted=["List"] empty=["Account"]"#;
+const WARNING: &str = r#"unhosted="List""#;
 
 async fn store_a_list(store: impl Into<StoreSource>) {
     let node = node_at(store, 0).await;
@@ -34,7 +34,7 @@ async fn renamed_kind_causes_a_warning() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn added_or_removed_kind_causes_no_warning() {
+async fn warning_remains_after_a_write_under_the_new_name() {
     let warnings = Warnings::capture();
     let store = MemoryStore::new();
     store_a_list(store.clone()).await;
@@ -43,10 +43,10 @@ async fn added_or_removed_kind_causes_no_warning() {
     let account = with_both.grain::<Account>("a".to_owned());
     account.emit(vec![Change::Deposited(1)]).await.unwrap();
     with_both.shutdown().await;
-    let _without_lists = start_renamed(store).await;
-    settle().await;
     let logged = warnings.take();
     assert!(!logged.contains("unhosted"), "{logged}");
+    let _without_lists = start_renamed(store).await;
+    expect_warning(&warnings).await;
 }
 
 #[tokio::test]

@@ -45,9 +45,10 @@ profile!(released, nickname, { Opened });
 profile!(renamed, alias, { Opened });
 profile!(extended, nickname, { Opened, Closed });
 
-/// Format 1 has no stored types.
+/// Format 1 has no stored types, and format 2 has no keys.
 const FORMAT_1: &str = "compat/schema-lock-1.txt";
 const FORMAT_2: &str = "compat/schema-lock-2.txt";
+const FORMAT_3: &str = "compat/schema-lock-3.txt";
 
 /// Returns the differences from a lock file. It checks a copy, which `AKT_LOCK=write` may replace.
 fn differences(lock: &SchemaLock, file: &str) -> String {
@@ -62,11 +63,16 @@ fn differences(lock: &SchemaLock, file: &str) -> String {
 }
 
 #[test]
-fn lock_is_written_in_format_2() {
+fn lock_is_written_in_format_3() {
     assert_eq!(
         released::lock().text(),
-        fs::read_to_string(FORMAT_2).unwrap()
+        fs::read_to_string(FORMAT_3).unwrap()
     );
+    assert_eq!(differences(&released::lock(), FORMAT_3), "");
+}
+
+#[test]
+fn format_2_keeps_passing() {
     assert_eq!(differences(&released::lock(), FORMAT_2), "");
 }
 

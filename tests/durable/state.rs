@@ -21,7 +21,7 @@ async fn reads_and_hooks_that_change_nothing_write_nothing() {
     let (store, node, a) = start().await;
     assert_eq!(a.len_later().await, Ok(0));
     node.shutdown().await;
-    assert_eq!(store.commits(), 0);
+    assert_eq!(store.commits(), SCHEMA_COMMIT);
 }
 
 #[tokio::test(start_paused = true)]

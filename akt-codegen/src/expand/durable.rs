@@ -7,7 +7,7 @@ use syn::spanned::Spanned;
 use super::actor::duration;
 use super::generics;
 use super::message::named;
-use crate::model::actor::{Actor, Durable};
+use crate::model::actor::{Actor, Durable, Kind};
 use crate::span::at;
 
 /// Returns the `ActorSpec` item that makes the engine load and save the actor.
@@ -30,6 +30,10 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     let fields = named::stored_fields(&durable.state);
     let options = options(durable);
     let state_schema = named::stored_schema(&durable.state);
+    let key_schema = match &model.kind {
+        Kind::Grain { key: Some(key), .. } => Some(quote!(__schema.key::<#key>();)),
+        _ => None,
+    };
     let event_schema = durable
         .events
         .as_ref()
@@ -56,6 +60,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
                 };
 
                 fn describe_stored(__schema: &mut #akt::StoredSchema) {
+                    #key_schema
                     #state_schema
                     #event_schema
                 }

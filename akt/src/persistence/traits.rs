@@ -8,7 +8,7 @@ use super::entity::Entity;
 use super::format;
 use crate::actor::{Actor, ActorSpec, Ctx, Durability, StoredSchema, StoredState};
 use crate::base::limits;
-use crate::wire::{NamedError, Wire, fingerprint};
+use crate::wire::{NamedError, Wire, WireType, fingerprint};
 
 /// An actor or grain that is declared `durable`.
 #[diagnostic::on_unimplemented(
@@ -118,6 +118,8 @@ pub fn replay_event<A: EventSourced + Apply<<A as EventSourced>::Event>>(
 /// Adds the event type to a description.
 pub fn describe_events<A: EventSourced>(schema: &mut StoredSchema) {
     schema.events = Some(fingerprint::<A::Event>());
+    schema.event_type = Some(WireType::of::<A::Event>());
+    schema.read_event = Some(A::Event::check_named);
     schema.reencode_event = Some(|stored| {
         let event: A::Event = format::decode(stored).ok()?;
         format::encode_record(&event, None).ok()

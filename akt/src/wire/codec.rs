@@ -128,6 +128,16 @@ pub trait Wire: Sized + Send + 'static {
         Self::decode_named(bytes, None).map_err(NamedError::new)
     }
 
+    /// Decodes a value and discards it, so that `input` can note the fields that differ.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input cannot be read as a `Self`.
+    #[doc(hidden)]
+    fn check_named(input: &mut NamedReader<'_>) -> Result<(), NamedError> {
+        Self::decode_stored(input.take_rest()).map(drop)
+    }
+
     /// Returns `true` if `reply` is the `Err` of a handler that returns an alias of `Result`.
     /// The macro takes such a handler for an infallible one.
     #[doc(hidden)]
@@ -194,6 +204,10 @@ impl<T: Schema> Wire for T {
 
     fn decode_stored(bytes: &[u8]) -> Result<Self, NamedError> {
         NamedReader::read(bytes, None)
+    }
+
+    fn check_named(input: &mut NamedReader<'_>) -> Result<(), NamedError> {
+        T::take(input).map(drop)
     }
 }
 

@@ -264,10 +264,11 @@ pub fn take_coded<T: Coded>(input: &mut NamedReader<'_>) -> Result<T, NamedError
 }
 
 pub(super) fn take_by<C: MessageCodec<T>, T>(input: &mut NamedReader<'_>) -> Result<T, NamedError> {
-    input.coded(C::decode, |value| {
+    let value = input.coded(C::decode, |value| {
         if C::IS_ADDRESS {
             return None;
         }
         written::<C, T>(value).ok()
-    })
+    });
+    value.map_err(|error| error.in_address_if(C::IS_ADDRESS))
 }

@@ -188,7 +188,13 @@ pub struct KeyReader<'a> {
     rest: &'a [u8],
     /// The first field for which the input was too short.
     missing: Option<KeyField>,
+    /// The types of the fields that were read, while a layout is derived.
+    layout: Option<Vec<String>>,
 }
+
+/// Ends the layout of a key whose decoder rejects zeros, and so may have more fields.
+#[cfg(feature = "persistence")]
+pub(crate) const UNKNOWN_KEY_FIELDS: &str = "..";
 
 /// The shape of a field in an encoded key, which is enough to find it without the key's type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -222,6 +228,43 @@ impl<'a> KeyReader<'a> {
         Self {
             rest,
             missing: None,
+            layout: None,
+        }
+    }
+
+    /// Describes a key's encoding, such as `(String, u16)`, by noting what its decoder reads from
+    /// zeros. A newtype thus has the layout of its field. The text is part of the stored format.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn layout_of(decodes: fn(&mut KeyReader<'_>) -> bool) -> String {
+        let mut input = Self::new(&[0; limits::GRAIN_KEY_BYTES]);
+        input.layout = Some(Vec::new());
+        let decoded = crate::base::panic::catch(|| decodes(&mut input));
+        let is_complete = decoded.map_err(crate::base::panic::discard) == Ok(true);
+        let mut fields = input.layout.unwrap_or_default();
+        if !is_complete {
+            fields.push(UNKNOWN_KEY_FIELDS.to_owned());
+        }
+        match fields.as_slice() {
+            [only] => only.clone(),
+            all => format!("({})", all.join(", ")),
+        }
+    }
+
+    #[cold]
+    fn note_field(layout: &mut Vec<String>, field: KeyField) {
+        layout.push(match field {
+            KeyField::Fixed(bytes) if bytes <= size_of::<u128>() && bytes.is_power_of_two() => {
+                format!("u{}", 8 * bytes)
+            }
+            KeyField::Fixed(bytes) => format!("[u8; {bytes}]"),
+            KeyField::Sized => "String".to_owned(),
+        });
+    }
+
+    /// Names the field that was just read. Its size does not tell whether it is signed.
+    fn name_field(&mut self, name: &str) {
+        if let Some(field) = self.layout.as_mut().and_then(|layout| layout.last_mut()) {
+            name.clone_into(field);
         }
     }
 
@@ -230,6 +273,9 @@ impl<'a> KeyReader<'a> {
             self.missing = self.missing.or(Some(field));
             return Err(KeyError::Short);
         };
+        if let Some(layout) = &mut self.layout {
+            Self::note_field(layout, field);
+        }
         self.rest = rest;
         Ok(*bytes)
     }
@@ -265,7 +311,9 @@ macro_rules! number_keys {
             }
 
             fn decode_key(input: &mut KeyReader<'_>) -> Result<Self, KeyError> {
-                Ok(Self::from_be_bytes(input.fixed()?) ^ $flip)
+                let bytes = input.fixed()?;
+                input.name_field(stringify!($type));
+                Ok(Self::from_be_bytes(bytes) ^ $flip)
             }
 
             fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

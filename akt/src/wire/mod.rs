@@ -40,12 +40,18 @@ pub use id::{Method, MethodId, stable_id};
 pub(crate) use key::KeyField;
 #[doc(hidden)]
 pub use key::KeyFields;
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) use key::UNKNOWN_KEY_FIELDS;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
 #[cfg(feature = "http")]
 pub(crate) use named::api;
 #[cfg(feature = "persistence")]
 pub(crate) use named::inspect;
-#[cfg(any(feature = "sqlite", feature = "postgres"))]
+#[cfg(any(
+    feature = "sqlite",
+    feature = "postgres",
+    all(feature = "cluster", feature = "persistence")
+))]
 pub(crate) use named::is_well_formed;
 #[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
 pub(crate) use named::json;

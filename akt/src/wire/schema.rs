@@ -202,6 +202,29 @@ impl WireType {
         (self.describe)(&mut schema);
         schema.outline.unwrap_or_default()
     }
+
+    /// Returns the fields at any depth, as `Type::field` or `Type::Variant::field`.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn nested_fields(self) -> Vec<String> {
+        let mut fields = Vec::new();
+        let mut seen = std::collections::BTreeSet::new();
+        let mut pending = vec![self];
+        while let Some(ty) = pending.pop() {
+            let outline = ty.outline();
+            if outline.is_message && !seen.insert(ty.rust_name) {
+                continue;
+            }
+            let mut owner = outline.name.clone();
+            for member in &outline.members {
+                match member {
+                    Member::Variant(name) => owner = format!("{}::{name}", outline.name),
+                    Member::Field(name, _) => fields.push(format!("{owner}::{name}")),
+                }
+            }
+            pending.extend(outline.parts);
+        }
+        fields
+    }
 }
 
 impl SchemaWriter {

@@ -208,15 +208,19 @@ fn move_store(akt: &mut Akt<'_>, target: &str) {
     assert_eq!(akt.run("data keys bank.Account --prefix b").1, "bob\n");
     akt.expect("data calls bank.Account", 0, "deposit(amount: 5)");
     akt.expect("get backlog", 0, "bank.Account");
-    akt.expect("store export sqlite:old.db live.akt", 0, "6 entities");
+    akt.expect("store export sqlite:old.db live.akt", 0, "8 entities");
     akt.expect("store export sqlite:old.db live.akt", 1, "exists");
     akt.expect("store check live.akt", 0, "5 events");
     drop(bank);
 
+    for kind in ["bank.Transfer", "bank.Account"] {
+        let rename = format!("store rename sqlite:old.db {kind} bank.New");
+        akt.expect(&rename, 1, "has not ended");
+    }
     akt.expect("store copy sqlite:typo.db sqlite:x.db", 1, "does not exist");
     assert!(!akt.dir.join("typo.db").exists() && !akt.dir.join("x.db").exists());
     let copy = format!("store copy sqlite:old.db {target}");
-    akt.expect(&copy, 0, "copied 6 entities, 5 events, 6 records");
+    akt.expect(&copy, 0, "copied 8 entities, 5 events, 6 records");
     akt.expect(&copy, 1, "not empty");
     akt.expect(&format!("store import live.akt {target}"), 1, "not empty");
 }

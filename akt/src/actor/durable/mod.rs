@@ -24,7 +24,7 @@ use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::store_error::StoreError;
 use crate::actor::undo::UndoFlag;
-use crate::wire::{NamedError, NamedReader, NamedWriter, Part, WireType};
+use crate::wire::{GrainKey, KeyReader, NamedError, NamedReader, NamedWriter, Part, WireType};
 
 /// Access to the stored fields of an actor. Implemented by the `durable` option.
 pub trait StoredState: Send {
@@ -66,9 +66,11 @@ pub struct Durability<A> {
     pub(crate) has_transient_fields: bool,
 }
 
-/// The types that a durable actor stores, for its schema lock.
+/// The types that a durable actor stores, for its schema lock and the schema check.
 #[derive(Debug, Default)]
 pub struct StoredSchema {
+    /// The layout of a grain's key.
+    pub(crate) key: Option<String>,
     pub(crate) version: u32,
     /// The fingerprint of each stored field, by name.
     pub(crate) fields: BTreeMap<&'static str, u64>,
@@ -79,12 +81,24 @@ pub struct StoredSchema {
     pub(crate) events: Option<u64>,
     #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
     pub(crate) reencode_event: Option<Reencode>,
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(crate) event_type: Option<WireType>,
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(crate) read_event: Option<ReadEvent>,
 }
+
+/// Decodes an event, and discards it.
+pub(crate) type ReadEvent = fn(&mut NamedReader<'_>) -> Result<(), NamedError>;
 
 /// Decodes a stored value, and encodes it as this release would.
 pub(crate) type Reencode = fn(&[u8]) -> Option<bytes::Bytes>;
 
 impl StoredSchema {
+    /// Sets the type of the key.
+    pub fn key<K: GrainKey>(&mut self) {
+        self.key = Some(KeyReader::layout_of(|input| K::decode_key(input).is_ok()));
+    }
+
     /// Sets the version of the state.
     pub fn version(&mut self, version: u32) {
         self.version = version;

@@ -1,83 +1,46 @@
-//! Warns if a durable kind may have been renamed, which leaves its data under the old name.
-//!
-//! The signs are a kind of this node that has nothing stored, and stored grains of a kind that no
-//! member hosts.
+//! Reports stored grains of a kind that no member hosts, as a rename leaves them.
 
 use std::sync::Arc;
 
-use crate::actor::{ActorPath, StoreError};
-use crate::base::limits::STORE_PAGE;
+use crate::actor::StoreError;
+use crate::base::limits::STORE_TIMEOUT;
+use crate::base::time;
 use crate::grain::service::Service;
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::ListedEntity;
+use crate::persistence::data::{UnregisteredKind, schema};
+use crate::persistence::journal::Journal;
 use crate::wire::KindId;
 
-/// The prefix of the kinds that akt stores for its own use.
-const INTERNAL: &str = "akt.";
-
-/// How this node's durable kinds differ from those in the store.
-#[derive(Default)]
-struct Mismatch {
-    /// Registered here, but not stored.
-    empty: Vec<&'static str>,
-    /// Stored, but not registered here.
-    unregistered: Vec<String>,
-}
-
-/// Logs at most one warning. `kinds` are the durable kinds that this node hosts.
-pub(super) async fn check(service: Arc<Service>, kinds: Vec<&'static str>) {
+/// Logs at most one warning per kind.
+pub(super) async fn check(service: Arc<Service>) {
     let coordinator = service.coordinator();
-    let journal = Journal::of(coordinator.cluster.system());
-    // The store is read at once, because the first write under the new name hides the rename.
-    let mismatch = match bounded(compare(&journal, &kinds)).await {
-        Ok(mismatch) => mismatch,
-        Err(error) => return tracing::debug!(%error, "skipped the check for renamed kinds"),
+    let mut kinds = loop {
+        match unregistered(&service).await {
+            Ok(kinds) => break kinds,
+            Err(error) if error.is_transient() => time::sleep(STORE_TIMEOUT).await,
+            Err(error) => return tracing::debug!(%error, "skipped the check for renamed kinds"),
+        }
     };
     // In a rolling upgrade, the old name has a host until the last old node has left.
-    while !mismatch.unregistered.is_empty() {
+    while !kinds.is_empty() {
         let view = coordinator.barrier().await;
-        let has_host = |kind: &String| view.layout.placements.of(KindId::of(kind)).is_some();
-        let unregistered = mismatch.unregistered.iter();
-        let unhosted: Vec<_> = unregistered.filter(|kind| !has_host(kind)).collect();
-        let knows_hosts = !view.is_withdrawn && !coordinator.cluster.is_leaving();
-        if knows_hosts && !unhosted.is_empty() {
-            return tracing::warn!(
-                ?unhosted,
-                empty = ?mismatch.empty,
-                "the store has grains of a kind that no node hosts, and had none of a kind that \
-                 this node hosts; if a type or package was renamed, keep its data with \
-                 `#[grain(name = \"<old name>\")]`"
-            );
+        if !view.is_withdrawn && !coordinator.cluster.is_leaving() {
+            let placements = &view.layout.placements;
+            for kind in kinds.extract_if(.., |it| placements.of(KindId::of(&it.name)).is_none()) {
+                tracing::warn!(
+                    unhosted = ?kind.name,
+                    same_schema = ?kind.same_schema,
+                    "the store has grains of a kind that no node hosts; if it was renamed, set \
+                     `name` to the old name, or move its data with `akt store rename`"
+                );
+            }
         }
         coordinator.changed(view.epoch).await;
     }
 }
 
-/// Finds no mismatch if all of `kinds` are stored, or if the store cannot list its kinds.
-async fn compare(journal: &Journal, kinds: &[&'static str]) -> Result<Mismatch, StoreError> {
-    let mut mismatch = Mismatch::default();
-    let Some(store) = journal.connect().await?.store.inspectable() else {
-        return Ok(mismatch);
-    };
-    let stored = store.kinds().await?;
-    let is_empty = |kind: &&str| !kind.starts_with(INTERNAL) && !stored.iter().any(|it| it == kind);
-    mismatch.empty = kinds.iter().copied().filter(is_empty).collect();
-    if mismatch.empty.is_empty() {
-        return Ok(mismatch);
-    }
-    for kind in stored {
-        if kind.starts_with(INTERNAL) || kinds.contains(&kind.as_str()) {
-            continue;
-        }
-        let page = store.list(&kind, &[], STORE_PAGE).await?;
-        if page.iter().any(is_stored_grain) {
-            mismatch.unregistered.push(kind);
-        }
-    }
-    Ok(mismatch)
-}
-
-/// A purged grain keeps its row. A durable actor has its path as its key, and needs no registration.
-fn is_stored_grain(entity: &ListedEntity) -> bool {
-    entity.exists() && !entity.key.starts_with(ActorPath::USER.as_bytes())
+async fn unregistered(service: &Service) -> Result<Vec<UnregisteredKind>, StoreError> {
+    let journal = Journal::of(service.coordinator().cluster.system());
+    let kinds = super::stored_kinds(service);
+    let store = &*journal.connect().await?.store;
+    schema::unregistered(store, &kinds).await
 }

@@ -19,6 +19,7 @@ use crate::wire::{CodecError, Schema};
 pub struct NamedError {
     text: Box<str>,
     is_newer: bool,
+    is_in_address: bool,
 }
 
 /// The length at which an error stops adding context, since the sender controls the nesting depth.
@@ -40,6 +41,7 @@ impl NamedError {
         Self {
             text: why.to_string().into(),
             is_newer: false,
+            is_in_address: false,
         }
     }
 
@@ -47,6 +49,19 @@ impl NamedError {
     #[cfg(feature = "persistence")]
     pub(crate) fn is_newer(&self) -> bool {
         self.is_newer
+    }
+
+    /// Returns `true` if the value that failed is a reference.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn is_in_address(&self) -> bool {
+        self.is_in_address
+    }
+
+    pub(crate) fn in_address_if(self, is_in_address: bool) -> Self {
+        Self {
+            is_in_address,
+            ..self
+        }
     }
 
     fn newer_if(self, is_newer: bool) -> Self {
@@ -115,7 +130,9 @@ impl NamedError {
         if self.text.len() > TEXT_BYTES {
             return self;
         }
-        Self::new(format_args!("`{}`: {}", present(name), self.text)).newer_if(self.is_newer)
+        Self::new(format_args!("`{}`: {}", present(name), self.text))
+            .newer_if(self.is_newer)
+            .in_address_if(self.is_in_address)
     }
 }
 
@@ -133,6 +150,10 @@ pub struct NamedReader<'a> {
 }
 
 impl<'a> NamedReader<'a> {
+    pub(crate) fn take_rest(&mut self) -> &'a [u8] {
+        core::mem::take(&mut self.rest)
+    }
+
     pub(crate) fn new(
         bytes: &'a [u8],
         arguments: Option<&'static Arguments>,

@@ -102,7 +102,7 @@ impl UnknownFields {
         Ok(Some(Box::new(Self { root, dropped })))
     }
 
-    #[cfg(feature = "saga")]
+    #[cfg(feature = "cluster")]
     pub(crate) fn into_names(mut self) -> BTreeSet<String> {
         self.dropped.add(self.root);
         self.dropped.names

@@ -1,0 +1,160 @@
+//! Runs the [schema check](crate::persistence::data::schema) before a node hosts durable grains.
+//!
+//! A mismatch normally fails the start. If the store does not respond in time, the node starts, and
+//! its durable grains wait for the check.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+
+use super::DurableService;
+use crate::actor::StoreError;
+use crate::base::backoff::Backoff;
+use crate::base::limits::{STORE_RETRY, STORE_TIMEOUT};
+use crate::base::time;
+use crate::grain::GrainsBuilder;
+use crate::grain::kind::Registration;
+use crate::grain::service::Service;
+use crate::persistence::data::schema::{self, Extent};
+use crate::persistence::data::{StoredKind, UnregisteredKind};
+use crate::persistence::journal::{DurableGrains, Journal};
+use crate::system::ActorSystem;
+
+/// How long a node reads grains whose schema has changed.
+const READ_TIME: Duration = Duration::from_secs(2);
+
+/// How long a start waits for the check and the record.
+const START_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A system extension.
+#[derive(Default)]
+struct SchemaCheck {
+    /// The kinds that are not checked.
+    accepted: Mutex<BTreeSet<String>>,
+    has_passed: AtomicBool,
+    is_recorded: AtomicBool,
+}
+
+impl SchemaCheck {
+    fn of(system: &ActorSystem) -> Arc<Self> {
+        system.extension_or(Self::default)
+    }
+
+    async fn run(&self, kinds: &[StoredKind], extent: Extent) -> Result<(), StoreError> {
+        for kind in kinds {
+            let name = kind.types.name();
+            let is_accepted = self.accepted.lock().contains(name);
+            if is_accepted {
+                tracing::warn!(kind = name, "the schema check is turned off for this kind");
+            } else {
+                Box::pin(kind.check_schema(extent)).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+async fn check_once(system: &ActorSystem, kinds: &[StoredKind]) -> Result<(), StoreError> {
+    let check = SchemaCheck::of(system);
+    let journal = Journal::of(system);
+    let store = &*journal.connect().await?.store;
+    if store.inspectable().is_some() && !check.has_passed.load(Ordering::Acquire) {
+        let deadline = time::later(time::now(), READ_TIME);
+        check.run(kinds, Extent::Changes { deadline }).await?;
+        check.has_passed.store(true, Ordering::Release);
+    }
+    Ok(())
+}
+
+async fn record_once(system: &ActorSystem, kinds: &[StoredKind]) -> Result<(), StoreError> {
+    let check = SchemaCheck::of(system);
+    let journal = Journal::of(system);
+    let store = &*journal.connect().await?.store;
+    if store.inspectable().is_some() && !check.is_recorded.load(Ordering::Acquire) {
+        Box::pin(schema::save(store, kinds)).await?;
+        check.is_recorded.store(true, Ordering::Release);
+    }
+    Ok(())
+}
+
+/// Waits until the check has a result.
+pub(super) async fn checked(service: &Service) -> Result<(), StoreError> {
+    let system = service.coordinator().cluster.system();
+    let kinds = super::stored_kinds(service);
+    loop {
+        match check_once(system, &kinds).await {
+            Err(error) if error.is_transient() => time::sleep(STORE_RETRY).await,
+            result => return result,
+        }
+    }
+}
+
+/// Records the schemas, unless the start has.
+pub(super) async fn record(service: Arc<Service>, durable: Arc<DurableService>) {
+    let system = service.coordinator().cluster.system();
+    let is_recorded = SchemaCheck::of(system).is_recorded.load(Ordering::Acquire);
+    if is_recorded || durable.verified().await.is_err() {
+        return;
+    }
+    let mut kinds = super::stored_kinds(&service);
+    // A simulation must repeat the order of the store's operations.
+    kinds.sort_unstable_by_key(|kind| kind.types.name());
+    let backoff = Backoff::exponential(STORE_RETRY, STORE_TIMEOUT);
+    let mut delays = backoff.jitter(1.0).delays();
+    while let Err(error) = record_once(system, &kinds).await {
+        if !error.is_transient() {
+            return tracing::warn!(%error, "failed to record the schemas in the store");
+        }
+        time::sleep(delays.advance()).await;
+    }
+}
+
+impl GrainsBuilder {
+    /// Hosts the durable kind with this name even if its types do not match its stored data, and
+    /// records them as its schema. Later starts then pass without this setting.
+    pub fn accept_schema(self, kind: impl Into<String>) -> Self {
+        let check = SchemaCheck::of(self.system());
+        check.accepted.lock().insert(kind.into());
+        self
+    }
+
+    fn stored_kinds(&self, kinds: &[Arc<Registration>]) -> Vec<StoredKind> {
+        let types = kinds.iter().filter_map(|kind| (kind.stored_types)(kind));
+        types.map(|it| StoredKind::new(self.system(), it)).collect()
+    }
+
+    pub(in crate::grain) async fn check_changed_schemas(&self) -> Result<(), StoreError> {
+        let system = self.system();
+        let kinds = self.stored_kinds(&self.kinds);
+        if kinds.is_empty() {
+            return Ok(());
+        }
+        let attempt = Box::pin(async {
+            check_once(system, &kinds).await?;
+            // After a failure, `record` tries again.
+            drop(record_once(system, &kinds).await);
+            Ok::<_, StoreError>(())
+        });
+        match time::within(START_TIMEOUT, attempt).await {
+            Some(Err(error)) if !error.is_transient() => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks every grain of every role, and records nothing.
+    pub(crate) async fn check_all_schemas(&self) -> Result<Vec<UnregisteredKind>, StoreError> {
+        let system = self.system();
+        #[cfg(feature = "encryption")]
+        schema::refuse_first_encryption(system).await?;
+        let mut kinds = self.stored_kinds(&self.kinds);
+        kinds.extend(self.stored_kinds(&self.kinds_of_other_roles));
+        let check = SchemaCheck::of(system);
+        check.run(&kinds, Extent::Everything).await?;
+        let journal = Journal::of(system);
+        let store = &*journal.connect().await?.store;
+        schema::unregistered(store, &kinds).await
+    }
+}

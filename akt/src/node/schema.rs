@@ -1,0 +1,78 @@
+//! The methods of a node's builder that concern stored schemas.
+
+use futures_core::future::BoxFuture;
+
+use super::builder::ShutdownOnDrop;
+use super::settings::var;
+use super::{NodeBuilder, NodeError};
+use crate::cluster::Cluster;
+use crate::grain::Grains;
+use crate::persistence::data::UnregisteredKind;
+
+impl NodeBuilder {
+    /// Starts even if the durable kind with this name does not match its stored data. See
+    /// [`GrainsBuilder::accept_schema`](crate::grain::GrainsBuilder::accept_schema).
+    ///
+    /// `AKT_ACCEPT_SCHEMA` adds further kinds, separated by commas.
+    pub fn accept_schema(self, kind: impl Into<String>) -> Self {
+        let kind: String = kind.into();
+        self.grains(move |grains| grains.accept_schema(kind))
+    }
+
+    /// Applies the variables that a start and a check share.
+    pub(super) fn with_store_env(mut self) -> Result<Self, NodeError> {
+        if let Some(url) = var("AKT_STORE")? {
+            self = self.store(url);
+        }
+        let Some(list) = var("AKT_ACCEPT_SCHEMA")? else {
+            return Ok(self);
+        };
+        // The name of a generic kind can contain commas.
+        let mut depth = 0_i32;
+        let is_separator = |character: char| {
+            depth += i32::from(character == '<') - i32::from(character == '>');
+            character == ',' && depth == 0
+        };
+        for kind in list.split(is_separator) {
+            self = self.accept_schema(kind.trim());
+        }
+        Ok(self)
+    }
+
+    /// Checks all stored grains against the registered types, instead of starting the node. Returns
+    /// the stored kinds that are not registered, which may have been renamed.
+    ///
+    /// This joins no cluster, activates no grain and records no schema, so other nodes can keep running.
+    ///
+    /// # Errors
+    /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails.
+    pub async fn check_schema(self) -> Result<Vec<UnregisteredKind>, NodeError> {
+        self.check_schema_boxed().await
+    }
+
+    // An `async fn` would be compiled again in every crate that awaits it.
+    #[inline(never)]
+    fn check_schema_boxed(
+        mut self,
+    ) -> BoxFuture<'static, Result<Vec<UnregisteredKind>, NodeError>> {
+        Box::pin(async move {
+            if self.reads_env {
+                self = self.with_store_env()?;
+            }
+            let kinds = self.kinds.into_iter();
+            let system = self.system.start()?;
+            let mut guard = ShutdownOnDrop(Some(&system));
+            let check = Box::pin(async {
+                // The configured cluster would open the data directory of a running node.
+                let cluster = Cluster::builder().start_alone(&system).await?;
+                let grains = kinds.fold(Grains::builder(&cluster), |grains, add| add(grains));
+                let unregistered = grains.check_all_schemas().await?;
+                Ok::<_, NodeError>(unregistered)
+            });
+            let result = check.await;
+            guard.0 = None;
+            system.shutdown().await;
+            result
+        })
+    }
+}

@@ -1,0 +1,269 @@
+//! Records each kind's schema in the store, and checks a new schema against the stored data.
+//!
+//! The record only tells what has changed. Whether a change is safe is decided by decoding the data
+//! with the new types, so the rules of schema evolution have one implementation, and a change is
+//! refused only for a value that exists. A schema that has run on the store before is not checked
+//! again, which allows rollbacks and restarts during an upgrade.
+
+mod record;
+mod values;
+
+use bytes::Bytes;
+
+use self::record::SchemaRecord;
+use self::values::ValueCheck;
+use super::{DataError, StoredKind, read};
+use crate::actor::{ActorPath, StoreError, StoreErrorKind};
+use crate::base::limits::STORE_PAGE;
+use crate::base::time::{self, Instant};
+use crate::persistence::Store;
+use crate::persistence::format::{SCHEMA_KIND, rejected};
+use crate::persistence::journal::{bounded, inspectable, unavailable};
+use crate::persistence::store::{EntityId, Snapshot, Write, WriteOutcome};
+use crate::wire::UNKNOWN_KEY_FIELDS;
+
+/// How many grains of a kind are checked even after the deadline.
+const MIN_CHECKED: usize = 16;
+
+/// The prefix of the kinds that akt stores for its own use.
+const INTERNAL: &str = "akt.";
+
+/// How much a check reads.
+#[derive(Clone, Copy)]
+pub(crate) enum Extent {
+    /// The kinds whose schema has changed, until the deadline.
+    Changes {
+        deadline: Instant,
+    },
+    Everything,
+}
+
+/// A kind that has grains in the store, but that the program does not register.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct UnregisteredKind {
+    /// Its name in the store.
+    pub name: String,
+    /// The registered kinds with the same key and field names. It may have been renamed to one.
+    pub same_schema: Vec<&'static str>,
+}
+
+fn record_id(kind: &str) -> EntityId {
+    EntityId::new(SCHEMA_KIND, kind.to_owned())
+}
+
+/// An unreadable record counts as missing, so the next start replaces it.
+async fn recorded(store: &dyn Store, kind: &str) -> Result<Option<SchemaRecord>, StoreError> {
+    let row = read(inspectable(store)?.read(&record_id(kind))).await?;
+    Ok(row.and_then(|row| SchemaRecord::decode(&row.snapshot.state?)))
+}
+
+/// Returns the keys of the first grains that have data.
+async fn first_keys(store: &dyn Store, kind: &str) -> Result<Vec<Bytes>, StoreError> {
+    let mut from = Vec::new();
+    loop {
+        let mut page = read(inspectable(store)?.list(kind, &from, STORE_PAGE)).await?;
+        let Some(last) = page.last() else {
+            return Ok(Vec::new());
+        };
+        from = [&*last.key, &[0]].concat();
+        // A durable actor has its path as its key.
+        page.retain(|row| row.exists() && !row.key.starts_with(ActorPath::USER.as_bytes()));
+        if !page.is_empty() {
+            return Ok(page.into_iter().map(|row| row.key).collect());
+        }
+    }
+}
+
+impl StoredKind {
+    /// Fails with [`StoreErrorKind::Config`] if the running code would misread stored data.
+    pub(crate) async fn check_schema(&self, extent: Extent) -> Result<(), StoreError> {
+        let kind = self.types.name();
+        let current = SchemaRecord::of(&*self.types);
+        let earlier = recorded(self.store().await?, kind).await?;
+        // Without a record, nothing shows that the program has changed.
+        let is_unchanged = earlier.as_ref().is_none_or(|it| it.covers(&current));
+        if is_unchanged && matches!(extent, Extent::Changes { .. }) {
+            return Ok(());
+        }
+        let mut problem = self.key_problem(earlier.as_ref(), &current).await?;
+        if problem.is_none() {
+            let earlier = earlier.filter(|_| !is_unchanged);
+            let renames = earlier.map(|earlier| earlier.possible_renames(&current));
+            let check = ValueCheck {
+                schema: self.types.schema(),
+                renames: renames.unwrap_or_default(),
+            };
+            problem = self.value_problem(&check, extent).await?;
+        }
+        let Some(problem) = problem else {
+            return Ok(());
+        };
+        let detail = format!(
+            "`{kind}` does not match its stored data: {problem} (to start anyway, set AKT_ACCEPT_SCHEMA={kind})"
+        );
+        Err(StoreError::new(StoreErrorKind::Config, detail))
+    }
+
+    async fn key_problem(
+        &self,
+        earlier: Option<&SchemaRecord>,
+        current: &SchemaRecord,
+    ) -> Result<Option<String>, StoreError> {
+        if earlier.is_some_and(|earlier| earlier.key == current.key) {
+            return Ok(None);
+        }
+        let store = self.store().await?;
+        let mut keys = first_keys(store, self.types.name()).await?;
+        let calls = read(inspectable(store)?.scheduled(&self.first_call(), 1)).await?;
+        keys.extend(calls.into_iter().map(|call| call.entity.key));
+        if keys.is_empty() {
+            return Ok(None);
+        }
+        let new = &current.key;
+        let decodes = keys.iter().any(|key| self.types.format_key(key).is_some());
+        let Some(earlier) = earlier else {
+            return Ok((!decodes).then(|| format!("the stored keys are not of type `{new}`")));
+        };
+        let old = &earlier.key;
+        // A `u64` also decodes as an `i64`, so decoding decides only where the layouts cannot.
+        let may_fit = earlier.has_accepted(current)
+            || old.contains(UNKNOWN_KEY_FIELDS)
+            || new.contains(UNKNOWN_KEY_FIELDS);
+        if may_fit && decodes {
+            return Ok(None);
+        }
+        Ok(Some(format!(
+            "the key changed from `{old}` to `{new}`; keep the key type, or use a new `name`"
+        )))
+    }
+
+    async fn value_problem(
+        &self,
+        check: &ValueCheck,
+        extent: Extent,
+    ) -> Result<Option<String>, StoreError> {
+        let mut checked = 0_usize;
+        let mut next = Some(Bytes::new());
+        while let Some(from) = next {
+            let mut page = self.rows(&from).await?;
+            page.items.retain(|row| row.exists());
+            next = page.next;
+            for row in page.items {
+                let is_late =
+                    matches!(extent, Extent::Changes { deadline } if time::now() >= deadline);
+                if is_late && checked >= MIN_CHECKED {
+                    tracing::warn!(
+                        kind = self.types.name(),
+                        checked,
+                        "checked a new schema against only some grains; `NodeBuilder::check_schema` reads all"
+                    );
+                    return Ok(None);
+                }
+                checked += 1;
+                let entity = self.entity(row.key);
+                match self.run_user_code(check.run(&entity)).await {
+                    Ok(Some(problem)) => return Ok(Some(format!("{}: {problem}", entity.path()))),
+                    Err(DataError::Store(error)) if error.is_transient() => return Err(error),
+                    // A factory that fails, or a key that was given up, is no change of the schema.
+                    Ok(None) | Err(_) => {}
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    async fn needs_record(&self, store: &dyn Store) -> Result<bool, StoreError> {
+        let kind = self.types.name();
+        let current = SchemaRecord::of(&*self.types);
+        if let Some(earlier) = recorded(store, kind).await? {
+            return Ok(!earlier.covers(&current));
+        }
+        // A record of the wrong key would refuse the release that corrects it.
+        let problem = self.key_problem(None, &current).await?;
+        if let Some(problem) = &problem {
+            tracing::warn!(kind, %problem, "stored grains cannot be reached; was the key changed?");
+        }
+        Ok(problem.is_none())
+    }
+}
+
+/// Records the schemas that the store does not know yet, in one commit.
+pub(crate) async fn save(store: &dyn Store, kinds: &[StoredKind]) -> Result<(), StoreError> {
+    let mut writes = Vec::new();
+    for kind in kinds {
+        if !kind.needs_record(store).await? {
+            continue;
+        }
+        let id = record_id(kind.types.name());
+        let row = bounded(store.activate(vec![id.clone()])).await?.pop();
+        let row = row.unwrap_or_default();
+        let mut record = SchemaRecord::of(&*kind.types);
+        if let Some(earlier) = row.snapshot.state.as_deref().and_then(SchemaRecord::decode) {
+            record.inherit(earlier);
+        }
+        let mut write = Write::new(id, row.epoch, row.sequence);
+        let state = Some(record.encode()?);
+        write.snapshot = Some(Snapshot { state, event: 0 });
+        writes.push(write);
+    }
+    if writes.is_empty() {
+        return Ok(());
+    }
+    let outcomes = bounded(store.commit(writes)).await?;
+    if outcomes.contains(&WriteOutcome::Conflict) {
+        return Err(unavailable("another node is recording its schemas"));
+    }
+    if outcomes.contains(&WriteOutcome::NoKey) {
+        return Err(rejected("cannot read the data key of a schema"));
+    }
+    Ok(())
+}
+
+/// Returns the stored kinds that are not among `kinds`.
+pub(crate) async fn unregistered(
+    store: &dyn Store,
+    kinds: &[StoredKind],
+) -> Result<Vec<UnregisteredKind>, StoreError> {
+    let mut found = Vec::new();
+    for name in read(inspectable(store)?.kinds()).await? {
+        let is_known = name.starts_with(INTERNAL) || kinds.iter().any(|it| it.types.name() == name);
+        if is_known || first_keys(store, &name).await?.is_empty() {
+            continue;
+        }
+        let mut same_schema = Vec::new();
+        if let Some(stored) = recorded(store, &name).await? {
+            for kind in kinds {
+                let current = SchemaRecord::of(&*kind.types);
+                if current.key == stored.key && current.fields == stored.fields {
+                    same_schema.push(kind.types.name());
+                }
+            }
+        }
+        found.push(UnregisteredKind { name, same_schema });
+    }
+    Ok(found)
+}
+
+/// Fails if connecting would mark the store as encrypted, which locks the running release out.
+#[cfg(feature = "encryption")]
+pub(crate) async fn refuse_first_encryption(
+    system: &crate::system::ActorSystem,
+) -> Result<(), StoreError> {
+    use crate::persistence::encryption::Encryption;
+    use crate::persistence::format::ENCRYPTION_KIND;
+    use crate::persistence::{StoreSource, listing};
+
+    if system.extension::<Encryption>().is_none() {
+        return Ok(());
+    }
+    let source = system.extension::<StoreSource>();
+    let source = source.unwrap_or_else(|| StoreSource::default_for(system.name()).into());
+    let store = read(source.open()).await?;
+    let marker = EntityId::new(ENCRYPTION_KIND, Bytes::new());
+    if read(listing::first(&*store, &marker, 1)).await?.is_empty() {
+        let detail = "the store is not encrypted yet; check it without `encryption`";
+        return Err(StoreError::new(StoreErrorKind::Config, detail));
+    }
+    Ok(())
+}

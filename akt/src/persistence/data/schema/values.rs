@@ -1,0 +1,118 @@
+//! Finds the stored values of an entity that the running code would misread.
+
+use super::record::PossibleRename;
+use crate::actor::{StoreErrorKind, StoredSchema};
+use crate::base::limits::STORE_PAGE;
+use crate::persistence::data::{DataError, StoredEntity, read};
+use crate::persistence::format;
+use crate::persistence::store::{Activation, Snapshot};
+use crate::wire::{NamedError, NamedReader, UnknownFields, is_well_formed, read_noting_missing};
+
+/// Why a well-formed value does not fit its type.
+#[derive(Debug, thiserror::Error)]
+enum Mismatch {
+    #[error("{0}")]
+    Undecodable(NamedError),
+    #[error(
+        "`{old}` is stored, but the code has `{new}` instead; put `#[rename_from = \"{old}\"]` on \
+         `{new}`, or give the value up with `drop_fields(\"{old}\")`"
+    )]
+    Renamed { old: String, new: String },
+}
+
+pub(super) struct ValueCheck {
+    pub(super) schema: StoredSchema,
+    pub(super) renames: Vec<PossibleRename>,
+}
+
+impl ValueCheck {
+    /// Describes the first value of `entity` that does not fit.
+    pub(super) async fn run(&self, entity: &StoredEntity) -> Result<Option<String>, DataError> {
+        let row = entity.row().await?;
+        match self.state(entity, &row.snapshot).await? {
+            Some(problem) => Ok(Some(problem)),
+            None => self.events(entity, &row).await,
+        }
+    }
+
+    async fn state(
+        &self,
+        entity: &StoredEntity,
+        snapshot: &Snapshot,
+    ) -> Result<Option<String>, DataError> {
+        let Some(state) = &snapshot.state else {
+            return Ok(None);
+        };
+        let mut replica = entity.replica()?;
+        let fields = replica.grain.fields();
+        let initial = format::encode_state(fields)?;
+        let mismatch = self.compare(state, &mut |input| fields.load(input));
+        if entity.is_event_sourced() {
+            let store = entity.kind.store().await?;
+            let snapshots = entity.snapshots(&replica.carried).with_initial(&initial);
+            match snapshots.load(store, snapshot, fields).await {
+                // The snapshot was rebuilt from the events, so it need not fit.
+                Ok(0) if snapshot.event > 0 => return Ok(None),
+                Err(error) if error.is_transient() => return Err(error.unwritten().into()),
+                Err(error) if error.kind() == StoreErrorKind::Config => {
+                    return Ok(Some(error.detail().to_string()));
+                }
+                _ => {}
+            }
+        }
+        Ok(mismatch.map(|mismatch| format!("state: {mismatch}")))
+    }
+
+    async fn events(
+        &self,
+        entity: &StoredEntity,
+        row: &Activation,
+    ) -> Result<Option<String>, DataError> {
+        let covered = row.snapshot.event;
+        let Some(mut decode) = self.schema.read_event else {
+            let problem = "it has stored events, but the code does not declare `events`";
+            return Ok((row.last_event > covered).then(|| problem.to_owned()));
+        };
+        let store = entity.kind.store().await?;
+        // A program may drop the support for events that a snapshot covers, since reading one then
+        // fails. A renamed field would go unnoticed in a replay or a projection.
+        let mut after = if self.renames.is_empty() { covered } else { 0 };
+        while after < row.last_event {
+            let page = read(store.events(&entity.id, after, STORE_PAGE)).await?;
+            after = page.last().map_or(u64::MAX, |event| event.number);
+            for event in page {
+                match self.compare(&event.data, &mut decode) {
+                    Some(Mismatch::Undecodable(_)) if event.number <= covered => {}
+                    Some(found) => return Ok(Some(format!("event {}: {found}", event.number))),
+                    None => {}
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn compare(
+        &self,
+        stored: &[u8],
+        decode: &mut dyn FnMut(&mut NamedReader<'_>) -> Result<(), NamedError>,
+    ) -> Option<Mismatch> {
+        // No release can read a damaged or erased value, so it says nothing about this one.
+        let value = format::payload(stored).ok()?;
+        let missing = match read_noting_missing(value, decode) {
+            Ok(missing) => missing,
+            // Some references resolve only on a running node.
+            Err(error) if error.is_in_address() || !is_well_formed(value) => return None,
+            Err(error) => return Some(Mismatch::Undecodable(error)),
+        };
+        if missing.is_empty() {
+            return None;
+        }
+        let unknown = UnknownFields::read(value, decode).ok()??.into_names();
+        let mut renames = self.renames.iter();
+        let rename = renames.find(|it| unknown.contains(&it.old) && missing.contains(&it.new))?;
+        Some(Mismatch::Renamed {
+            old: rename.old.clone(),
+            new: rename.new.clone(),
+        })
+    }
+}

@@ -1,0 +1,56 @@
+//! Runs a [`KindRename`] on a PostgreSQL database.
+
+use tokio_postgres::{Client, Error};
+
+use super::error::classify;
+use super::pool::Database;
+use super::projections::{untyped, values};
+use super::{PostgresStore, SCHEMA};
+use crate::actor::StoreError;
+use crate::persistence::rename::{Ending, KindRename, Session};
+use crate::persistence::store::{Statement, StoreFuture, Value};
+
+/// A rename takes as long as its data needs.
+const PREPARE: &str = "
+    SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
+    LOCK akt_entities, akt_slices, akt_events, akt_records, akt_projections, akt_offsets IN EXCLUSIVE MODE";
+
+/// Nothing is written before the commit.
+fn failed(error: Error) -> StoreError {
+    classify(error).unwritten()
+}
+
+struct Exclusive<'a>(&'a Client);
+
+impl Session for Exclusive<'_> {
+    fn run(&self, statement: Statement) -> StoreFuture<'_, Vec<Vec<Value>>> {
+        Box::pin(async move {
+            let parameters = untyped(&statement);
+            let rows = self.0.query_typed(statement.sql, &parameters).await;
+            let rows = rows.map_err(failed)?;
+            rows.iter().map(values).collect()
+        })
+    }
+}
+
+pub(in crate::persistence) async fn run(
+    url: &str,
+    rename: &KindRename,
+    ending: Ending,
+) -> Result<Option<u64>, StoreError> {
+    // This migrates older tables, and refuses newer ones.
+    Box::pin(PostgresStore::connect(url)).await?;
+    let database = Box::pin(Database::open(url, None, SCHEMA.meta)).await?;
+    let pool = database.pool(1, &[])?;
+    let mut connection = pool.acquire().await?;
+    let transaction = connection.begin("READ WRITE").await.map_err(failed)?;
+    let client = transaction.client();
+    client.batch_execute(PREPARE).await.map_err(failed)?;
+    let moved = rename.apply(&Exclusive(client)).await?;
+    if ending == Ending::Commit {
+        transaction.commit().await.map_err(classify)?;
+    } else {
+        transaction.rollback().await.map_err(failed)?;
+    }
+    Ok(moved)
+}

@@ -1,0 +1,156 @@
+//! Renames a kind in a store whose nodes are stopped.
+
+use akt::node::NodeBuilder;
+use akt::persistence::KindRename;
+use akt::persistence::encryption::{Encryption, KeyStore, MasterKey, SqliteKeyStore};
+use akt::projection::{Feed, Projection};
+use akt_tests::support::eventually;
+
+use crate::durable::fixtures::*;
+use crate::durable::postgres::database;
+
+macro_rules! release {
+    ($module:ident, $name:tt) => {
+        mod $module {
+            use super::*;
+
+            #[grain(key = String, name = $name, durable(events = u64, snapshot_every = 2))]
+            #[derive(Default)]
+            pub struct Till(u64);
+
+            #[handlers]
+            impl Till {
+                #[handler]
+                pub fn add(&self, amount: u64, ctx: &mut Ctx<Self>) -> u64 {
+                    ctx.emit(amount);
+                    self.0 + amount
+                }
+
+                #[handler]
+                pub fn total(&self) -> u64 {
+                    self.0
+                }
+
+                /// The recipient returns an error, so the callback runs.
+                #[handler]
+                pub fn charge(&self, other: TillRef, ctx: &mut Ctx<Self>) {
+                    let list = ctx.grain::<List>("a".to_owned());
+                    ctx.send_durable_or(list.push_and_err(1), |me| me.refund(other));
+                }
+
+                #[handler]
+                pub fn refund(&self, other: TillRef, ctx: &mut Ctx<Self>) {
+                    ctx.send_durable(other.add(100));
+                }
+
+                #[on(event)]
+                fn apply(&mut self, amount: u64) {
+                    self.0 += amount;
+                }
+            }
+
+            pub fn hosting(builder: NodeBuilder) -> NodeBuilder {
+                let sales = Projection::sql("sales", Feed::events::<Till>(), |event, sql| {
+                    sql.execute("INSERT INTO sales VALUES ($1)", (event.value,));
+                    Ok(())
+                });
+                let sales = sales.setup_sql(["CREATE TABLE IF NOT EXISTS sales (amount BIGINT)"]);
+                builder.grain::<Till>().projection(sales)
+            }
+        }
+    };
+}
+
+release!(old, "Till");
+release!(new, "shop.Till");
+
+async fn assert_refused(rename: KindRename, url: &str, reason: &str) {
+    let error = rename.run(url).await.unwrap_err();
+    assert!(error.to_string().contains(reason), "{error}");
+}
+
+async fn check_rename(url: &str, keys: Option<Encryption>) {
+    let base = |seconds: u64| {
+        let now = std::time::UNIX_EPOCH + secs(seconds);
+        let plain = builder(url).system(move |system| system.wall_clock_from(now));
+        keys.iter().cloned().fold(plain, NodeBuilder::encryption)
+    };
+    let node = old::hosting(base(0)).start().await.unwrap();
+    let [a, b] = ["a", "b"].map(|key| node.grain::<old::Till>(key.to_owned()));
+    for till in [&a, &b, &a] {
+        till.add(1).await.unwrap();
+    }
+    assert_eq!(a.add(1).idempotency_key("k").await, Ok(3));
+    // No node hosts the recipient, so the send stays in the store.
+    a.charge(b).await.unwrap();
+    node.projection("sales").caught_up().await.unwrap();
+    node.shutdown().await;
+
+    let report = new::hosting(base(0)).check_schema().await.unwrap();
+    assert_eq!(report[0].same_schema, ["shop.Till"]);
+    let rename = KindRename::new("Till", "shop.Till");
+    let rename = keys.iter().cloned().fold(rename, KindRename::encryption);
+    assert_eq!(rename.run(url).await, Ok(2));
+    assert_refused(rename, url, "has no kind `Till`").await;
+
+    let node = new::hosting(base(3600)).grain::<List>();
+    let node = node.start().await.unwrap();
+    let [a, b] = ["a", "b"].map(|key| node.grain::<new::Till>(key.to_owned()));
+    assert_eq!(a.add(1).idempotency_key("k").await, Ok(3));
+    eventually("the refund", async || b.total().await == Ok(101)).await;
+    node.projection("sales").caught_up().await.unwrap();
+    let rows = node
+        .projections()
+        .query("SELECT amount FROM sales", ())
+        .await;
+    assert_eq!(rows.unwrap().len(), 5);
+    node.shutdown().await;
+}
+
+fn sqlite(folder: &tempfile::TempDir) -> String {
+    format!("sqlite:{}", folder.path().join("store.db").display())
+}
+
+#[tokio::test]
+async fn sqlite_keeps_events_sends_keys_and_offsets() {
+    let folder = tempfile::tempdir().unwrap();
+    check_rename(&sqlite(&folder), None).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_keeps_events_sends_keys_and_offsets() {
+    check_rename(&database("kind_rename").await, None).await;
+}
+
+#[tokio::test]
+async fn data_keys_move_and_the_old_ones_are_destroyed() {
+    let folder = tempfile::tempdir().unwrap();
+    let url = sqlite(&folder);
+    let keys = SqliteKeyStore::open(folder.path().join("store.db"))
+        .await
+        .unwrap();
+    let encryption = Encryption::new(MasterKey::new([1; 32]), keys.clone());
+    check_rename(&url, Some(encryption)).await;
+    let former = keys.load(vec![entity("Till", "a")]).await.unwrap();
+    assert_eq!(former[0].revision, 2);
+    assert_refused(KindRename::new("shop.Till", "Till"), &url, "is encrypted").await;
+}
+
+#[tokio::test]
+async fn used_name_and_lagging_projection_are_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let url = sqlite(&folder);
+    let node = old::hosting(builder(url.as_str())).start().await.unwrap();
+    node.shutdown().await;
+    let node = builder(url.as_str()).grain::<old::Till>().grain::<List>();
+    let node = node.start().await.unwrap();
+    node.grain::<old::Till>("a".to_owned())
+        .add(1)
+        .await
+        .unwrap();
+    list(&node, "a").push(1).await.unwrap();
+    node.shutdown().await;
+    assert_refused(KindRename::new("Till", "List"), &url, "already has").await;
+    assert_refused(KindRename::new("Till", "New"), &url, "unread events").await;
+}

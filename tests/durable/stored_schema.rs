@@ -1,0 +1,212 @@
+//! A node compares its types with the store's data before it hosts durable grains.
+
+use akt::grain::GrainSpec;
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::store::{EntityId, Snapshot, Write};
+use akt::schema::SchemaLock;
+use akt_tests::support::Warnings;
+
+use crate::durable::fixtures::*;
+
+/// Declares a release of the kind `Name`.
+macro_rules! release {
+    ($name:ident, $key:ident, ($($option:tt)*), $field:ident, { $($fields:tt)* }) => {
+        #[grain(key = $key, name = "Name", $($option)*)]
+        #[derive(Default)]
+        struct $name { $($fields)* }
+
+        #[handlers]
+        impl $name {
+            #[handler]
+            pub fn claim(&mut self) -> bool {
+                self.$field.replace("ann".to_owned()).is_none()
+            }
+        }
+    };
+}
+
+release!(First, u32, (durable), user, { user: Option<String> });
+release!(Wider, u64, (durable), user, { user: Option<String> });
+release!(Signed, i32, (durable), user, { user: Option<String> });
+release!(Careless, u32, (durable), owner, { owner: Option<String> });
+release!(Careful, u32, (durable), owner, { #[rename_from = "user"] owner: Option<String> });
+release!(Dropping, u32, (durable(drop_fields("user"))), owner, { owner: Option<String> });
+release!(Extended, u32, (durable), user, { user: Option<String>, since: u64 });
+
+async fn deploy<G: GrainSpec>(store: &MemoryStore) -> Result<Node, String> {
+    let started = builder(store.clone()).grain::<G>().start().await;
+    started.map_err(|error| error.to_string())
+}
+
+async fn assert_refused<G: GrainSpec>(store: &MemoryStore, reason: &str) {
+    let error = deploy::<G>(store).await.map(drop).unwrap_err();
+    assert!(error.contains(reason), "{error}");
+}
+
+async fn claimed() -> MemoryStore {
+    let store = MemoryStore::new();
+    let node = deploy::<First>(&store).await.unwrap();
+    assert_eq!(node.grain::<First>(1).claim().await, Ok(true));
+    node.shutdown().await;
+    store
+}
+
+fn record() -> EntityId {
+    EntityId::new("akt.schema", "Name")
+}
+
+async fn overwrite(store: &MemoryStore, entity: EntityId, state: Option<Vec<u8>>) {
+    let row = store
+        .activate(vec![entity.clone()])
+        .await
+        .unwrap()
+        .remove(0);
+    let mut write = Write::new(entity, row.epoch, row.sequence);
+    let state = state.map(Into::into);
+    write.snapshot = Some(Snapshot { state, event: 0 });
+    store.commit(vec![write]).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn changed_key_is_refused() {
+    let store = claimed().await;
+    assert_refused::<Wider>(&store, "from `u32` to `u64`").await;
+    assert_refused::<Signed>(&store, "from `u32` to `i32`").await;
+    assert!(
+        SchemaLock::new()
+            .actor::<Signed>()
+            .text()
+            .contains("key Name i32")
+    );
+    assert!(
+        SchemaLock::new()
+            .actor::<List>()
+            .text()
+            .contains("key List String")
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn renamed_field_needs_rename_from_or_drop_fields() {
+    let store = claimed().await;
+    assert_refused::<Careless>(&store, r#"#[rename_from = "user"]"#).await;
+    let node = deploy::<Careful>(&store.backup()).await.unwrap();
+    assert_eq!(node.grain::<Careful>(1).claim().await, Ok(false));
+    let node = deploy::<Dropping>(&store).await.unwrap();
+    assert_eq!(node.grain::<Dropping>(1).claim().await, Ok(true));
+    // A rollback is not refused, although it looks like the opposite rename.
+    deploy::<First>(&store).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn field_without_default_is_refused_until_it_is_accepted() {
+    let store = claimed().await;
+    assert_refused::<Extended>(&store, "`since` is missing").await;
+    let accepting = builder(store.clone()).accept_schema("Name");
+    accepting.grain::<Extended>().start().await.unwrap();
+    deploy::<Extended>(&store).await.unwrap();
+}
+
+#[message]
+enum OnlyWithdrawn {
+    Withdrawn(u64),
+}
+
+#[grain(key = String, name = "Account", durable(events = OnlyWithdrawn))]
+#[derive(Default)]
+struct Spending(u64);
+
+#[handlers]
+impl Spending {
+    #[handler]
+    pub fn total(&self) -> u64 {
+        self.0
+    }
+
+    #[on(event)]
+    fn apply(&mut self, event: OnlyWithdrawn) {
+        let OnlyWithdrawn::Withdrawn(amount) = event;
+        self.0 += amount;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn removed_event_variant_is_refused() {
+    let (store, node, _) = start().await;
+    let account = node.grain::<Account>("a".to_owned());
+    account.emit(vec![Change::Deposited(1)]).await.unwrap();
+    assert_refused::<Spending>(&store, "unknown variant `Deposited`").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn missing_or_damaged_data_refuses_nothing() {
+    let store = claimed().await;
+    let grain = EntityId::new("Name", 1_u32.to_be_bytes().to_vec());
+    overwrite(&store, grain.clone(), Some(vec![1, 99])).await;
+    deploy::<Extended>(&store).await.unwrap();
+    overwrite(&store, grain, None).await;
+    deploy::<Wider>(&store).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn older_store_starts_and_does_not_record_a_wrong_key() {
+    let warnings = Warnings::capture();
+    let store = claimed().await;
+    overwrite(&store, record(), None).await;
+    deploy::<Wider>(&store).await.unwrap();
+    assert!(warnings.take().contains("was the key changed?"));
+    deploy::<First>(&store).await.unwrap();
+    assert_refused::<Wider>(&store, "the key changed").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn check_follows_an_outage_at_the_start() {
+    let store = claimed().await;
+    let commits = store.commits();
+    store.inject(Fault::Down);
+    let node = deploy::<Careless>(&store).await.unwrap();
+    store.heal();
+    assert!(node.grain::<Careless>(1).claim().await.is_err());
+    assert_eq!(store.commits(), commits);
+}
+
+#[tokio::test(start_paused = true)]
+async fn check_without_a_node_writes_nothing() {
+    let store = claimed().await;
+    let commits = store.commits();
+    let check = || builder(store.clone());
+    let error = check()
+        .grain::<Careless>()
+        .check_schema()
+        .await
+        .unwrap_err();
+    assert!(error.to_string().contains("rename_from"), "{error}");
+    assert!(
+        check()
+            .grain::<Careful>()
+            .check_schema()
+            .await
+            .unwrap()
+            .is_empty()
+    );
+    let unregistered = check().grain::<List>().check_schema().await.unwrap();
+    assert_eq!(unregistered[0].name, "Name");
+    let keys = Encryption::new(MasterKey::new([1; 32]), MemoryKeyStore::new());
+    check().encryption(keys).check_schema().await.unwrap_err();
+    assert_eq!(store.commits(), commits);
+}
+
+#[tokio::test(start_paused = true)]
+async fn golden_file_loads() {
+    let path = std::path::Path::new("compat/stored-schema-1.bin");
+    let store = claimed().await;
+    if std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write") && !path.exists() {
+        let row = store.activate(vec![record()]).await.unwrap().remove(0);
+        std::fs::write(path, row.snapshot.state.unwrap()).unwrap();
+    }
+    overwrite(&store, record(), Some(std::fs::read(path).unwrap())).await;
+    let commits = store.commits();
+    deploy::<First>(&store).await.unwrap();
+    assert_eq!(store.commits(), commits);
+    assert_refused::<Careless>(&store, "rename_from").await;
+}
