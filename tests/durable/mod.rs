@@ -31,6 +31,7 @@ mod postgres_urls;
 #[cfg(unix)]
 mod processes;
 mod records;
+mod rename;
 mod renamed;
 mod restore;
 mod retries;
@@ -40,6 +41,7 @@ mod snapshots;
 mod sqlite_urls;
 mod stash;
 mod state;
+mod stored_schema;
 mod stores;
 mod transaction_keys;
 mod transactions;

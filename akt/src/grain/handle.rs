@@ -37,6 +37,8 @@ impl Grains {
         GrainsBuilder {
             cluster: cluster.clone(),
             kinds: Vec::new(),
+            #[cfg(feature = "persistence")]
+            kinds_of_other_roles: Vec::new(),
             actors: ActorKinds::default(),
             homes: BTreeMap::new(),
             hosting: Hosting {
@@ -174,7 +176,9 @@ impl fmt::Debug for Grains {
 #[must_use]
 pub struct GrainsBuilder {
     cluster: Cluster,
-    kinds: Vec<Registration>,
+    pub(super) kinds: Vec<Arc<Registration>>,
+    #[cfg(feature = "persistence")]
+    pub(super) kinds_of_other_roles: Vec<Arc<Registration>>,
     actors: ActorKinds,
     homes: BTreeMap<KindId, Home>,
     hosting: Hosting,
@@ -240,6 +244,8 @@ impl GrainsBuilder {
             .as_ref()
             .is_some_and(|role| !self.cluster.has_role(role))
         {
+            #[cfg(feature = "persistence")]
+            self.kinds_of_other_roles.push(Arc::new(kind));
             return self;
         }
         self.hosting.kinds.push(id);
@@ -254,7 +260,7 @@ impl GrainsBuilder {
         self.hosting
             .stateless
             .extend((kind.workers > 0).then_some(id));
-        self.kinds.push(kind);
+        self.kinds.push(Arc::new(kind));
         self
     }
 
@@ -331,12 +337,13 @@ impl GrainsBuilder {
         self
     }
 
-    #[cfg(feature = "saga")]
+    #[cfg(feature = "persistence")]
     pub(crate) fn system(&self) -> &ActorSystem {
         self.cluster.system()
     }
 
-    /// Opens the store if a kind is durable, and checks that its other hosts use the same one.
+    /// Opens the store if a kind is durable, and checks that its other hosts use the same one
+    /// and that its types match the stored data.
     #[cfg(feature = "persistence")]
     pub(crate) async fn check_store(&self) -> Result<(), crate::actor::StoreError> {
         let kinds: Vec<_> = self
@@ -346,6 +353,7 @@ impl GrainsBuilder {
             .map(|kind| kind.name().text)
             .collect();
         super::durable::check_before_start(&self.cluster, &kinds).await?;
+        self.check_changed_schemas().await?;
         self.monitor_hosts();
         super::durable::hosts::check(self.cluster.system()).await
     }

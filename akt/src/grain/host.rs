@@ -68,10 +68,10 @@ impl Host {
     pub(super) fn new(
         router: Router,
         vtable: &'static KindVTable,
-        kind: Option<Registration>,
+        kind: Option<Arc<Registration>>,
     ) -> Self {
         let count = kind.as_ref().map_or(0, |kind| kind.workers);
-        let mut host = Self::single(router, vtable, kind.map(Arc::new));
+        let mut host = Self::single(router, vtable, kind);
         host.workers = (1..count)
             .map(|_| Arc::new(Self::single(host.router.clone(), vtable, host.kind.clone())))
             .collect();

@@ -81,7 +81,7 @@ impl Service {
 
     pub(super) fn start(
         cluster: &Cluster,
-        kinds: Vec<Registration>,
+        kinds: Vec<Arc<Registration>>,
         hosting: Hosting,
         actors: ActorKinds,
         eviction: eviction::Settings,
@@ -98,7 +98,7 @@ impl Service {
                 coordinator.sync();
             }
         });
-        let new_host = |kind: Registration| Host::new(router.clone(), kind.vtable, Some(kind));
+        let new_host = |kind: Arc<Registration>| Host::new(router.clone(), kind.vtable, Some(kind));
         let hosts = kinds.into_iter().map(new_host).map(Arc::new);
         let service = Arc::new(Self {
             hosts: hosts.map(|host| (host.kind_id(), host)).collect(),

@@ -39,6 +39,7 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_TLS_CA`, `AKT_TLS_CERT`, `AKT_TLS_KEY` | paths of the files for [`Identity::from_pem`] |
 /// | `AKT_TLS_CRL` | [`Identity::with_crl_file`] |
 /// | `AKT_STORE` | `store`, with the feature `persistence` |
+/// | `AKT_ACCEPT_SCHEMA` | `accept_schema`, separated by commas, with the feature `persistence` |
 /// | `AKT_TLS_SERVER_NAME` | [`Identity::server_name`] |
 /// | `AKT_DEV_SECRET` | [`Identity::development`] |
 /// | `AKT_JOIN_TIMEOUT` | [`join_timeout`](Self::join_timeout), such as `30s` |
@@ -50,17 +51,17 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 #[must_use = "the node does not run until `start` is awaited"]
 pub struct NodeBuilder {
     settings: Settings,
-    system: ActorSystemBuilder,
+    pub(super) system: ActorSystemBuilder,
     remote: RemoteBuilder,
     cluster: ClusterBuilder,
     #[cfg(feature = "metrics")]
     pub(super) telemetry: super::telemetry::Telemetry,
-    kinds: Vec<Register>,
+    pub(super) kinds: Vec<Register>,
     #[cfg(feature = "datacenter")]
     pub(super) datacenter: Option<crate::datacenter::DatacenterConfig>,
     #[cfg(feature = "persistence")]
     pub(super) projections: Vec<crate::projection::Definition>,
-    reads_env: bool,
+    pub(super) reads_env: bool,
     handles_signals: bool,
     #[cfg(feature = "admin")]
     pub(super) admin: Option<crate::admin::AdminBuilder>,
@@ -283,8 +284,8 @@ impl NodeBuilder {
         #[cfg(not(feature = "persistence"))]
         warn_ignored(&["AKT_STORE"], "build with akt's feature `persistence`");
         #[cfg(feature = "persistence")]
-        if let Some(url) = super::settings::var("AKT_STORE")? {
-            self = self.store(url);
+        {
+            self = self.with_store_env()?;
         }
         Ok(self)
     }

@@ -13,6 +13,7 @@ const GENERAL_VARIABLES: &[&str] = &[
     "AKT_SEEDS",
     "AKT_EXPECTED_SIZE",
     "AKT_STORE",
+    "AKT_ACCEPT_SCHEMA",
     "AKT_DATA_DIR",
     "AKT_ROLES",
     "AKT_WEIGHT",

@@ -16,6 +16,8 @@ mod http;
 mod projection;
 #[cfg(feature = "saga")]
 mod saga;
+#[cfg(feature = "persistence")]
+mod schema;
 mod settings;
 #[cfg(feature = "persistence")]
 mod stored;

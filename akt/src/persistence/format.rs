@@ -40,12 +40,21 @@ pub(super) const SWEEP_KIND: &str = "akt.sweep";
 /// The kind of the entities that list the suspended sagas.
 pub(crate) const SUSPENDED_SAGAS_KIND: &str = "akt.saga.Suspended";
 
+/// The kind of the entities that record the types of the other kinds.
+pub(super) const SCHEMA_KIND: &str = "akt.schema";
+
+/// The internal kinds whose keys are the names of other kinds.
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(super) const KEYED_BY_KIND: [&str; 4] =
+    [EXPIRY_KIND, SCHEMA_KIND, SWEEP_KIND, SUSPENDED_SAGAS_KIND];
+
 /// Returns `true` for the kinds that only hold akt's own records, and are never grains.
 pub(crate) fn is_internal_kind(kind: &str) -> bool {
     [
         ENCRYPTION_KIND,
         EXPIRY_KIND,
         HOSTS_KIND,
+        SCHEMA_KIND,
         SWEEP_KIND,
         SUSPENDED_SAGAS_KIND,
     ]

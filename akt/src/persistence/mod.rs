@@ -14,6 +14,7 @@
 //! | read events; build read models (feature `cluster`) | `akt::projection` |
 //! | list, show, repair and purge stored grains (feature `cluster`) | `data` |
 //! | export, import and copy a store (feature `sqlite` or `postgres`) | `backup` |
+//! | rename a kind (feature `sqlite` or `postgres`) | `KindRename` |
 //! | inject faults in tests | [`MemoryStore`] |
 //! | write a store | [`store`] |
 
@@ -37,6 +38,8 @@ mod key_record;
 mod keyed;
 pub(crate) mod listing;
 mod measures;
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+mod rename;
 mod restore;
 mod retired_key;
 mod sharing;
@@ -47,6 +50,8 @@ mod traits;
 
 pub use failed_call::FailedCall;
 pub use keyed::KeyedCall;
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub use rename::KindRename;
 pub use source::StoreSource;
 #[doc(inline)]
 pub use store::Store;

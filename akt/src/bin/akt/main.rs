@@ -8,6 +8,7 @@ mod commands;
 mod data;
 mod error;
 mod output;
+mod rename;
 mod sagas;
 mod store;
 

@@ -43,6 +43,8 @@ pub(crate) enum StoreCommand {
         /// The target.
         to: String,
     },
+    /// Move the data of a kind or saga to a new name. Stop all nodes first.
+    Rename(crate::rename::RenameArgs),
     /// Find the grains that cannot be loaded and the calls that are failing.
     Check {
         /// Read this export file or store URL instead of asking a node. Without the program's types,
@@ -213,6 +215,7 @@ mod offline {
                 ("imported", backup::import(file, &store, report()).await)
             }
             StoreCommand::Copy { from, to } => ("copied", backup::copy(&from, &to, report()).await),
+            StoreCommand::Rename(args) => return args.run(output).await,
             StoreCommand::Check { source, .. } => {
                 let checked = match source.as_deref().unwrap_or_default() {
                     "-" => backup::check_from(io::stdin(), report()).await,

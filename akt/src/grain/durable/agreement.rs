@@ -119,6 +119,12 @@ pub(in crate::grain) async fn check_before_start(
     answers.into_iter().try_for_each(|answer| answer.map(drop))
 }
 
+async fn stop_hosting(service: &Arc<Service>, durable: &DurableService, error: StoreError) {
+    tracing::error!(%error, "this node stops hosting grains");
+    durable.verdict.send_replace(Some(Err(error)));
+    handoff::drain(service).await;
+}
+
 pub(super) async fn monitor(service: Arc<Service>, durable: Arc<DurableService>) {
     let cluster = &service.coordinator().cluster;
     let journal = Journal::of(cluster.system());
@@ -128,6 +134,9 @@ pub(super) async fn monitor(service: Arc<Service>, durable: Arc<DurableService>)
             Err(_) => time::sleep(STORE_RETRY).await,
         }
     };
+    if let Err(error) = super::schema::checked(&service).await {
+        return stop_hosting(&service, &durable, error).await;
+    }
     let mut check = Check {
         cluster,
         kinds: &durable.kinds,
@@ -144,11 +153,7 @@ pub(super) async fn monitor(service: Arc<Service>, durable: Arc<DurableService>)
         for (peer, answer) in unknown.into_iter().zip(answers) {
             match answer {
                 Ok(agrees) => agreed.extend(agrees.then_some(peer)),
-                Err(error) => {
-                    tracing::error!(%error, "this node stops hosting grains");
-                    durable.verdict.send_replace(Some(Err(error)));
-                    return handoff::drain(&service).await;
-                }
+                Err(error) => return stop_hosting(&service, &durable, error).await,
             }
         }
         if agreed != peers {

@@ -12,6 +12,7 @@ mod health;
 pub(crate) mod hosts;
 mod renamed;
 mod scanner;
+mod schema;
 mod stored;
 
 use std::collections::BTreeSet;
@@ -107,7 +108,9 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
             }
         }));
     }
-    let renames = renamed::check(Arc::clone(service), durable.kinds.clone());
+    let schemas = schema::record(Arc::clone(service), Arc::clone(&durable));
+    tasks.push(task::spawn_on(system.runtime(), schemas));
+    let renames = renamed::check(Arc::clone(service));
     tasks.push(task::spawn_on(system.runtime(), renames));
     system.insert_extension(Arc::clone(&durable));
     Journal::of(system).start_expiry(system);

@@ -14,6 +14,7 @@ mod load;
 #[cfg(feature = "json")]
 mod redacted;
 mod repair;
+pub(crate) mod schema;
 
 use std::fmt;
 use std::future::poll_fn;
@@ -30,6 +31,7 @@ pub(crate) use self::expire::Expiry;
 pub use self::json::{EventView, StateView};
 pub use self::load::{Problem, Version};
 pub use self::repair::Repaired;
+pub use self::schema::UnregisteredKind;
 use super::journal::{Journal, bounded, indexed, inspectable, unavailable, unix_millis};
 pub use super::store::KindUsage;
 use super::store::{Activation, EntityId, IndexedStore, InspectableStore, ListedEntity, Record};

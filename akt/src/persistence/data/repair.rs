@@ -17,10 +17,10 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;
 use crate::base::limits::PURGE_RECORDS;
 use crate::base::time;
+use crate::persistence::FailedCall;
 use crate::persistence::format::{self, SEND_PREFIX};
 use crate::persistence::store::{Activation, Record, Snapshot, Write, WriteOutcome};
 use crate::persistence::stored_call::StoredCall;
-use crate::persistence::FailedCall;
 
 /// How often a change is prepared again because the entity was written in between.
 const ATTEMPTS: usize = 8;

@@ -137,7 +137,7 @@ impl DataKey {
 
 /// Where a value is stored within its entity.
 #[derive(Clone, Copy)]
-pub(super) enum Place<'a> {
+pub(in crate::persistence) enum Place<'a> {
     /// The state as of this event.
     State(u64),
     Event(u64),

@@ -9,6 +9,8 @@ mod indexed;
 mod inspect;
 mod key_store;
 mod keyring;
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+mod rename;
 #[cfg(feature = "cluster")]
 mod replies;
 mod store;
@@ -17,6 +19,8 @@ use std::fmt;
 use std::sync::Arc;
 
 pub use self::cipher::MasterKey;
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(super) use self::cipher::Place;
 pub use self::key_store::{KeyStore, MemoryKeyStore, StoredKey};
 use super::format::ENCRYPTION_KIND;
 use super::store::EntityId;

@@ -23,6 +23,7 @@ mod password;
 mod pool;
 mod pooler;
 mod projections;
+pub(in crate::persistence) mod rename;
 mod settings;
 mod slices;
 mod tls;

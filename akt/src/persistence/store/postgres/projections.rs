@@ -355,7 +355,7 @@ pub(super) fn untyped(statement: &Statement) -> Vec<(&(dyn ToSql + Sync), Type)>
         .collect()
 }
 
-fn values(row: &Row) -> Result<Vec<Value>, StoreError> {
+pub(super) fn values(row: &Row) -> Result<Vec<Value>, StoreError> {
     let value = |column| {
         row.try_get(column)
             .map_err(|error| rejected(describe(&error)))

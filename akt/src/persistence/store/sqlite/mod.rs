@@ -10,6 +10,7 @@ mod outputs;
 mod projections;
 mod queries;
 mod read_only;
+pub(in crate::persistence) mod rename;
 mod url;
 
 use std::path::{Path, PathBuf};

@@ -215,7 +215,10 @@ fn purgeable(db: &Connection, kind: &str, limit: usize) -> Result<Vec<i64>> {
 }
 
 /// Runs a projection's statement. The inner error is the statement's fault, not the database's.
-fn run(db: &Connection, statement: &Statement) -> Result<Result<Vec<Vec<Value>>, String>> {
+pub(super) fn run(
+    db: &Connection,
+    statement: &Statement,
+) -> Result<Result<Vec<Vec<Value>>, String>> {
     use ErrorCode::{
         CannotOpen, DatabaseBusy, DatabaseCorrupt, DatabaseLocked, DiskFull, OutOfMemory,
         SystemIoFailure,
