@@ -123,6 +123,8 @@ async fn erasure_keeps_a_transaction_key_for_the_time_of_its_kind() {
 async fn check_senders_are_told(store: StoreSource) {
     let node = encrypted(store).grain::<Payer>().start().await.unwrap();
     let payer = node.grain::<Payer>(0);
+    node.grain::<Payer>(9).pay(1).await.unwrap();
+    node.erase::<Payer>(9).await.unwrap();
     for to in [1, 1, 2] {
         payer.pay(to).await.unwrap();
     }
@@ -134,6 +136,7 @@ async fn check_senders_are_told(store: StoreSource) {
         .unwrap();
     node.erase::<Member>(2).await.unwrap();
     eventually("all are refunded", async || payer.add(0).await == Ok(0)).await;
+    assert_eq!(node.grain::<Payer>(9).add(0).await, Ok(0));
     node.shutdown().await;
 }
 
@@ -210,4 +213,69 @@ async fn row_with_events_is_removed_only_if_their_numbers_may_restart() {
         pass(30).await;
         assert_eq!(rows(&store, "Account").await.len(), expected);
     }
+}
+
+/// The store's own `erase` cannot read the send first, just as if that had raced with it. With
+/// `AKT_GOLDEN=write`, this writes the file first.
+#[tokio::test]
+async fn return_address_of_format_1_tells_the_sender() {
+    const GOLDEN: &str = "compat/return-address-1.sqlite";
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("akt.db");
+    let writes = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
+    if !writes {
+        std::fs::copy(GOLDEN, &path).unwrap();
+    }
+    let keys = akt::persistence::encryption::SqliteKeyStore::open(&path)
+        .await
+        .unwrap();
+    let encryption = Encryption::new(MasterKey::new([1; 32]), keys);
+    let source = StoreSource::from(format!("sqlite:{}", path.display()));
+    let node = builder(source.clone())
+        .encryption(encryption.clone())
+        .grain::<Payer>()
+        .start()
+        .await
+        .unwrap();
+    let payer = node.grain::<Payer>(0);
+    if writes {
+        payer.pay(0).await.unwrap();
+        rusqlite::Connection::open(path)
+            .unwrap()
+            .execute("VACUUM INTO ?", [GOLDEN])
+            .unwrap();
+    }
+    assert_eq!(payer.add(0).await, Ok(-30));
+    let store = encryption.wrap(source.open().await.unwrap()).await.unwrap();
+    store
+        .erase(&EntityId::new("Member", vec![0; 8]))
+        .await
+        .unwrap();
+    eventually("the refund", async || payer.add(0).await == Ok(0)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn sends_that_race_with_an_erasure_are_refunded_once() {
+    let store = MemoryStore::new();
+    let node = encrypted(store.clone())
+        .grain::<Payer>()
+        .start()
+        .await
+        .unwrap();
+    store.inject(Fault::Slow(secs(1) / 100));
+    let payer = node.grain::<Payer>(0);
+    let paying = async {
+        for _ in 0..30 {
+            payer.pay(1).await.unwrap();
+        }
+    };
+    tokio::join!(paying, node.erase::<Member>(1)).1.unwrap();
+    node.stored::<Member>()
+        .entity(&1)
+        .unwrap()
+        .purge()
+        .await
+        .unwrap();
+    pass(10).await;
+    assert_eq!(payer.add(0).await, Ok(0));
 }

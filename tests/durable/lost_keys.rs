@@ -83,18 +83,29 @@ async fn active_grain_cannot_write_once_the_key_store_alone_has_gone_back() {
         MasterKey::new([1; 32]),
         SqliteKeyStore::open(&path).await.unwrap(),
     );
-    let node = builder("memory:")
-        .grain::<Account>()
-        .encryption(encryption)
-        .start()
-        .await
-        .unwrap();
-    let account = node.grain::<Account>("a".into());
-    let deposit = || account.emit(vec![Change::Deposited(1)]);
-    deposit().await.unwrap();
+    let store = MemoryStore::new();
+    let [node, _other] = pair(|| {
+        builder(store.clone())
+            .grain::<Account>()
+            .encryption(encryption.clone())
+    })
+    .await;
+    let accounts: Vec<_> = (10..22)
+        .map(|key| node.grain::<Account>(key.to_string()))
+        .collect();
+    let change = || vec![Change::Deposited(1)];
+    for account in &accounts {
+        account.emit(change()).await.unwrap();
+    }
     let keys = rusqlite::Connection::open(path).unwrap();
     keys.execute("DELETE FROM akt_keys WHERE kind = 'Account'", [])
         .unwrap();
-    assert_eq!(kind(deposit().await), Superseded);
-    assert_eq!(kind(deposit().await), Corrupt);
+    let coordinator = node.grain::<Account>("0".into());
+    for account in &accounts[1..] {
+        node.transaction((coordinator.emit(change()), account.emit(change())))
+            .await
+            .unwrap_err();
+    }
+    assert_eq!(kind(accounts[0].emit(change()).await), Superseded);
+    assert_eq!(kind(accounts[0].emit(change()).await), Corrupt);
 }

@@ -11,7 +11,7 @@ mod events;
 mod evolution;
 mod fakes;
 mod faults;
-mod fixtures;
+pub mod fixtures;
 mod gate;
 mod keys;
 mod locks;

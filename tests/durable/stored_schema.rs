@@ -30,6 +30,7 @@ release!(Wider, u64, (durable), user, { user: Option<String> });
 release!(Signed, i32, (durable), user, { user: Option<String> });
 release!(Careless, u32, (durable), owner, { owner: Option<String> });
 release!(Careful, u32, (durable), owner, { #[rename_from = "user"] owner: Option<String> });
+release!(Again, u32, (durable), login, { #[rename_from = "owner"] login: Option<String> });
 release!(Dropping, u32, (durable(drop_fields("user"))), owner, { owner: Option<String> });
 release!(Extended, u32, (durable), user, { user: Option<String>, since: u64 });
 
@@ -160,10 +161,10 @@ async fn older_store_starts_and_does_not_record_a_wrong_key() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn check_follows_an_outage_at_the_start() {
+async fn check_follows_the_start_if_the_store_is_slow() {
     let store = claimed().await;
     let commits = store.commits();
-    store.inject(Fault::Down);
+    store.inject(Fault::Slow(secs(3)));
     let node = deploy::<Careless>(&store).await.unwrap();
     store.heal();
     assert!(node.grain::<Careless>(1).claim().await.is_err());
@@ -209,4 +210,38 @@ async fn golden_file_loads() {
     deploy::<First>(&store).await.unwrap();
     assert_eq!(store.commits(), commits);
     assert_refused::<Careless>(&store, "rename_from").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn rename_is_found_after_an_earlier_one_and_without_a_record() {
+    let store = claimed().await;
+    deploy::<Careful>(&store).await.unwrap().shutdown().await;
+    assert_refused::<Again>(&store, "`user` is stored").await;
+    overwrite(&store, record(), None).await;
+    let error = builder(store)
+        .grain::<Careless>()
+        .check_schema()
+        .await
+        .unwrap_err();
+    assert!(error.to_string().contains("`user` is stored"), "{error}");
+}
+
+#[tokio::test]
+async fn running_node_prevents_a_rename_but_a_past_start_does_not_prevent_an_import() {
+    let folder = tempfile::tempdir().unwrap();
+    let [old, new] =
+        ["old", "new"].map(|name| format!("sqlite:{}/{name}.db", folder.path().display()));
+    let node = node_at(&*old, 0).await;
+    list(&node, "a").push(1).await.unwrap();
+    let kind = node.grains().stored_kinds().await.unwrap().remove(0).kind;
+    let error = akt::persistence::KindRename::new(kind, "Other")
+        .run(&old)
+        .await
+        .unwrap_err();
+    assert!(error.to_string().contains("a node is using"), "{error}");
+    node_at(&*new, 0).await.shutdown().await;
+    akt::persistence::backup::copy(&old, &new, |_| ())
+        .await
+        .unwrap();
+    assert_eq!(list(&node_at(new, 0).await, "a").items().await, Ok(vec![1]));
 }

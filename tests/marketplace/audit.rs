@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use akt::Node;
+use akt::persistence::store::EntityId;
 use akt::persistence::{MemoryStore, Store};
 use futures_util::TryStreamExt;
 
-use crate::app::{Bank, Basket, Entry, Member, Report, Shop, Wallet, projection_names};
+use crate::app::{Bank, Basket, Entry, Member, Order, Report, Shop, Wallet, projection_names};
 use crate::plan::{Feature, OpId};
 use crate::user::{Checked, User, ensure};
 use crate::world::{Mark, Outcome, SECOND, World, pass};
@@ -142,13 +143,30 @@ async fn check_projections(auditor: &User, mut sales: Vec<Entry>) -> Checked {
     Ok(())
 }
 
+/// A saga that a deploy has suspended waits for an operator.
+pub async fn abandon_suspended(node: Node) {
+    for id in node.suspended_sagas::<Order>(100).await.unwrap() {
+        node.saga::<Order>(id).abandon().await.unwrap();
+    }
+}
+
 /// Checks that nothing of the application is left, once everything has expired.
 pub async fn check_empty(store: MemoryStore) -> Checked {
+    let records = store.indexed().unwrap();
     let store = store.inspectable().unwrap();
     for usage in store.usage().await.unwrap() {
         if usage.kind.starts_with("market.") {
-            let rows = store.list(&usage.kind, &[], 1000).await.unwrap().len();
-            let is_empty = rows == 0 && usage.events == 0 && usage.records == 0;
+            let mut rows = 0;
+            let mut markers = 0;
+            for row in store.list(&usage.kind, &[], 1000).await.unwrap() {
+                // The row of an erased grain stays, with akt's markers.
+                let entity = EntityId::new(&*usage.kind, row.key);
+                let own = records.scan(&entity, &[], &[1], 9).await.unwrap();
+                rows += usize::from(own.iter().all(|marker| marker.name == "\0retired"));
+                markers += own.len() as u64;
+            }
+            let is_empty =
+                rows == 0 && usage.entities + usage.events == 0 && usage.records == markers;
             ensure(
                 is_empty,
                 "expired data leaves nothing behind",

@@ -43,19 +43,13 @@ pub enum Goal {
 pub struct Coverage(BTreeMap<Goal, u32>);
 
 impl Coverage {
-    /// Expects every goal but the pairs that are `excluded`.
-    pub fn new(excluded: &[&[Feature]]) -> Self {
+    pub fn new() -> Self {
         let mut goals: Vec<_> = RARE.iter().copied().map(Goal::Branch).collect();
         goals.extend(LOGGED.iter().copied().map(Goal::Log));
         let features = [USAGE, FAULTS].concat();
         for (index, first) in features.iter().enumerate() {
             for second in &features[index + 1..] {
-                let pair = [*first, *second];
-                let is_within =
-                    |combination: &&[Feature]| combination.iter().all(|one| pair.contains(one));
-                if !excluded.iter().any(is_within) {
-                    goals.push(Goal::Pair(pair));
-                }
+                goals.push(Goal::Pair([*first, *second]));
             }
         }
         Self(goals.into_iter().map(|goal| (goal, 0)).collect())

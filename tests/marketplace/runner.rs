@@ -90,7 +90,7 @@ fn simulated_runs_keep_every_rule() {
     let first = number("AKT_FIRST_SEED").unwrap_or(0);
     let seeds = Mutex::new(number("AKT_SEED").map_or(first..first + runs, |seed| seed..seed + 1));
     let next_seed = || seeds.lock().unwrap().next();
-    let coverage = Mutex::new(Coverage::new(excluded));
+    let coverage = Mutex::new(Coverage::new());
     let first_failure = Mutex::new(None);
     let work = || {
         while let Some(seed) = next_seed() {

@@ -8,8 +8,8 @@ use std::time::Duration;
 use akt::persistence::Fault;
 use akt::testkit::sim::{SimTask, Simulation};
 
-use crate::app::{LIFETIME, Process, Release, configure};
-use crate::audit::{audit, check_empty};
+use crate::app::{Process, Release, configure};
+use crate::audit::{abandon_suspended, audit, check_empty};
 use crate::key_store::FakeKeyStore;
 use crate::plan::{Feature, Operation, Plan, PlannedFault};
 use crate::user::{perform, violation};
@@ -106,6 +106,7 @@ impl Run {
             self.sim.run_on(0, audit);
         }
         if !self.has_failed() && world.uses(Feature::Cleanup) {
+            self.sim.run_on(0, abandon_suspended);
             self.expire_everything();
         }
     }
@@ -283,9 +284,9 @@ impl Run {
         self.release.set(Release::Closing);
         // A saga that ends after the first month is retained into the second. One sweep then
         // finds its row empty, and the next removes it.
-        for months in 1..=4 {
+        for (months, seconds) in (1..).zip([11, 11, 3, 3]) {
             self.restart_all(months * Duration::from_hours(30 * 24));
-            self.sim.run_for(2 * LIFETIME);
+            self.sim.run_for(seconds * SECOND);
         }
         let store = self.sim.store(0).clone();
         if let Err(violation) = self.sim.run_on(0, |_| check_empty(store)) {

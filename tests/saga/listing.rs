@@ -53,7 +53,14 @@ async fn lists_by_status_and_acts_on_all_pages() {
         &0
     );
 
-    deploy(&node, WAITS);
+    deploy(&node, |ctx| {
+        Box::pin(async move {
+            if ctx.id() != "fine" {
+                ctx.step("fail", |_| async { Ok(()) }).await;
+            }
+            WAITS(ctx).await
+        })
+    });
     let sagas = node.sagas::<Script>();
     assert_eq!(sagas.resume_all().await.unwrap().applied, 300);
     pass(1).await;

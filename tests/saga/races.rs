@@ -94,7 +94,8 @@ const CODE: Code = |ctx| {
                 if ctx.patched("refund") {
                     ctx.compensate(account.withdraw(5));
                     ctx.transaction((account.deposit(1), account.deposit(1)))
-                        .await?;
+                        .await
+                        .map_err(|error| error.to_string())?;
                 }
             }
         }

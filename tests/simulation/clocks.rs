@@ -24,7 +24,7 @@ impl Alarm {
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) {
         if *ctx.key::<u64>() == NEW_YEAR {
-            let cron: Cron = "0 0 0 1 1 * 2100".parse().unwrap();
+            let cron = Cron::parse_quartz("0 0 0 1 1 ? 2100", "UTC").unwrap();
             ctx.reminder("new year").cron(&cron, |me| me.ring(false));
         }
     }

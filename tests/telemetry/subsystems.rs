@@ -94,6 +94,10 @@ pub async fn exercised_node() -> Node {
     second.shutdown().await;
     let left = || number(&here, "akt_cluster_member_events_total", &["left"]);
     until("left", || left() == Some(1)).await;
+    first
+        .transaction(first.grain::<Order>(0).add())
+        .await
+        .unwrap();
     memory.inject(Fault::Full);
     first.grain::<Order>(99).add().await.unwrap_err();
     first

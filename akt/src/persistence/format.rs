@@ -75,6 +75,8 @@ pub(crate) const SAGA_STEP_PREFIX: u8 = b'j';
 pub(super) const KEY_PREFIX: u8 = b'k';
 pub(crate) const REMINDER_PREFIX: u8 = b'r';
 pub(super) const SEND_PREFIX: u8 = b's';
+/// Ends the name of an encrypted send whose sender can be told of an erasure.
+pub(super) const RETURN_ADDRESS_SUFFIX: &[u8] = b"\xffreturn1";
 
 /// Starts the idempotency keys of a saga's calls to another datacenter, which are kept for longer.
 pub(crate) const SAGA_KEY_PREFIX: &str = "akt.saga/";
@@ -159,6 +161,15 @@ fn write_state(
 /// Encodes a state that stays in memory. To store one, use [`encode_changed_state`].
 pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
     write_state(state, Purpose::Transfer, None)
+}
+
+/// Returns the record which shows that a sweep has removed the row of an entity that had events.
+#[cfg(feature = "cluster")]
+pub(crate) fn removed_history(kind: &str) -> super::store::RecordId {
+    super::store::RecordId {
+        entity: super::store::EntityId::new(SWEEP_KIND, kind.to_owned()),
+        name: Bytes::from_static(b"h"),
+    }
 }
 
 /// A copy of a state that stays in memory.

@@ -254,6 +254,19 @@ impl Journal {
         connection.is_some_and(|connection| connection.store.indexed().is_some())
     }
 
+    /// Returns the data key with which `entity` has just been loaded, if the store is encrypted.
+    #[cfg_attr(
+        not(feature = "encryption"),
+        allow(unused_variables, clippy::unused_self)
+    )]
+    pub(super) fn take_key_id(&self, entity: &EntityId) -> Option<super::store::KeyId> {
+        #[cfg(feature = "encryption")]
+        if let Some(encryption) = &self.encryption {
+            return encryption.take_loaded(entity);
+        }
+        None
+    }
+
     pub(super) fn is_inspectable(&self) -> bool {
         let connection = self.connection.get();
         connection.is_some_and(|connection| connection.store.inspectable().is_some())

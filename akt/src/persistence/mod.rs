@@ -47,6 +47,8 @@ mod source;
 pub mod store;
 pub(crate) mod stored_call;
 mod traits;
+#[cfg(any(feature = "cluster", feature = "encryption"))]
+mod undelivered;
 
 pub use failed_call::FailedCall;
 pub use keyed::KeyedCall;

@@ -67,8 +67,9 @@ impl Sharing {
         let now = time::now();
         let mut state = self.state.write();
         let writable_from = match &*state {
-            State::Listed(last) => last.writable_from,
+            // A node that starts together with this one may be listed before it is a member.
             _ if shared.is_empty() => now,
+            State::Listed(last) => last.writable_from,
             _ => now + WRITE_DELAY,
         };
         // Between two reads that are far apart, another cluster may have come, written and left.

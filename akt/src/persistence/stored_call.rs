@@ -91,7 +91,13 @@ pub(crate) enum CallFailure {
 /// A [`CallFailure`] in the stored calls of `respond`: whether the call was handled, and the reason.
 pub(crate) type StoredFailure = (bool, String);
 
-/// Reports the durable sends that raced with an erasure. Their senders are encrypted with them.
+/// Returns `true` for a durable send without a return address.
+pub(super) fn is_lost_by_erasure(record: &super::store::Record) -> bool {
+    record.name.starts_with(&[format::SEND_PREFIX])
+        && !record.name.ends_with(format::RETURN_ADDRESS_SUFFIX)
+}
+
+/// Reports the durable sends that raced with an erasure.
 pub(super) fn report_erased_sends(kind: &str, count: usize) {
     tracing::error!(
         kind,

@@ -4,20 +4,18 @@ use super::page::{self, set_position};
 use crate::actor::StoreError;
 use crate::base::limits::PROJECTION_BATCH;
 use crate::persistence::Store;
+use crate::persistence::format::removed_history;
 use crate::persistence::journal::bounded;
-use crate::persistence::store::{History, epoch_floor};
+use crate::persistence::store::History;
 
 /// Returns the least complete history of any entity of `kind`.
 pub(super) async fn of_kind(store: &dyn Store, kind: &str) -> Result<History, StoreError> {
     // A removed row no longer shows that its events were deleted.
-    if let Some(rows) = store.inspectable()
-        && epoch_floor(rows, kind)
-            .await
-            .map_err(StoreError::unwritten)?
-            > 0
-        && find_gap(store, kind).await.map_err(StoreError::unwritten)? == History::Deleted
-    {
-        return Ok(History::Deleted);
+    if let Some(records) = store.indexed() {
+        let marker = bounded(records.find(vec![removed_history(kind)])).await;
+        if !marker.map_err(StoreError::unwritten)?.is_empty() {
+            return Ok(History::Deleted);
+        }
     }
     let mut worst = History::Complete;
     let mut from = Vec::new();

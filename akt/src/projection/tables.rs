@@ -94,7 +94,9 @@ fn select_one(table: &str) -> Statement {
 
 /// Returns the projection's manifest, which may be empty, or `None` if the store has no table for it.
 pub(super) async fn stored(store: &dyn Store, name: &str) -> Result<Option<Manifest>, StoreError> {
-    if exists(store, manifest::TABLE).await? != Some(true) {
+    if exists(store, manifest::TABLE).await? != Some(true)
+        || has_result(store, Statement::new(manifest::FIND_IN_POSTGRES, ())).await? == Some(false)
+    {
         return Ok(None);
     }
     let select = Statement::new(manifest::SELECT, ());

@@ -14,6 +14,9 @@ pub(crate) struct RenameArgs {
     from: String,
     /// The new name.
     to: String,
+    /// Rename it even if the store lists nodes, as it still does after they have crashed.
+    #[arg(long)]
+    force: bool,
     /// A file with the master key of an encrypted store, as 64 hexadecimal digits.
     #[arg(long)]
     master_key_file: Option<PathBuf>,
@@ -33,7 +36,7 @@ mod offline {
 
     impl RenameArgs {
         pub(crate) async fn run(self, output: Output) -> Result {
-            let rename = KindRename::new(&self.from, &self.to);
+            let rename = KindRename::new(&self.from, &self.to).force(self.force);
             let rename = match &self.master_key_file {
                 None => rename,
                 #[cfg(feature = "encryption")]

@@ -35,7 +35,7 @@ pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) 
     join(probe_writes(&journal), probe_keys(&journal, &keys)).await;
 }
 
-/// Probes the key store even on a busy node, because writes with cached keys do not reach it.
+/// The probe of the store writes no entity, and so does not reach the key store.
 async fn probe_keys(journal: &Journal, pulse: &Pulse) {
     while let Some(probe) = journal.probe_keys() {
         if matches!(time::within(STORE_PROBE_TIMEOUT, probe).await, Some(Ok(()))) {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::actor::StoreError;
 use crate::persistence::digest::Digest;
 use crate::persistence::format::rejected;
-use crate::persistence::store::{EntityId, Record, Snapshot, Write};
+use crate::persistence::store::{EntityId, KeyId, Record, Snapshot, Write};
 use crate::remote::{Request, cbor};
 use crate::wire::{AlignedBuffer, KindId, Wire};
 
@@ -276,6 +276,8 @@ struct WireWrite {
     delete: Vec<Bytes>,
     time: u64,
     summary: Option<Bytes>,
+    #[serde(default)]
+    key_id: Option<u32>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -310,6 +312,7 @@ impl From<Write> for WireWrite {
             delete: write.delete,
             time: write.time,
             summary: write.summary,
+            key_id: write.key_id.map(|id| id.0),
         }
     }
 }
@@ -335,6 +338,7 @@ impl From<WireWrite> for Write {
             delete: write.delete,
             time: write.time,
             summary: write.summary,
+            key_id: write.key_id.map(KeyId),
         }
     }
 }

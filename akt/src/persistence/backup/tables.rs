@@ -144,6 +144,14 @@ pub(super) static TABLES: [Table; 7] = [
 ];
 
 impl Table {
+    /// Returns an SQL condition for the rows that a node writes merely by starting. An import replaces them.
+    pub(in crate::persistence) fn rows_of_a_start(&self) -> &'static str {
+        match self.name {
+            "akt_entities" | "akt_records" => "kind IN ('akt.hosts', 'akt.schema')",
+            _ => "FALSE",
+        }
+    }
+
     pub(in crate::persistence) fn column_list(&self) -> String {
         let names: Vec<_> = self.columns.iter().map(|(name, _)| *name).collect();
         names.join(", ")

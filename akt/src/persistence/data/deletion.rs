@@ -3,23 +3,20 @@
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt};
-use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
 
-use super::{DataError, StoredEntity};
+use super::expire::{ERASED_EPOCH, is_empty};
+use super::{DataError, StoredEntity, read};
 use crate::actor::StoreError;
 use crate::base::limits::PURGE_RECORDS;
 use crate::persistence::format::{self, SEND_PREFIX};
 use crate::persistence::key_record::{KeyRecord, Retention};
-use crate::persistence::store::{Record, Write};
-use crate::persistence::stored_call::{CallFailure, ReplyTo, StoredCall};
-use crate::persistence::{FailedCall, retired_key};
-use crate::wire::stable_id;
+use crate::persistence::store::{EntityId, Record, Write};
+use crate::persistence::stored_call::StoredCall;
+use crate::persistence::{FailedCall, retired_key, undelivered};
 
 /// The record that says until when the entity has retired keys. It keeps the row from being removed,
 /// because an activation without a row does not look for them.
 pub(super) const RETIRED_UNTIL: &[u8] = b"\0retired";
-
-const REASON: &str = "the recipient was deleted before it handled the call";
 
 impl StoredEntity {
     /// Names that start with a zero byte belong to akt, which needs them as it does the row.
@@ -32,7 +29,9 @@ impl StoredEntity {
                 retired_until = retired_until.max(retired.due);
                 write.put.push(retired);
             }
-            write.put.extend(self.failure_notice(&record, write.time)?);
+            write
+                .put
+                .extend(self.failure_notice(&record, write.time).await?);
             write.delete.push(record.name);
         }
         if let Some(time) = retired_until {
@@ -61,7 +60,9 @@ impl StoredEntity {
                             ..retired
                         });
                     } else if record.name.starts_with(&[SEND_PREFIX]) {
-                        write.put.extend(self.failure_notice(&record, write.time)?);
+                        write
+                            .put
+                            .extend(self.failure_notice(&record, write.time).await?);
                     } else {
                         continue;
                     }
@@ -102,51 +103,41 @@ impl StoredEntity {
         Some(retired)
     }
 
+    /// Returns `true` if `other` was erased, and has stored nothing since.
+    async fn is_erased(&self, other: &EntityId) -> Result<bool, StoreError> {
+        let rows = read(
+            self.kind
+                .inspectable()
+                .await?
+                .list(&other.kind, &other.key, 1),
+        )
+        .await?;
+        Ok(rows
+            .iter()
+            .any(|row| row.key == other.key && row.epoch >= ERASED_EPOCH && is_empty(row)))
+    }
+
     /// Returns the durable send that tells the sender of a deleted call, if it has asked to be told.
-    fn failure_notice(&self, deleted: &Record, now: u64) -> Result<Option<Record>, StoreError> {
+    async fn failure_notice(
+        &self,
+        deleted: &Record,
+        now: u64,
+    ) -> Result<Option<Record>, StoreError> {
         let is_send = deleted.name.starts_with(&[SEND_PREFIX]);
         let Some(Ok(call)) = is_send.then(|| StoredCall::decode(&deleted.data)) else {
             return Ok(None);
         };
-        let sender;
-        let mut notice;
-        match call.reply_to {
-            ReplyTo::Nobody => return Ok(None),
-            ReplyTo::Requester(requester) => {
-                sender = requester.sender;
-                notice = StoredCall::respond(
-                    requester.token,
-                    Err(CallFailure::NotHandled(REASON.to_owned())),
-                )?;
-            }
-            ReplyTo::Callback(callback) => {
-                let waiting = self.kind.waiting_call(deleted);
-                let failure = FailedCall {
-                    grain: self.path(),
-                    method: waiting.method.unwrap_or_default().to_owned(),
-                    arguments: waiting.arguments.unwrap_or_default(),
-                    reminder: None,
-                    time: now,
-                    text: REASON.to_owned(),
-                    error: None,
-                };
-                sender = callback.sender;
-                notice = StoredCall::new(callback.method, callback.body);
-                notice.cause = Some(failure.encode()?);
-            }
-        }
-        // A call to itself would bring the grain back.
-        if sender == self.id {
+        let waiting = self.kind.waiting_call(deleted);
+        let failure = FailedCall {
+            method: waiting.method.unwrap_or_default().to_owned(),
+            arguments: waiting.arguments.unwrap_or_default(),
+            ..undelivered::failure(self.path(), now)
+        };
+        let Some(notice) = undelivered::notice(&deleted.id(), call.reply_to, failure)? else {
             return Ok(None);
-        }
-        notice.sent = Some(now);
-        let recipient = xxh3_64_with_seed(&self.id.key, stable_id(&self.id.kind));
-        let unique = xxh3_128_with_seed(&deleted.name, recipient);
-        Ok(Some(Record {
-            entity: sender,
-            name: [&[SEND_PREFIX][..], &unique.to_be_bytes()].concat().into(),
-            data: notice.encode()?,
-            due: Some(0),
-        }))
+        };
+        // The call would bring a deleted grain back.
+        let is_deleted = notice.entity == self.id || self.is_erased(&notice.entity).await?;
+        Ok((!is_deleted).then_some(notice))
     }
 }

@@ -41,9 +41,9 @@ pub(crate) struct Expiry {
 }
 
 /// From here on, an epoch is that of an erased entity, whose row must stay.
-const FLOOR_LIMIT: u64 = 1 << 32;
+pub(super) const ERASED_EPOCH: u64 = 1 << 32;
 
-fn is_empty(row: &ListedEntity) -> bool {
+pub(super) fn is_empty(row: &ListedEntity) -> bool {
     !row.exists() && !row.has_records
 }
 
@@ -74,6 +74,13 @@ impl StoredKind {
                 Ok(true) => continue,
                 Ok(false) => {}
                 Err(DataError::Store(error)) if error.is_transient() => {}
+                // The program has not asked for sweeps, so its store need not support them.
+                Err(_)
+                    if self.types.expiry().only_removes_rows
+                        && !(self.journal.is_indexed() && self.journal.is_inspectable()) =>
+                {
+                    return;
+                }
                 Err(error) => {
                     tracing::warn!(kind = self.types.name(), %error, "failed to expire entities");
                 }
@@ -102,6 +109,15 @@ impl StoredKind {
         let mut expired = self.update_notes(page.items, lifetime, &mut write).await?;
         let mut removable: Vec<_> = expired.extract_if(.., |row| is_empty(row)).collect();
         removable.retain(|empty| empty.epoch <= row.last_event);
+        if removable.iter().any(|row| row.last_event > 0) {
+            let RecordId { entity, name } = format::removed_history(self.types.name());
+            write.put.push(Record {
+                entity,
+                name,
+                data: Bytes::new(),
+                due: None,
+            });
+        }
         // The notes go first. A row that then remains gets a new one, but no note is left without a row.
         write
             .delete
@@ -191,7 +207,7 @@ impl StoredKind {
             let stored = notes.get(&name);
             let is_removable = allows_removal
                 && is_empty(&row)
-                && row.epoch < FLOOR_LIMIT
+                && row.epoch < ERASED_EPOCH
                 && (row.last_event == 0 || expiry.restarts_event_numbers);
             if is_removable {
                 write.last_event = write.last_event.max(row.epoch);

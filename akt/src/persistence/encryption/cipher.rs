@@ -18,7 +18,7 @@ use ring::rand::SystemRandom;
 
 use crate::persistence::format::ENCRYPTED;
 use crate::persistence::journal::unavailable;
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, KeyId};
 use crate::persistence::{StoreError, StoreErrorKind};
 
 const KEY_VERSION: u8 = 1;
@@ -115,13 +115,18 @@ impl KeyHeader {
 }
 
 /// The key of one entity.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub(super) struct DataKey {
     pub(super) generation: u32,
     bytes: [u8; 32],
 }
 
 impl DataKey {
+    pub(super) fn id(&self) -> KeyId {
+        let [a, b, c, d, ..] = xxhash_rust::xxh3::xxh3_64(&self.bytes).to_le_bytes();
+        KeyId(u32::from_le_bytes([a, b, c, d]))
+    }
+
     pub(super) fn generate(generation: u32) -> Result<Self, StoreError> {
         random().map(|bytes| Self { generation, bytes })
     }

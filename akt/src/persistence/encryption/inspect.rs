@@ -60,8 +60,6 @@ impl InspectableStore for Encrypted {
 
     fn read<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, Option<Activation>> {
         Box::pin(async move {
-            // A repair may follow. After a restore, the cached key may no longer be the entity's.
-            self.cache.lock().remove(entity);
             // The generation is read first. If an erasure follows, a write with this epoch conflicts.
             let offsets = self.epoch_offsets(vec![entity.clone()]).await?;
             let Some(mut found) = inspectable(&*self.inner)?.read(entity).await? else {

@@ -13,22 +13,27 @@ mod keyring;
 mod rename;
 #[cfg(feature = "cluster")]
 mod replies;
+mod return_address;
 mod store;
 
+use std::collections::HashMap;
 use std::fmt;
 use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 pub use self::cipher::MasterKey;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(super) use self::cipher::Place;
 pub use self::key_store::{KeyStore, MemoryKeyStore, StoredKey};
 use super::format::ENCRYPTION_KIND;
-use super::store::EntityId;
 #[cfg(feature = "postgres")]
 pub use super::store::postgres::keys::PostgresKeyStore;
 #[cfg(feature = "sqlite")]
 pub use super::store::sqlite::keys::SqliteKeyStore;
+use super::store::{EntityId, KeyId};
 use super::{Store, StoreError};
+use crate::base::limits::KEY_CACHE;
 use crate::base::time::WallClock;
 use crate::system::ActorSystemBuilder;
 
@@ -39,6 +44,8 @@ pub struct Encryption {
     master: MasterKey,
     others: Vec<MasterKey>,
     keys: Arc<dyn KeyStore>,
+    /// The keys with which entities were recently loaded. A [`Store`] has no way to return them.
+    loaded: Arc<Mutex<HashMap<EntityId, KeyId>>>,
 }
 
 impl Encryption {
@@ -48,6 +55,7 @@ impl Encryption {
             master,
             others: Vec::new(),
             keys: Arc::new(keys),
+            loaded: Arc::default(),
         }
     }
 
@@ -73,6 +81,18 @@ impl Encryption {
     pub(super) async fn probe(&self) -> Result<(), StoreError> {
         let marker = EntityId::new(ENCRYPTION_KIND, Vec::new());
         self.keys.load(vec![marker]).await.map(drop)
+    }
+
+    fn note_loaded(&self, entity: &EntityId, key: &cipher::DataKey) {
+        let mut loaded = self.loaded.lock();
+        if loaded.len() >= KEY_CACHE {
+            loaded.clear();
+        }
+        loaded.insert(entity.clone(), key.id());
+    }
+
+    pub(super) fn take_loaded(&self, entity: &EntityId) -> Option<KeyId> {
+        self.loaded.lock().remove(entity)
     }
 
     pub(super) async fn wrap_with_clock(

@@ -9,18 +9,17 @@
 //!
 //! A value that cannot be decrypted is replaced by the reason, which fails only its own entity.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
-use parking_lot::Mutex;
 
 use super::Encryption;
 use super::cipher::{Cipher, DataKey, Nonces, Place, is_encrypted};
 use super::keyring::Keys;
 use crate::base::backoff::Backoff;
-use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX, KEY_CACHE};
+use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX};
 use crate::base::rng::Rng;
 use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
@@ -56,9 +55,7 @@ async fn back_off(attempt: u32) {
 pub(super) struct Encrypted {
     pub(super) inner: Arc<dyn Store>,
     pub(super) encryption: Encryption,
-    /// The keys with which this node has last loaded entities. They are only compared, never used.
-    pub(super) cache: Mutex<HashMap<EntityId, DataKey>>,
-    clock: Arc<WallClock>,
+    pub(super) clock: Arc<WallClock>,
 }
 
 impl Encrypted {
@@ -70,7 +67,6 @@ impl Encrypted {
         Self {
             inner,
             encryption,
-            cache: Mutex::default(),
             clock,
         }
     }
@@ -99,14 +95,6 @@ impl Encrypted {
             back_off(attempt).await;
         }
         Err(unavailable("other nodes are opening the store"))
-    }
-
-    fn remember(&self, entity: &EntityId, key: DataKey) {
-        let mut cache = self.cache.lock();
-        if cache.len() >= KEY_CACHE {
-            cache.clear();
-        }
-        cache.insert(entity.clone(), key);
     }
 
     /// Decrypts an activation. Returns `false` if erased data could not be deleted, because a later
@@ -140,7 +128,7 @@ impl Encrypted {
             decrypt(Place::Record(&record.name), &mut record.data);
         }
         found.epoch |= u64::from(key.generation) << EPOCH_BITS;
-        self.remember(entity, key);
+        self.encryption.note_loaded(entity, &key);
         Ok(is_current)
     }
 
@@ -157,7 +145,7 @@ impl Encrypted {
         erased.retain(|record| cipher.is_erased(&record.data));
         let sends = erased
             .iter()
-            .filter(|record| record.name.starts_with(&[format::SEND_PREFIX]))
+            .filter(|record| crate::persistence::stored_call::is_lost_by_erasure(record))
             .count();
         erased.append(&mut found.records);
         found.snapshot = Snapshot {
@@ -188,6 +176,8 @@ impl Encrypted {
             ..Write::new(entity.clone(), found.epoch, found.sequence)
         };
         write.put.extend(retired);
+        let notices = self.erasure_notices(&write, key.generation).await?;
+        write.put.extend(notices);
         found.sequence += 1;
         let is_committed = self.inner.commit(vec![write]).await? == [WriteOutcome::Committed];
         if is_committed && sends > 0 {
@@ -226,17 +216,6 @@ impl Encrypted {
         keys.map_err(StoreError::unwritten)
     }
 
-    /// Returns `true` if the entity was loaded with another key. Its earlier values are then unreadable,
-    /// and so would be any event that builds on them.
-    fn has_changed(&self, entity: &EntityId, key: &DataKey) -> bool {
-        let mut cache = self.cache.lock();
-        // The entity may have been loaded on another node since, so this must not refuse it twice.
-        cache
-            .get(entity)
-            .is_some_and(|loaded| loaded.generation == key.generation && loaded != key)
-            && cache.remove(entity).is_some()
-    }
-
     /// Encrypts a write, or returns its outcome if it must not be committed.
     fn encrypt(
         &self,
@@ -251,7 +230,9 @@ impl Encrypted {
             })
         };
         let key = load(&write.entity)?;
-        if !is_key_of(&key, &write) || self.has_changed(&write.entity, &key) {
+        // If the key store has lost the key with which the entity was loaded, its earlier values are
+        // unreadable, and so would be any event that builds on them.
+        if !is_key_of(&key, &write) || write.key_id.take().is_some_and(|id| id != key.id()) {
             return Err(WriteOutcome::Conflict);
         }
         write.epoch &= (1 << EPOCH_BITS) - 1;
@@ -267,12 +248,23 @@ impl Encrypted {
             |(number, event): (u64, &Bytes)| cipher.encrypt(nonces, Place::Event(number), event);
         write.events = write.numbered_events().map(encrypt).collect();
         for record in &mut write.put {
-            let place = Place::Record(&record.name);
             if record.entity != write.entity {
-                let cipher = load(&record.entity)?.cipher();
-                record.data = cipher.encrypt(nonces, place, &record.data);
+                let recipient = load(&record.entity)?;
+                if let Some(name) = super::return_address::addressed(
+                    record,
+                    recipient.generation,
+                    &write.entity,
+                    &cipher,
+                    nonces,
+                ) {
+                    record.name = name;
+                }
+                record.data =
+                    recipient
+                        .cipher()
+                        .encrypt(nonces, Place::Record(&record.name), &record.data);
             } else if record.due.is_none() || !is_encrypted(&record.data) {
-                record.data = cipher.encrypt(nonces, place, &record.data);
+                record.data = cipher.encrypt(nonces, Place::Record(&record.name), &record.data);
             }
         }
         Ok(write)
@@ -363,7 +355,12 @@ impl Store for Encrypted {
             let mut encrypted = Vec::with_capacity(writes.len());
             let mut refusals = Vec::new();
             for write in writes {
-                let result = self.encrypt(write, &loaded, &mut nonces);
+                let generation = u32::try_from(write.epoch >> EPOCH_BITS).unwrap_or(0);
+                let notices = self.erasure_notices(&write, generation).await?;
+                let mut result = self.encrypt(write, &loaded, &mut nonces);
+                if let Ok(write) = &mut result {
+                    write.put.extend(notices);
+                }
                 refusals.push(result.map(|write| encrypted.push(write)).err());
             }
             if encrypted.is_empty() {

@@ -295,7 +295,10 @@ impl Entity {
         } else if self.actor.is_stopped() || self.actor.base().is_superseded() {
             "the activation ended before its first write"
         } else {
-            self.state.lock().row.adopt_epoch(&stored);
+            let key_id = self.journal.take_key_id(&self.id);
+            let row = &mut self.state.lock().row;
+            row.adopt_epoch(&stored);
+            row.require_key(key_id);
             return Ok(stored.epoch);
         };
         Err(StoreError::new(StoreErrorKind::Superseded, detail))

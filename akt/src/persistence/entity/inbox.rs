@@ -455,7 +455,7 @@ impl Entity {
         // The call was sent before this entity was erased.
         if record.data.is_empty() {
             drop(state);
-            if record.name.starts_with(&[SEND_PREFIX]) {
+            if crate::persistence::stored_call::is_lost_by_erasure(&record) {
                 crate::persistence::stored_call::report_erased_sends(&self.id.kind, 1);
             }
             return;

@@ -90,6 +90,10 @@ impl Entity {
         self.state.lock().contests = self.contests();
         let began = time::now();
         let (stored, keys) = self.fence_and_read(connection).await?;
+        let key_id = self
+            .journal
+            .take_key_id(&self.id)
+            .filter(|_| stored.epoch != super::row::NO_ROW);
         let row = self.confirmed(stored.epoch, stored.sequence);
         self.journal.note_load(&self.system, row, began).await;
         // A long replay must not keep other grains from being admitted.
@@ -109,6 +113,7 @@ impl Entity {
         }
 
         self.state.lock().loaded(&stored, snapshot_event, keys);
+        self.state.lock().row.require_key(key_id);
         if stored.sequence > 0
             && stored.snapshot.state.is_none()
             && stored.snapshot.event == stored.last_event

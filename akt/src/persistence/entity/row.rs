@@ -1,6 +1,6 @@
 //! What an activation knows about its entity's row in the store.
 
-use crate::persistence::store::{Activation, EntityId, Write};
+use crate::persistence::store::{Activation, EntityId, KeyId, Write};
 
 /// Lower than any epoch in a store.
 pub(super) const NO_ROW: u64 = 0;
@@ -13,6 +13,7 @@ pub(super) struct Row {
     /// [`NO_ROW`] until the first write of such an entity.
     epoch: u64,
     sequence: u64,
+    key_id: Option<KeyId>,
 }
 
 impl Row {
@@ -21,7 +22,13 @@ impl Row {
             loaded_epoch: stored.epoch,
             epoch: stored.epoch,
             sequence: stored.sequence,
+            key_id: None,
         }
+    }
+
+    /// Makes all later writes require this data key.
+    pub(super) fn require_key(&mut self, key_id: Option<KeyId>) {
+        self.key_id = key_id;
     }
 
     pub(super) fn exists(self) -> bool {
@@ -34,7 +41,10 @@ impl Row {
     }
 
     pub(super) fn empty_write(self, entity: EntityId) -> Write {
-        Write::new(entity, self.epoch, self.sequence)
+        Write {
+            key_id: self.key_id,
+            ..Write::new(entity, self.epoch, self.sequence)
+        }
     }
 
     /// Returns how many writes `stored` has that this activation has not seen confirmed.

@@ -37,6 +37,7 @@ pub(super) enum Ending {
 pub struct KindRename {
     from: String,
     to: String,
+    is_forced: bool,
     #[cfg(feature = "encryption")]
     encryption: Option<Encryption>,
 }
@@ -51,9 +52,16 @@ impl KindRename {
         Self {
             from: from.into(),
             to: to.into(),
+            is_forced: false,
             #[cfg(feature = "encryption")]
             encryption: None,
         }
+    }
+
+    /// Renames the kind even if the store lists nodes, as it still does after they have crashed.
+    pub fn force(mut self, is_forced: bool) -> Self {
+        self.is_forced = is_forced;
+        self
     }
 
     /// Sets the keys of an encrypted store.
@@ -130,6 +138,7 @@ impl KindRename {
         if !self.has_source(db).await? {
             return Ok(None);
         }
+        self.check_hosts(db).await?;
         self.check_target(db).await?;
         self.check_projections(db).await?;
         self.rewrite_values(db).await?;

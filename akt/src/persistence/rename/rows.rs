@@ -3,7 +3,7 @@
 use super::{KindRename, Session, bytes, number, refused, text};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::format::KEYED_BY_KIND;
+use crate::persistence::format::{HOSTS_KIND, KEYED_BY_KIND};
 use crate::persistence::store::{EntityId, SLICES, Statement};
 
 /// Gives the events of the kind `$1` the positions after `$2`, by time. Clocks differ, so each event
@@ -25,6 +25,22 @@ impl KindRename {
             UNION ALL SELECT 1 FROM akt_records WHERE kind = $1 LIMIT 1";
         let rows = db.run(Statement::new(SELECT, (&self.from,))).await?;
         Ok(!rows.is_empty())
+    }
+
+    /// The grains of a running node would start empty under the old name.
+    pub(super) async fn check_hosts(&self, db: &dyn Session) -> Result<(), StoreError> {
+        const SELECT: &str = "SELECT 1 FROM akt_records WHERE kind = $1 LIMIT 1";
+        if self.is_forced
+            || db
+                .run(Statement::new(SELECT, (HOSTS_KIND,)))
+                .await?
+                .is_empty()
+        {
+            return Ok(());
+        }
+        Err(refused(
+            "a node is using the store; stop it, or force the rename if it has crashed",
+        ))
     }
 
     pub(super) async fn check_target(&self, db: &dyn Session) -> Result<(), StoreError> {

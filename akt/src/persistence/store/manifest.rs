@@ -12,6 +12,11 @@ pub(crate) const CREATE: &str = "
     CREATE TABLE IF NOT EXISTS akt_projection_tables (
         projection TEXT, ordinal BIGINT, table_name TEXT, setup TEXT, PRIMARY KEY (projection, ordinal)
     )";
+/// Has a row if PostgreSQL has the table where [`CREATE`] puts it. One in a later schema of the search
+/// path belongs to another store.
+#[allow(dead_code, reason = "projections and PostgreSQL are optional")]
+pub(crate) const FIND_IN_POSTGRES: &str = "
+    SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'akt_projection_tables'";
 pub(crate) const SELECT: &str = "
     SELECT projection, ordinal, table_name, setup FROM akt_projection_tables ORDER BY 1, 2";
 

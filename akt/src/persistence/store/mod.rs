@@ -231,7 +231,14 @@ pub struct Write {
     /// Replaces the value that [`IndexedStore::load`] returns: a few counters, which spare an
     /// activation from reading its records. Other stores ignore it.
     pub summary: Option<Bytes>,
+    /// The data key that the entity must still have, in an encrypted store.
+    pub(crate) key_id: Option<KeyId>,
 }
+
+/// Tells an entity's data keys apart. It is never stored, and only members see it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "encryption"), allow(dead_code))]
+pub(crate) struct KeyId(pub(crate) u32);
 
 impl Write {
     /// Creates an empty write for an entity without events.
@@ -249,6 +256,7 @@ impl Write {
             delete: Vec::new(),
             time: 0,
             summary: None,
+            key_id: None,
         }
     }
 

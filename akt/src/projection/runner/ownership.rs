@@ -19,7 +19,10 @@ impl Runner {
     pub(super) async fn reload(&mut self) -> Result<(), BoxError> {
         self.signal.mark_unchanged();
         let options = &self.definition.options;
-        self.record = if self.record.control.mode == Mode::Running {
+        let control = &self.record.control;
+        // A node of an earlier release drops the store's ID whenever it writes the record.
+        let lacks_id = options.uses_sql && control.is_set_up && control.store_id().is_none();
+        self.record = if control.mode == Mode::Running && !lacks_id {
             load_or_create(&*self.store, options).await?
         } else {
             let now = self.cluster.system().wall_time();

@@ -112,7 +112,10 @@ impl Monitor {
     }
 
     async fn round(&mut self, store: &dyn Store) -> Result<(), StoreError> {
-        self.own.origins = self.cluster.origins();
+        // A node may learn its origins only after it has joined.
+        let origins = self.cluster.origins();
+        let has_new_origins = self.own.heartbeat > 0 && origins != self.own.origins;
+        self.own.origins = origins;
         let mut began = time::now();
         let mut records = list::read(store).await?;
         if !records.iter().any(|record| record.name == self.name) {
@@ -126,7 +129,7 @@ impl Monitor {
         let findings = self.evaluate();
         let is_renewal_due = began >= self.written + RENEWAL_INTERVAL
             && self.others.values().any(|other| !other.is_member);
-        let needs_heartbeat = is_renewal_due || !findings.shared.is_empty();
+        let needs_heartbeat = is_renewal_due || has_new_origins || !findings.shared.is_empty();
         self.journal
             .sharing
             .set_listed(began, findings.shared.clone());

@@ -93,6 +93,7 @@ impl StoredKind {
             let check = ValueCheck {
                 schema: self.types.schema(),
                 renames: renames.unwrap_or_default(),
+                suspects_all: is_unchanged,
             };
             problem = self.value_problem(&check, extent).await?;
         }
@@ -144,6 +145,7 @@ impl StoredKind {
         extent: Extent,
     ) -> Result<Option<String>, StoreError> {
         let mut checked = 0_usize;
+        let mut has_warned = false;
         let mut next = Some(Bytes::new());
         while let Some(from) = next {
             let mut page = self.rows(&from).await?;
@@ -165,7 +167,12 @@ impl StoredKind {
                 match self.run_user_code(check.run(&entity)).await {
                     Ok(Some(problem)) => return Ok(Some(format!("{}: {problem}", entity.path()))),
                     Err(DataError::Store(error)) if error.is_transient() => return Err(error),
-                    // A factory that fails, or a key that was given up, is no change of the schema.
+                    Err(error @ DataError::Invalid(_))
+                        if !std::mem::replace(&mut has_warned, true) =>
+                    {
+                        tracing::warn!(entity = entity.path(), %error, "cannot check the schema of grains whose factory fails");
+                    }
+                    // A key that was given up is no change of the schema.
                     Ok(None) | Err(_) => {}
                 }
             }

@@ -23,6 +23,8 @@ enum Mismatch {
 pub(super) struct ValueCheck {
     pub(super) schema: StoredSchema,
     pub(super) renames: Vec<PossibleRename>,
+    /// The store does not show what has changed, so any field may have been renamed.
+    pub(super) suspects_all: bool,
 }
 
 impl ValueCheck {
@@ -76,7 +78,11 @@ impl ValueCheck {
         let store = entity.kind.store().await?;
         // A program may drop the support for events that a snapshot covers, since reading one then
         // fails. A renamed field would go unnoticed in a replay or a projection.
-        let mut after = if self.renames.is_empty() { covered } else { 0 };
+        let mut after = if self.renames.is_empty() && !self.suspects_all {
+            covered
+        } else {
+            0
+        };
         while after < row.last_event {
             let page = read(store.events(&entity.id, after, STORE_PAGE)).await?;
             after = page.last().map_or(u64::MAX, |event| event.number);
@@ -108,11 +114,15 @@ impl ValueCheck {
             return None;
         }
         let unknown = UnknownFields::read(value, decode).ok()??.into_names();
-        let mut renames = self.renames.iter();
-        let rename = renames.find(|it| unknown.contains(&it.old) && missing.contains(&it.new))?;
+        let mut renames = self.renames.iter().filter(|it| missing.contains(&it.new));
+        let exact = renames.clone().find(|it| unknown.contains(&it.old));
+        // A grain that was not written since an earlier rename still has the name from before it.
+        let old = exact.map(|it| &it.old).or(unknown.first())?;
+        let new = exact.or(renames.next()).map(|it| &it.new);
+        let new = new.or(missing.first().filter(|_| self.suspects_all))?;
         Some(Mismatch::Renamed {
-            old: rename.old.clone(),
-            new: rename.new.clone(),
+            old: old.clone(),
+            new: new.clone(),
         })
     }
 }

@@ -26,7 +26,7 @@ use crate::persistence::store::schema::Installed;
 /// A transfer takes as long as its data needs, and pauses whenever its other end does. The server
 /// counts output that the client leaves unread against `tcp_user_timeout`. `transaction_timeout` exists
 /// from PostgreSQL 17 on.
-const NO_TIMEOUTS: &str = "
+pub(super) const NO_TIMEOUTS: &str = "
     SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
     SET LOCAL tcp_user_timeout = 0;
     SELECT set_config(name, '0', true) FROM pg_settings WHERE name = 'transaction_timeout'";
@@ -185,6 +185,14 @@ pub(in crate::persistence) async fn write(
     let lock = format!("LOCK {} IN EXCLUSIVE MODE; {NO_TIMEOUTS}", names.join(", "));
     client.batch_execute(&lock).await.map_err(failed)?;
     require_empty(client, contents).await?;
+    for table in contents.tables() {
+        let delete = format!(
+            "DELETE FROM {} WHERE {}",
+            table.name,
+            table.rows_of_a_start()
+        );
+        client.batch_execute(&delete).await.map_err(failed)?;
+    }
     let manifests = loop {
         match items.recv().await {
             Some(Item::Rows(table, rows)) => insert(client, table, &rows).await.map_err(failed)?,
@@ -222,7 +230,11 @@ async fn create_tables(url: &str, contents: Contents) -> Result<(), BackupError>
 
 async fn require_empty(client: &Client, contents: Contents) -> Result<(), BackupError> {
     for table in contents.tables() {
-        let select = format!("SELECT FROM {} LIMIT 1", table.name);
+        let select = format!(
+            "SELECT FROM {} WHERE NOT {} LIMIT 1",
+            table.name,
+            table.rows_of_a_start()
+        );
         let rows = client.query_typed(&select, &[]).await.map_err(failed)?;
         if !rows.is_empty() {
             return Err(BackupError::NotEmpty(table.name));

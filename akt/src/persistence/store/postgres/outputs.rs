@@ -92,7 +92,11 @@ pub(super) async fn manifests(transaction: &Transaction<'_>) -> Result<Vec<Manif
     let projections: Vec<String> = client.query_typed_one(NAMES, &[]).await?.try_get(0)?;
     transaction.enter_user_path().await?;
     let mut complete = Vec::new();
-    if !exists(client, manifest::TABLE).await? {
+    if client
+        .query_typed(manifest::FIND_IN_POSTGRES, &[])
+        .await?
+        .is_empty()
+    {
         return Ok(complete);
     }
     let rows = client.query_typed(manifest::SELECT, &[]).await?;
@@ -196,7 +200,11 @@ async fn has_rows(client: &Client, table: &str) -> Result<bool, Error> {
 
 /// Leaves the tables empty, and returns the script to run once they are filled.
 async fn prepare(client: &Client, manifests: &[Manifest]) -> Result<String, Error> {
-    if !exists(client, manifest::TABLE).await? {
+    if client
+        .query_typed(manifest::FIND_IN_POSTGRES, &[])
+        .await?
+        .is_empty()
+    {
         client.batch_execute(manifest::CREATE).await?;
     }
     for manifest in manifests {

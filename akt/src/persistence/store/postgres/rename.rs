@@ -10,9 +10,7 @@ use crate::actor::StoreError;
 use crate::persistence::rename::{Ending, KindRename, Session};
 use crate::persistence::store::{Statement, StoreFuture, Value};
 
-/// A rename takes as long as its data needs.
-const PREPARE: &str = "
-    SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
+const LOCK: &str = "
     LOCK akt_entities, akt_slices, akt_events, akt_records, akt_projections, akt_offsets IN EXCLUSIVE MODE";
 
 /// Nothing is written before the commit.
@@ -45,7 +43,11 @@ pub(in crate::persistence) async fn run(
     let mut connection = pool.acquire().await?;
     let transaction = connection.begin("READ WRITE").await.map_err(failed)?;
     let client = transaction.client();
-    client.batch_execute(PREPARE).await.map_err(failed)?;
+    client
+        .batch_execute(super::dump::NO_TIMEOUTS)
+        .await
+        .map_err(failed)?;
+    client.batch_execute(LOCK).await.map_err(failed)?;
     let moved = rename.apply(&Exclusive(client)).await?;
     if ending == Ending::Commit {
         transaction.commit().await.map_err(classify)?;

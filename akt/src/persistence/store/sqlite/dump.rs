@@ -118,6 +118,12 @@ pub(in crate::persistence) fn write(
     let transaction = db.transaction_with_behavior(TransactionBehavior::Immediate);
     let transaction = transaction.map_err(failed)?;
     for table in contents.tables() {
+        let delete = format!(
+            "DELETE FROM {} WHERE {}",
+            table.name,
+            table.rows_of_a_start()
+        );
+        transaction.execute_batch(&delete).map_err(failed)?;
         let select = transaction.prepare(&format!("SELECT 1 FROM {}", table.name));
         if select
             .and_then(|mut rows| rows.exists([]))

@@ -1,0 +1,55 @@
+//! Tells a sender that its durable send was deleted with its recipient.
+
+use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
+
+use super::format::SEND_PREFIX;
+use super::store::{Record, RecordId};
+use super::stored_call::{CallFailure, ReplyTo, StoredCall};
+use super::{FailedCall, StoreError};
+use crate::wire::stable_id;
+
+pub(super) fn failure(grain: String, time: u64) -> FailedCall {
+    FailedCall {
+        grain,
+        method: String::new(),
+        arguments: String::new(),
+        reminder: None,
+        time,
+        text: "the recipient was deleted before it handled the call".to_owned(),
+        error: None,
+    }
+}
+
+/// Returns the durable send that reports `failure`, if the sender has asked for one. It must be
+/// committed together with the deletion, so that the sender is told exactly once.
+pub(super) fn notice(
+    deleted: &RecordId,
+    reply_to: ReplyTo,
+    failure: FailedCall,
+) -> Result<Option<Record>, StoreError> {
+    let time = failure.time;
+    let sender;
+    let mut notice;
+    match reply_to {
+        ReplyTo::Nobody => return Ok(None),
+        ReplyTo::Requester(requester) => {
+            sender = requester.sender;
+            notice =
+                StoredCall::respond(requester.token, Err(CallFailure::NotHandled(failure.text)))?;
+        }
+        ReplyTo::Callback(callback) => {
+            sender = callback.sender;
+            notice = StoredCall::new(callback.method, callback.body);
+            notice.cause = Some(failure.encode()?);
+        }
+    }
+    notice.sent = Some(time);
+    let recipient = xxh3_64_with_seed(&deleted.entity.key, stable_id(&deleted.entity.kind));
+    let unique = xxh3_128_with_seed(&deleted.name, recipient);
+    Ok(Some(Record {
+        entity: sender,
+        name: [&[SEND_PREFIX][..], &unique.to_be_bytes()].concat().into(),
+        data: notice.encode()?,
+        due: Some(0),
+    }))
+}
