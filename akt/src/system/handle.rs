@@ -248,7 +248,7 @@ impl<A> Ctx<A> {
     /// virtual time in tests, and ignores a wrong clock on a node of a cluster with durable grains.
     #[must_use]
     pub fn now(&self) -> std::time::SystemTime {
-        self.system().wall_time()
+        self.system().core.schedules.wall.checked_now()
     }
 }
 

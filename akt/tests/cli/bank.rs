@@ -214,7 +214,7 @@ fn move_store(akt: &mut Akt<'_>, target: &str) {
     drop(bank);
 
     for kind in ["bank.Transfer", "bank.Account"] {
-        let rename = format!("store rename sqlite:old.db {kind} bank.New");
+        let rename = format!("store rename sqlite:old.db {kind} bank.New --force");
         akt.expect(&rename, 1, "has not ended");
     }
     akt.expect("store copy sqlite:typo.db sqlite:x.db", 1, "does not exist");

@@ -164,6 +164,10 @@ impl<M> Backlog<M> {
 
     /// Delivers the next batch. Returns `true` if the backlog is now empty.
     fn feed<A: Activation<M>>(&mut self, activation: &A) -> bool {
+        debug_assert!(
+            self.given_back.is_empty(),
+            "returned messages are merged first, or later ones would overtake them"
+        );
         for _ in 0..PORTION {
             let Some(message) = self.left.pop_front().or_else(|| self.since.pop_front()) else {
                 return true;

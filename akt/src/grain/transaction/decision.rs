@@ -139,6 +139,11 @@ fn check_size(part: &Part, response: &Bytes) -> Result<(), AskFault> {
 
 /// Commits the writes of all grains, and tells the others the outcome.
 async fn commit(part: &mut Part, voters: &mut Voters, response: &Bytes) -> Result<(), StoreError> {
+    debug_assert_eq!(
+        voters.waiting.len(),
+        voters.writes.len() + voters.reads.len(),
+        "every grain is still locked, and the store checks its row"
+    );
     let committed = async {
         let mut writes = std::mem::take(&mut voters.writes);
         let mut reads = std::mem::take(&mut voters.reads);
