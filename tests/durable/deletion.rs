@@ -279,3 +279,21 @@ async fn sends_that_race_with_an_erasure_are_refunded_once() {
     pass(10).await;
     assert_eq!(payer.add(0).await, Ok(0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn erased_grain_that_a_restore_brings_back_still_expires() {
+    let store = MemoryStore::new();
+    let kind = GrainKind::<Payer>::default().expire_after(secs(8));
+    let node = encrypted(store.clone())
+        .grain_kind(kind)
+        .start()
+        .await
+        .unwrap();
+    node.grain::<Payer>(0).add(1).await.unwrap();
+    let backup = store.backup();
+    node.erase::<Payer>(0).await.unwrap();
+    store.restore(&backup);
+    assert!(rows(&store, "Payer").await[0].exists());
+    pass(20).await;
+    assert!(!rows(&store, "Payer").await[0].exists());
+}

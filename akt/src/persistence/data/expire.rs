@@ -249,6 +249,9 @@ impl StoredKind {
             return Ok(());
         }
         match entity.commit(write).await {
+            // If the row is unchanged, its key is newer: an erasure was interrupted, or the store was
+            // restored from before it. A load completes the erasure.
+            Ok(false) if entity.row().await? == row => drop(entity.fence().await?),
             Ok(false) => {}
             Ok(true) => drop(entity.stop().await),
             Err(error) if error.is_transient() => {
