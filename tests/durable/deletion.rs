@@ -77,7 +77,7 @@ async fn deletion_runs_no_start_hook_even_if_a_reminder_is_due() {
         node.grain::<Member>(key.into()).add(1).await.unwrap();
         let delay = secs(10) - key * secs(1) / 200;
         let _ = tokio::time::timeout(delay, std::future::pending::<()>()).await;
-        if key % 2 == 0 {
+        if key.is_multiple_of(2) {
             node.erase::<Member>(key.into()).await.unwrap();
         } else {
             node.stored::<Member>()
