@@ -26,6 +26,39 @@ impl Strict {
     }
 }
 
+#[grain(key = u8, name = "Recipient", durable)]
+#[derive(Default)]
+pub struct Recipient(u64);
+
+#[handlers]
+impl Recipient {
+    #[handler]
+    pub async fn credit(&mut self, amount: u64) -> u64 {
+        pass(3).await;
+        self.0 += amount;
+        self.0
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn send_that_is_lost_while_its_handler_runs_takes_no_effect() {
+    let store = MemoryStore::new();
+    let node = builder(store.clone()).grain::<List>().grain::<Recipient>();
+    let node = node.start().await.unwrap();
+    let recipient = node.grain::<Recipient>(0);
+    assert_eq!(recipient.credit(1).await, Ok(1));
+    let backup = store.backup();
+    let sender = list(&node, "sender");
+    let to = recipient.clone();
+    run(&sender, move |_, ctx| ctx.send_durable(to.credit(10)))
+        .await
+        .unwrap();
+    pass(1).await;
+    store.restore(&backup);
+    pass(30).await;
+    assert_eq!(recipient.credit(0).await, Ok(1));
+}
+
 async fn check_reloads(url: &str, execute: impl AsyncFn(&str)) {
     let warnings = Warnings::capture();
     let node = builder(url).grain::<List>().grain::<Strict>();

@@ -84,6 +84,47 @@ pub async fn check_conformance(url: &str) {
     soon(conformance::check(&*stores[0], &*stores[5]))
         .await
         .unwrap();
+    check_required_records(&*stores[0]).await;
+}
+
+/// The conformance suite leaves this out, because a store may ignore `Write::require`.
+async fn check_required_records(store: &dyn Store) {
+    use akt::persistence::store::WriteOutcome::{Committed, Conflict};
+    use akt::persistence::store::{EntityId, Record, Write};
+
+    let begin = async |key: &'static str, required: &[&'static str]| {
+        let id = EntityId::new("required", key);
+        let found = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+        let mut write = Write::new(id, found.epoch, found.sequence);
+        write.require = required.iter().map(|name| (*name).into()).collect();
+        write
+    };
+    let mut send = begin("sender", &[]).await;
+    for key in ["a", "b"] {
+        send.put.push(Record {
+            entity: EntityId::new("required", key),
+            name: "kept".into(),
+            data: "call".into(),
+            due: Some(0),
+        });
+    }
+    assert_eq!(store.commit(vec![send]).await, Ok(vec![Committed]));
+    let lone = vec![begin("a", &["lost"]).await];
+    assert_eq!(store.commit(lone).await, Ok(vec![Conflict]));
+    let batch = vec![
+        begin("a", &["kept", "lost"]).await,
+        begin("b", &["kept"]).await,
+    ];
+    assert_eq!(store.commit(batch).await, Ok(vec![Conflict, Committed]));
+    let transactions = vec![
+        vec![begin("a", &["lost"]).await, begin("c", &[]).await],
+        vec![begin("b", &["kept"]).await, begin("d", &[]).await],
+    ];
+    assert_eq!(
+        store.commit_transactions(transactions).await,
+        Ok(vec![Conflict, Committed])
+    );
+    assert_eq!(begin("c", &[]).await.sequence, 0);
 }
 
 /// Reads 1,000 unknown keys.
@@ -128,6 +169,7 @@ fn file() -> (TempDir, PathBuf, String) {
 async fn memory_conforms() {
     let store = MemoryStore::new();
     soon(conformance::check(&store, &store)).await.unwrap();
+    check_required_records(&store).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

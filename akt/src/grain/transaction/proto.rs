@@ -278,6 +278,8 @@ struct WireWrite {
     summary: Option<Bytes>,
     #[serde(default)]
     key_id: Option<u32>,
+    #[serde(default)]
+    require: Vec<Bytes>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -310,6 +312,7 @@ impl From<Write> for WireWrite {
             delete_events_to: write.delete_events_to,
             put: write.put.into_iter().map(record).collect(),
             delete: write.delete,
+            require: write.require,
             time: write.time,
             summary: write.summary,
             key_id: write.key_id.map(|id| id.0),
@@ -336,6 +339,7 @@ impl From<WireWrite> for Write {
             delete_events_to: write.delete_events_to,
             put: write.put.into_iter().map(record).collect(),
             delete: write.delete,
+            require: write.require,
             time: write.time,
             summary: write.summary,
             key_id: write.key_id.map(KeyId),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::reminders::KeepsTick;
+use crate::persistence::format::SEND_PREFIX;
 use crate::persistence::store::{Record, Snapshot};
 
 /// Counted per event or record, so that the size limit also bounds their number.
@@ -19,6 +20,8 @@ pub(super) struct Changes {
     pub(super) records: BTreeMap<Bytes, Option<Record>>,
     /// The reminders in `records` that must still be compared with the stored ones.
     pub(super) unsettled: BTreeMap<Bytes, KeepsTick>,
+    /// The stored sends that the steps have handled.
+    pub(super) required: Vec<Bytes>,
     /// The size of the events and records. Snapshots replace each other, so they are not counted.
     pub(super) bytes: usize,
 }
@@ -56,7 +59,21 @@ impl Changes {
         self.records.insert(name, None);
     }
 
+    /// Makes the write conflict unless the store still has a call that was read from it.
+    ///
+    /// A restore can take back a send and its sender's changes, but leave the recipient's row as it
+    /// is. A reminder needs no such check, because the write that set it has changed the row.
+    pub(super) fn require_call(&mut self, name: &Bytes) {
+        let is_unwritten = matches!(self.records.get(name), Some(Some(_)));
+        if name.starts_with(&[SEND_PREFIX]) && !is_unwritten {
+            self.required.push(name.clone());
+        }
+    }
+
     pub(super) fn append(&mut self, later: Self) {
+        for name in &later.required {
+            self.require_call(name);
+        }
         self.snapshot = later.snapshot.or(self.snapshot.take());
         self.events.extend(later.events);
         self.delete_events_to = self.delete_events_to.max(later.delete_events_to);

@@ -233,6 +233,7 @@ impl Entity {
             events: changes.events,
             last_event,
             delete_events_to: changes.delete_events_to,
+            require: changes.required,
             time: self.now(),
             summary: counter
                 .and_then(|counter| counter.summary(empty.sequence + 1))
@@ -368,7 +369,7 @@ impl Entity {
     /// Returns why the store no longer has the row that a write expected.
     async fn conflict(&self, expected: &Confirmed) -> StoreError {
         if !matches!(self.journal.has_lost(expected).await, Ok(true)) {
-            let detail = "another activation or a repair has changed the entity";
+            let detail = "another activation, a repair or a restore has changed the entity";
             return StoreError::new(StoreErrorKind::Superseded, detail);
         }
         let detector = &self.journal.restore_detector;

@@ -50,6 +50,7 @@ impl Entity {
         };
         // The rollback also discards the envelopes of the other due records.
         state.wakes_successor = true;
+        state.pending.require_call(&record.name);
         match StoredCall::decode(&record.data).map(|call| call.reply_to) {
             Ok(ReplyTo::Requester(to)) => {
                 let response =

@@ -451,6 +451,7 @@ impl Entity {
         let Some(Queued { record, .. }) = state.inbox.queued.remove(&token) else {
             return;
         };
+        state.open.changes.require_call(&record.name);
         state.open.changes.delete(record.name.clone());
         // The call was sent before this entity was erased.
         if record.data.is_empty() {

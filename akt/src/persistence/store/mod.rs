@@ -226,6 +226,9 @@ pub struct Write {
     pub put: Vec<Record>,
     /// The names of the writer's records to delete. None of them is in `put`.
     pub delete: Vec<Bytes>,
+    /// The names of the writer's records that must exist, or else the write conflicts. They are the
+    /// durable sends that it has handled. A store that never goes back in time may ignore them.
+    pub require: Vec<Bytes>,
     /// The writer's clock.
     pub time: u64,
     /// Replaces the value that [`IndexedStore::load`] returns: a few counters, which spare an
@@ -254,6 +257,7 @@ impl Write {
             delete_events_to: 0,
             put: Vec::new(),
             delete: Vec::new(),
+            require: Vec::new(),
             time: 0,
             summary: None,
             key_id: None,
@@ -285,7 +289,7 @@ impl Write {
 pub enum WriteOutcome {
     /// The write is durable.
     Committed,
-    /// The epoch or the sequence did not match, and nothing was changed.
+    /// The epoch, the sequence or a [required](Write::require) record did not match, and nothing was changed.
     Conflict,
     /// An encrypted store cannot use a key that the write needs, and nothing was changed.
     NoKey,

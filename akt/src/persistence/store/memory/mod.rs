@@ -79,6 +79,17 @@ struct Stored {
     summary: Option<Bytes>,
 }
 
+impl Stored {
+    fn accepts(&self, write: &Write) -> bool {
+        self.row.epoch == write.epoch
+            && self.row.sequence == write.sequence
+            && write
+                .require
+                .iter()
+                .all(|name| self.records.contains_key(name))
+    }
+}
+
 #[derive(Clone)]
 struct StoredRecord {
     record: Record,
@@ -227,8 +238,8 @@ impl Data {
 
     fn apply_all(&mut self, writes: &[Write]) -> WriteOutcome {
         let matches = |write: &Write| {
-            let row = self.entities.get(&write.entity).map(|stored| &stored.row);
-            row.is_some_and(|row| row.epoch == write.epoch && row.sequence == write.sequence)
+            let stored = self.entities.get(&write.entity);
+            stored.is_some_and(|stored| stored.accepts(write))
         };
         if !writes.iter().all(matches) {
             return WriteOutcome::Conflict;
@@ -249,9 +260,7 @@ impl Data {
             events,
             summary,
             ..
-        }) = stored.filter(|stored| {
-            (stored.row.epoch, stored.row.sequence) == (write.epoch, write.sequence)
-        })
+        }) = stored.filter(|stored| stored.accepts(write))
         else {
             return WriteOutcome::Conflict;
         };

@@ -161,6 +161,24 @@ impl<'a> Statement<'a> {
         format!("unnest(${number}::{ty}[])")
     }
 
+    /// Returns a condition for the writes whose required records exist.
+    fn has_required_records(&mut self, writes: &'a [Write]) -> String {
+        if writes.iter().all(|write| write.require.is_empty()) {
+            return "true".to_owned();
+        }
+        let required = table!(self, for (index, write, record) in each(writes, |write| &write.require) =>
+            i: int = index,
+            kind: text = &*write.entity.kind,
+            key: bytea = &*write.entity.key,
+            name: bytea = &**record
+        );
+        format!(
+            "w.i <> ALL (ARRAY (SELECT i FROM {required} WHERE (
+                SELECT true FROM akt_records r WHERE (r.kind, r.key, r.name) = (w.kind, w.key, w.name)
+            ) IS NULL))"
+        )
+    }
+
     /// Returns a `WITH` clause for the writes whose whole transaction matches. It locks their rows, and
     /// its aggregate has read all of them before the first is updated.
     fn lock_complete_groups(&mut self, writes: &'a [Write], groups: &[Group]) -> String {
@@ -173,24 +191,26 @@ impl<'a> Statement<'a> {
             number: bigint = int(group.number),
             size: bigint = int(group.writes)
         );
+        let has_records = self.has_required_records(writes);
         format!(
             "WITH complete AS MATERIALIZED (
                 SELECT unnest(array_agg(i)) AS i FROM {rows}, LATERAL (
                     SELECT FROM akt_entities e
                     WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
                     FOR NO KEY UPDATE
-                ) locked GROUP BY number, size HAVING count(*) = size
+                ) locked WHERE {has_records} GROUP BY number, size HAVING count(*) = size
             )"
         )
     }
 
     fn update_entities(&mut self, writes: &'a [Write], groups: &[Group]) {
         let mut complete = String::new();
-        let mut is_complete = "";
-        if !groups.is_empty() {
+        let may_apply = if groups.is_empty() {
+            self.has_required_records(writes)
+        } else {
             complete = self.lock_complete_groups(writes, groups);
-            is_complete = "AND (w.i IN (SELECT i FROM complete)) IS TRUE";
-        }
+            "(w.i IN (SELECT i FROM complete)) IS TRUE".to_owned()
+        };
         let rows = table!(self, for (index, write) in indexed(writes) =>
             i: int = index,
             kind: text = &*write.entity.kind,
@@ -217,7 +237,7 @@ impl<'a> Statement<'a> {
                     state = CASE WHEN w.state_event IS NULL THEN e.state ELSE w.state END
                 FROM {rows}
                 WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
-                    {is_complete}
+                    AND {may_apply}
                 RETURNING w.i
             )"
         );

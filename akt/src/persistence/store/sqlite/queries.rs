@@ -86,6 +86,10 @@ pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutco
     let mut outcomes = Vec::new();
     let mut slices = BTreeMap::<_, Vec<_>>::new();
     for write in writes {
+        if !has_required_records(db, write)? {
+            outcomes.push(WriteOutcome::Conflict);
+            continue;
+        }
         let snapshot = write.snapshot.as_ref();
         let updated = update.execute((
             &*write.entity.kind,
@@ -129,6 +133,7 @@ pub(super) fn commit_transactions(
         for write in &writes {
             let EntityId { kind, key } = &write.entity;
             all_match &= select.exists((&**kind, &**key, int(write.epoch), int(write.sequence)))?;
+            all_match &= has_required_records(db, write)?;
         }
         if all_match {
             accepted.extend(writes);
@@ -139,6 +144,20 @@ pub(super) fn commit_transactions(
     }
     commit(db, &accepted)?;
     Ok(outcomes)
+}
+
+fn has_required_records(db: &Connection, write: &Write) -> Result<bool> {
+    if write.require.is_empty() {
+        return Ok(true);
+    }
+    let mut select =
+        db.prepare_cached("SELECT 1 FROM akt_records WHERE kind = ? AND key = ? AND name = ?")?;
+    for name in &write.require {
+        if !select.exists((&*write.entity.kind, &*write.entity.key, &**name))? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 fn write_events(db: &Connection, kind: &str, slice: u16, writes: &[&Write]) -> Result<()> {
