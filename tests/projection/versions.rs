@@ -1,5 +1,7 @@
 //! Rebuilds while two versions of an application run.
 
+use akt::testkit::sim::Simulation;
+
 use crate::projection::fixtures::*;
 
 async fn join(
@@ -74,4 +76,59 @@ async fn rollback_halts_an_unfinished_build() {
     caught_up(projection).await;
     assert_eq!(upgrade.seen_by_old.of(0), [1, 1]);
     upgrade.old.shutdown().await;
+}
+
+async fn rebuild(node: Node) {
+    let projection = node.projection("p");
+    projection.rebuild().await.unwrap();
+    projection.caught_up().await.unwrap();
+}
+
+/// Starts an old node, and a new one without the projection. Node 2 is new and has it, but is not started.
+fn without_new_runner(old: Seen, new: Seen) -> Simulation {
+    let mut sim = Simulation::new(1, 3, move |index, node| {
+        let node = node.grain::<Account>();
+        match index {
+            0 => node.app_version("old").projection(old.projection()),
+            1 => node.app_version("new"),
+            _ => node.app_version("new").projection(new.projection()),
+        }
+    });
+    sim.start(0);
+    sim.run_for(secs(1));
+    sim.start(1);
+    sim.run_on(1, |node| async move {
+        deposit(&node, "a", [1]).await;
+    });
+    sim.run_on(0, |node| async move {
+        node.projection("p").caught_up().await.unwrap();
+    });
+    sim
+}
+
+#[test]
+fn rebuild_waits_for_a_new_node_that_is_starting() {
+    let old = Seen::default();
+    let new = Seen::default();
+    let mut sim = without_new_runner(old.clone(), new.clone());
+    let rebuilding = sim.spawn(0, rebuild);
+    sim.run_for(secs(1));
+    sim.start(2);
+    sim.join(rebuilding).unwrap();
+    assert_eq!(old.of("a"), [1]);
+    assert_eq!(new.of("a"), [1]);
+}
+
+#[test]
+fn old_version_rebuilds_only_while_no_new_node_has_the_projection() {
+    let old = Seen::default();
+    let new = Seen::default();
+    let mut sim = without_new_runner(old.clone(), new.clone());
+    sim.run_on(0, rebuild);
+    assert_eq!(old.of("a"), [1, 1]);
+    // That build's pin keeps node 2 out of the runners.
+    sim.start_all();
+    sim.run_on(0, rebuild);
+    assert_eq!(old.of("a"), [1, 1]);
+    assert_eq!(new.of("a"), [1]);
 }

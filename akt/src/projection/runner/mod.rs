@@ -57,6 +57,8 @@ pub(super) struct Runner {
     signal: watch::Receiver<()>,
     /// Since when each runner in the record has not been a member.
     absent: BTreeMap<String, Instant>,
+    /// Set while the setup waits for a version pin. From this time on, an older version may be pinned.
+    pin_deadline: Option<Instant>,
     retries: BTreeMap<u16, Retry>,
     /// The last error, until it is in the record.
     error: Option<StoredError>,
@@ -84,6 +86,7 @@ impl Runner {
             heads,
             signal,
             absent: BTreeMap::new(),
+            pin_deadline: None,
             retries: BTreeMap::new(),
             error: None,
             prefetched: Vec::new(),
@@ -129,7 +132,10 @@ impl Runner {
         // A runner that cannot write the record must still show that it is stalled.
         self.report();
         updated?;
-        if !self.record.control.is_set_up && self.record.control.owns(&self.node, 0) {
+        if !self.record.control.is_set_up
+            && self.record.control.owns(&self.node, 0)
+            && self.pin_deadline.is_none()
+        {
             return self.set_up().await;
         }
         let offsets = self.record.offsets;
