@@ -9,7 +9,7 @@ use akt::persistence::{MemoryStore, Store};
 use futures_util::TryStreamExt;
 
 use crate::app::{Bank, Basket, Entry, Member, Order, Report, Shop, Wallet, projection_names};
-use crate::plan::{Feature, OpId};
+use crate::plan::{Feature, OpId, Operation};
 use crate::user::{Checked, User, ensure};
 use crate::world::{Mark, Outcome, SECOND, World, pass};
 
@@ -55,17 +55,30 @@ async fn check(auditor: &User) -> Checked {
         ledgers.insert(Account::Bank, auditor.ask(|| bank.entries()).await?);
     }
     for operation in &world.plan.operations {
-        check_operation(world, operation.id, &ledgers)?;
+        check_operation(world, operation, &ledgers)?;
     }
     let baskets = || node.stored::<Basket>().check().try_collect::<Vec<_>>();
     let members = || node.stored::<Member>().check().try_collect::<Vec<_>>();
     let mut problems = auditor.ask(baskets).await?;
     problems.extend(auditor.ask(members).await?);
     ensure(problems.is_empty(), "stored data is readable", problems)?;
+    check_deleted(auditor).await?;
     check_projections(auditor, sales).await
 }
 
-fn check_operation(world: &World, op: OpId, ledgers: &Ledgers) -> Checked {
+async fn check_deleted(auditor: &User) -> Checked {
+    let mut deleted = auditor.world.facts().deleted.clone();
+    deleted.retain(|op| !auditor.world.is_marked(Mark::Lost(*op)));
+    for op in deleted {
+        let member = auditor.node.stored::<Member>().entity(&op).unwrap();
+        let exists = auditor.ask(|| member.exists()).await?;
+        ensure(!exists, "a deleted grain does not return", op)?;
+    }
+    Ok(())
+}
+
+fn check_operation(world: &World, operation: &Operation, ledgers: &Ledgers) -> Checked {
+    let op = operation.id;
     let mut own = ledgers.clone();
     own.retain(|_, entries| {
         entries.retain(|entry| entry.op == op);
@@ -92,6 +105,7 @@ fn check_operation(world: &World, op: OpId, ledgers: &Ledgers) -> Checked {
         own.values()
             .map(|entries| entries.iter().map(|entry| entry.amount).sum::<i64>())
     };
+    let may_be_suspended = operation.kind.name == "order" && world.has(Feature::Deploy);
     let outcome = world.facts().outcomes.get(&op).cloned();
     match outcome.filter(|_| !is_lost).unwrap_or(Outcome::Unknown) {
         Outcome::Posted(mut expected) => {
@@ -109,7 +123,7 @@ fn check_operation(world: &World, op: OpId, ledgers: &Ledgers) -> Checked {
             &own,
         )?,
         // Nobody waited to be told whether a deploy has suspended its saga.
-        Outcome::Unknown if is_lost && world.has(Feature::Deploy) => return Ok(()),
+        Outcome::Unknown if is_lost && may_be_suspended => return Ok(()),
         Outcome::Unknown => {}
         Outcome::Suspended => return Ok(()),
     }
@@ -124,7 +138,7 @@ async fn check_projections(auditor: &User, mut sales: Vec<Entry>) -> Checked {
         let mut copied = auditor.ask(|| report.entries((*name).to_owned())).await?;
         copied.sort();
         // A handler that a fault has delayed can finish after the setup of the next build.
-        if world.has(Feature::Rebuild) && !world.plan.faults.is_empty() {
+        if *name == "sales" && world.is_marked(Mark::Rebuilding) && !world.plan.faults.is_empty() {
             copied.dedup();
         }
         let count = |entries: &[Entry], entry| entries.iter().filter(|one| *one == entry).count();

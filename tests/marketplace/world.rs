@@ -67,6 +67,8 @@ pub enum Mark {
     /// An erasure of the basket began.
     Erasing(u64),
     SensorTick(OpId),
+    /// A rebuild of the sales projection began.
+    Rebuilding,
 }
 
 #[derive(Default)]
@@ -82,6 +84,8 @@ pub struct Facts {
     pub freezers: BTreeMap<u64, OpId>,
     /// When the last completed erasure of each basket began.
     pub erased: BTreeMap<u64, Duration>,
+    /// The members that were purged or erased, with no call to them in flight.
+    pub deleted: BTreeSet<OpId>,
     marks: BTreeMap<Mark, Vec<Duration>>,
     healthy_from: Duration,
 }

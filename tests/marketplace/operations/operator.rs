@@ -54,6 +54,9 @@ async fn check_gone(user: &User, member: &StoredEntity) -> Checked<Outcome> {
         "a deleted grain does not return",
         calls,
     )?;
+    if !is_excused {
+        user.world.facts().deleted.insert(user.op);
+    }
     Ok(Outcome::NOTHING)
 }
 
@@ -92,6 +95,7 @@ pub async fn repair(user: &mut User) -> Checked<Outcome> {
 }
 
 pub async fn rebuild(user: &mut User) -> Checked<Outcome> {
+    user.world.mark(Mark::Rebuilding);
     let projection = user.node.projection("sales");
     user.ask(|| projection.rebuild().map_err(|error| error.to_string()))
         .await?;

@@ -20,20 +20,29 @@ fn repeat_delay(user: &mut User) -> Option<Duration> {
     user.sometimes(Feature::Retries).then_some(delay)
 }
 
+/// Returns the outcome that a payment must have. No account spends its opening balance in one run.
+fn payment(amount: i64, legs: &[Leg]) -> Outcome {
+    if amount > OPENING_BALANCE {
+        Outcome::Declined
+    } else {
+        Outcome::Posted(legs.to_vec())
+    }
+}
+
 fn outcome<T, E: Debug>(
     user: &User,
     result: &Result<T, TransactionError<E>>,
-    legs: &[Leg],
+    expected: Outcome,
 ) -> Checked<Outcome> {
     match result {
-        Ok(_) => Ok(Outcome::Posted(legs.to_vec())),
-        Err(TransactionError::Handler { .. }) => {
+        Ok(_) if expected != Outcome::Declined => Ok(expected),
+        Err(TransactionError::Handler { .. }) if expected == Outcome::Declined => {
             user.world.reach(Rare::DeclinedTransaction);
-            Ok(Outcome::Declined)
+            Ok(expected)
         }
-        Err(error) => Err(violation(
-            "a valid transaction commits or is declined",
-            error,
+        _ => Err(violation(
+            "a transaction commits unless a handler declines",
+            result.as_ref().err(),
         )),
     }
 }
@@ -85,7 +94,7 @@ pub async fn transfer(user: &mut User) -> Checked<Outcome> {
         let second = user.try_ask(call).await?;
         ensure(first == second, SAME_OUTCOME, second)?;
     }
-    outcome(user, &first, &[Leg::Debit, Leg::Credit])
+    outcome(user, &first, payment(amount, &[Leg::Debit, Leg::Credit]))
 }
 
 pub async fn checkout(user: &mut User) -> Checked<Outcome> {
@@ -112,7 +121,8 @@ pub async fn checkout(user: &mut User) -> Checked<Outcome> {
         }
         ensure(first == second || may_be_erased(), SAME_OUTCOME, second)?;
     }
-    match outcome(user, &first, &[Leg::Debit, Leg::Credit, Leg::Receipt]) {
+    let expected = payment(amount, &[Leg::Debit, Leg::Credit, Leg::Receipt]);
+    match outcome(user, &first, expected) {
         Err(_) if may_be_erased() => Ok(Outcome::Unknown),
         outcome => outcome,
     }
@@ -129,7 +139,7 @@ pub async fn deposit(user: &mut User) -> Checked<Outcome> {
             .idempotency_key(user.key())
     };
     let result = user.try_ask(call).await?;
-    outcome(user, &result, &[Leg::Debit, Leg::Credit])
+    outcome(user, &result, payment(amount, &[Leg::Debit, Leg::Credit]))
 }
 
 /// Reads all wallets in one transaction.
@@ -160,11 +170,11 @@ pub async fn close(user: &mut User) -> Checked<Outcome> {
     let wallet = user
         .try_ask(|| user.node.transaction(vec![user.wallet.close()]))
         .await?;
-    outcome(user, &wallet, &[])?;
+    outcome(user, &wallet, Outcome::Declined)?;
     let shop = user
         .try_ask(|| user.node.transaction(vec![user.shop.close()]))
         .await?;
-    outcome(user, &shop, &[])
+    outcome(user, &shop, Outcome::Declined)
 }
 
 /// Keeps a shop and a wallet busy with declined payments, for longer than other work may wait.

@@ -6,7 +6,10 @@ use akt::prelude::*;
 use akt::saga::{Saga, SagaError, SagaRef, SignalError};
 
 use super::stored_calls::TOLERANCE;
-use crate::app::{APPROVAL_TIME, Approval, Auction, BIDS, Bid, DEADLINE, Leg, NOT_APPROVED, Order};
+use crate::app::{
+    APPROVAL_TIME, Approval, Auction, BIDS, Bid, DEADLINE, Leg, NOT_APPROVED, OPENING_BALANCE,
+    Order,
+};
 use crate::coverage::Rare;
 use crate::plan::Feature;
 use crate::user::{Checked, User, ensure, violation};
@@ -82,6 +85,15 @@ pub async fn order(user: &mut User) -> Checked<Outcome> {
     let result = result(user, &saga).await?;
     user.log(format_args!("{action:?}: {result:?}"));
     check_races(user, order, action, &result)?;
+    let has_cause = match &result {
+        Err(SagaError::Canceled) => cancels,
+        Err(SagaError::TimedOut) => order.has_deadline,
+        Err(SagaError::Failed(reason)) => {
+            reason == NOT_APPROVED || order.amount > OPENING_BALANCE || order.shipments > 0
+        }
+        _ => true,
+    };
+    ensure(has_cause, "a saga fails only for a reason", &result)?;
     match result {
         Ok(_) => {
             let mut legs = vec![Leg::Debit, Leg::Credit];
