@@ -6,6 +6,7 @@ use std::time::Duration;
 use akt::Node;
 use akt::persistence::store::EntityId;
 use akt::persistence::{MemoryStore, Store};
+use akt::projection::State;
 use futures_util::TryStreamExt;
 
 use crate::app::{Bank, Basket, Entry, Member, Order, Report, Shop, Wallet, projection_names};
@@ -161,6 +162,14 @@ async fn check_projections(auditor: &User, mut sales: Vec<Entry>) -> Checked {
 pub async fn abandon_suspended(node: Node) {
     for id in node.suspended_sagas::<Order>(100).await.unwrap() {
         node.saga::<Order>(id).abandon().await.unwrap();
+    }
+}
+
+/// A rollback halts a build that the newer release has not finished.
+pub async fn rebuild_halted(node: Node) {
+    let projection = node.projection("sales");
+    if projection.status().await.unwrap().state == State::Halted {
+        projection.rebuild().await.unwrap();
     }
 }
 

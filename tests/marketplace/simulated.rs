@@ -9,7 +9,7 @@ use akt::persistence::Fault;
 use akt::testkit::sim::{SimTask, Simulation};
 
 use crate::app::{Process, Release, configure};
-use crate::audit::{abandon_suspended, audit, check_empty};
+use crate::audit::{abandon_suspended, audit, check_empty, rebuild_halted};
 use crate::key_store::FakeKeyStore;
 use crate::plan::{Feature, Operation, Plan, PlannedFault};
 use crate::user::{perform, violation};
@@ -236,6 +236,10 @@ impl Run {
         if rolls_back {
             self.replace(0, Release::Second);
             self.replace(0, Release::First);
+            if self.world.is_marked(Mark::Rebuilding) {
+                let task = self.sim.spawn(0, rebuild_halted);
+                self.run_until(|_| task.is_finished());
+            }
         }
         self.nodes()
             .for_each(|node| self.replace(node, Release::Second));
