@@ -9,7 +9,8 @@ use akt::persistence::{MemoryStore, Store};
 use akt::projection::State;
 use futures_util::TryStreamExt;
 
-use crate::app::{Bank, Basket, Entry, Member, Order, Report, Shop, Wallet, projection_names};
+use crate::app::bank::{second, with_bank};
+use crate::app::{Basket, Entry, Member, Order, Report, Shop, Wallet, projection_names};
 use crate::plan::{Feature, OpId, Operation};
 use crate::user::{Checked, User, ensure};
 use crate::world::{Mark, Outcome, SECOND, World, pass};
@@ -52,8 +53,9 @@ async fn check(auditor: &User) -> Checked {
         ledgers.insert(Account::Shop(key), entries);
     }
     if world.has(Feature::Strict) {
-        let bank = node.grain::<Bank>(0);
-        ledgers.insert(Account::Bank, auditor.ask(|| bank.entries()).await?);
+        let entries = with_bank!(node, |bank| auditor.ask(|| bank.entries()).await?);
+        ledgers.insert(Account::Bank, entries);
+        check_reviews(auditor).await?;
     }
     for operation in &world.plan.operations {
         check_operation(world, operation, &ledgers)?;
@@ -65,6 +67,19 @@ async fn check(auditor: &User) -> Checked {
     ensure(problems.is_empty(), "stored data is readable", problems)?;
     check_deleted(auditor).await?;
     check_projections(auditor, sales).await
+}
+
+async fn check_reviews(auditor: &User) -> Checked {
+    let mut missing = auditor.world.bank_replies();
+    missing.retain(|_, is_reviewed| *is_reviewed);
+    if missing.is_empty() {
+        return Ok(());
+    }
+    // Every deploy ends with the second release.
+    let bank = auditor.node.grain::<second::Bank>(0);
+    let stored = auditor.ask(|| bank.reviewed()).await?;
+    missing.retain(|op, _| !stored.contains(op));
+    ensure(missing.is_empty(), "older code keeps a new field", missing)
 }
 
 async fn check_deleted(auditor: &User) -> Checked {

@@ -13,6 +13,7 @@ pub enum Rare {
     RetryAfterErasure,
     CompensatedSaga,
     FullSignalBuffer,
+    WriteByOlderSchema,
 }
 
 const RARE: &[Rare] = &[
@@ -21,6 +22,7 @@ const RARE: &[Rare] = &[
     Rare::RetryAfterErasure,
     Rare::CompensatedSaga,
     Rare::FullSignalBuffer,
+    Rare::WriteByOlderSchema,
 ];
 
 /// The branches that akt logs.

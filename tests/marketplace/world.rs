@@ -86,6 +86,8 @@ pub struct Facts {
     pub erased: BTreeMap<u64, Duration>,
     /// The members that were purged or erased, with no call to them in flight.
     pub deleted: BTreeSet<OpId>,
+    /// The entries that the bank has acknowledged, and whether it has reviewed each.
+    pub bank_replies: BTreeMap<OpId, bool>,
     marks: BTreeMap<Mark, Vec<Duration>>,
     healthy_from: Duration,
 }
@@ -192,6 +194,13 @@ impl World {
                 self.mark(Mark::Lost(id));
             }
         }
+    }
+
+    /// Returns the bank's replies, except those that a restore may have taken back.
+    pub fn bank_replies(&self) -> BTreeMap<OpId, bool> {
+        let mut replies = self.facts().bank_replies.clone();
+        replies.retain(|op, _| !self.is_marked(Mark::Lost(*op)));
+        replies
     }
 
     /// Panics the first time for a third of the operations.

@@ -3,6 +3,7 @@
 //! Each movement of money is a set of ledger entries that name their operation, so the audit can tell
 //! what was lost or repeated.
 
+pub mod bank;
 mod basket;
 mod order;
 mod report;
@@ -32,7 +33,7 @@ pub const LIFETIME: Duration = Duration::from_secs(4);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Release {
     First,
-    /// Adds a step to orders, and a field to a JSON argument.
+    /// Adds a step to orders, and a field to a JSON argument. Changes the bank's stored fields.
     Second,
     /// Like the second, but every grain expires.
     Closing,
@@ -105,9 +106,10 @@ fn kind<G: Grain + Durable + Default>(world: &World, expires: bool) -> GrainKind
 
 pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -> NodeBuilder {
     let world = &*Arc::clone(&process.world);
-    let is_closing = process.release == Release::Closing;
+    let release = process.release;
+    let is_closing = release == Release::Closing;
     node = node
-        .app_version(format!("{:?}", process.release))
+        .app_version(format!("{release:?}"))
         .system(|system| system.extension::<Process>(process))
         .grain_kind(kind::<Wallet>(world, is_closing))
         .grain_kind(kind::<Shop>(world, is_closing))
@@ -118,7 +120,12 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
         .grain_kind(kind::<Member>(world, is_closing))
         .grain_kind(kind::<Report>(world, is_closing));
     if world.has(Feature::Strict) {
-        node = node.grain_kind(kind::<Bank>(world, is_closing));
+        node = match release {
+            Release::First => node.grain_kind(kind::<bank::first::Bank>(world, false)),
+            Release::Second | Release::Closing => {
+                node.grain_kind(kind::<bank::second::Bank>(world, is_closing))
+            }
+        };
     }
     if world.has(Feature::KeptGrains) {
         node = node.grain_kind(GrainKind::<Sensor>::default().allow_keep_alive());

@@ -1,4 +1,4 @@
-//! Accounts that store their state: the customers' wallets, and a strict bank.
+//! The customers' wallets, which store their state.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -158,25 +158,6 @@ impl Wallet {
             is_current,
             "a transient field has kept a change that was undone"
         );
-        self.entries.clone()
-    }
-}
-
-#[grain(key = u64, name = "market.Bank", durable, consistency = strict)]
-#[derive(Default)]
-pub struct Bank {
-    entries: Vec<Entry>,
-}
-
-#[handlers]
-impl Bank {
-    #[handler]
-    pub fn post(&mut self, entry: Entry) {
-        self.entries.push(entry);
-    }
-
-    #[handler]
-    pub fn entries(&self) -> Vec<Entry> {
         self.entries.clone()
     }
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 use akt::grain::TransactionError;
 use futures_util::future::join_all;
 
-use crate::app::{Bank, Leg, Memo, OPENING_BALANCE, Release, Wallet};
+use crate::app::bank::with_bank;
+use crate::app::{Leg, Memo, OPENING_BALANCE, Release, Wallet};
 use crate::coverage::Rare;
 use crate::plan::Feature;
 use crate::user::{Checked, User, ensure, violation};
@@ -59,12 +60,26 @@ pub async fn keyed_call(user: &mut User) -> Checked<Outcome> {
     Ok(Outcome::Posted(vec![Leg::Receipt]))
 }
 
+fn note_bank_reply(user: &User, is_reviewed: bool) {
+    if !is_reviewed
+        && user
+            .world
+            .bank_replies()
+            .into_values()
+            .any(|earlier| earlier)
+    {
+        user.world.reach(Rare::WriteByOlderSchema);
+    }
+    user.world.facts().bank_replies.insert(user.op, is_reviewed);
+}
+
 pub async fn strict_call(user: &mut User) -> Checked<Outcome> {
-    let bank = user.node.grain::<Bank>(0);
     let entry = Leg::Receipt.of(user.op, 0);
-    user.ask(|| bank.post(entry).idempotency_key(user.key()))
-        .await?;
-    let entries = user.ask(|| bank.entries()).await?;
+    let entries = with_bank!(user.node, |bank| {
+        let post = || bank.post(entry).idempotency_key(user.key());
+        note_bank_reply(user, user.ask(post).await?);
+        user.ask(|| bank.entries()).await?
+    });
     ensure(entries.contains(&entry), "a strict read is current", entry)?;
     Ok(Outcome::Posted(vec![Leg::Receipt]))
 }
@@ -130,15 +145,19 @@ pub async fn checkout(user: &mut User) -> Checked<Outcome> {
 
 pub async fn deposit(user: &mut User) -> Checked<Outcome> {
     let amount = user.price();
-    let bank = user.node.grain::<Bank>(0);
-    let call = || {
-        let debit = user.shop.pay(Leg::Debit.of(user.op, -amount));
-        let credit = bank.post(Leg::Credit.of(user.op, amount));
-        user.node
-            .transaction((debit, credit))
-            .idempotency_key(user.key())
-    };
-    let result = user.try_ask(call).await?;
+    let result = with_bank!(user.node, |bank| {
+        let call = || {
+            let debit = user.shop.pay(Leg::Debit.of(user.op, -amount));
+            let credit = bank.post(Leg::Credit.of(user.op, amount));
+            user.node
+                .transaction((debit, credit))
+                .idempotency_key(user.key())
+        };
+        user.try_ask(call).await?
+    });
+    if let Ok((_, is_reviewed)) = &result {
+        note_bank_reply(user, *is_reviewed);
+    }
     outcome(user, &result, payment(amount, &[Leg::Debit, Leg::Credit]))
 }
 
