@@ -14,6 +14,7 @@ pub enum Rare {
     CompensatedSaga,
     FullSignalBuffer,
     WriteByOlderSchema,
+    RefusedRelease,
 }
 
 const RARE: &[Rare] = &[
@@ -23,6 +24,7 @@ const RARE: &[Rare] = &[
     Rare::CompensatedSaga,
     Rare::FullSignalBuffer,
     Rare::WriteByOlderSchema,
+    Rare::RefusedRelease,
 ];
 
 /// The branches that akt logs.

@@ -10,6 +10,7 @@ use akt::testkit::sim::{SimTask, Simulation};
 
 use crate::app::{Process, Release, configure};
 use crate::audit::{abandon_suspended, audit, check_empty, rebuild_halted};
+use crate::coverage::Rare;
 use crate::key_store::FakeKeyStore;
 use crate::plan::{Feature, Operation, Plan, PlannedFault};
 use crate::user::{perform, violation};
@@ -250,12 +251,35 @@ impl Run {
             .sim
             .spawn(node, |node| async move { drop(node.shutdown().await) });
         self.run_until(|_| shutdown.is_finished());
+        // A schema is refused only for data that exists.
+        if node + 1 == self.nodes().end && !self.world.bank_replies().is_empty() {
+            self.start_incompatible(node);
+        }
+        self.start(node, release);
+        self.run_until(Self::has_all_nodes);
+        self.run_for(2 * SECOND);
+    }
+
+    fn start(&mut self, node: usize, release: Release) {
         self.world
             .log(format_args!("node {node} starts {release:?}"));
         self.release.set(release);
         self.sim.start(node);
-        self.run_until(Self::has_all_nodes);
-        self.run_for(2 * SECOND);
+    }
+
+    fn start_incompatible(&mut self, node: usize) {
+        let is_refused = |run: &Self| {
+            let error = run.sim.start_error(node);
+            error.is_some_and(|error| error.to_string().contains("`postings` is missing"))
+        };
+        self.start(node, Release::Incompatible);
+        self.run_until(|run| is_refused(run) || run.sim.node(node).is_some());
+        if is_refused(self) {
+            self.world.reach(Rare::RefusedRelease);
+        } else {
+            self.world
+                .report(violation("an incompatible release is refused", node));
+        }
     }
 
     /// Fails over to a standby that lags. In the variant, the keys are in the same database.

@@ -77,3 +77,24 @@ pub mod second {
         }
     }
 }
+
+pub mod incompatible {
+    use akt::prelude::*;
+
+    use crate::app::Entry;
+
+    #[grain(key = u64, name = "market.Bank", durable, consistency = strict)]
+    #[derive(Default)]
+    pub struct Bank {
+        /// Lacks `rename_from`.
+        postings: Vec<Entry>,
+    }
+
+    #[handlers]
+    impl Bank {
+        #[handler]
+        pub fn entries(&self) -> Vec<Entry> {
+            self.postings.clone()
+        }
+    }
+}

@@ -37,6 +37,8 @@ pub enum Release {
     Second,
     /// Like the second, but every grain expires.
     Closing,
+    /// Cannot read the bank's state, so it must not start.
+    Incompatible,
 }
 
 /// The system extension through which grains and sagas reach the outside.
@@ -122,6 +124,9 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
     if world.has(Feature::Strict) {
         node = match release {
             Release::First => node.grain_kind(kind::<bank::first::Bank>(world, false)),
+            Release::Incompatible => {
+                node.grain_kind(kind::<bank::incompatible::Bank>(world, false))
+            }
             Release::Second | Release::Closing => {
                 node.grain_kind(kind::<bank::second::Bank>(world, is_closing))
             }
