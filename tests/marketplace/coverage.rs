@@ -15,6 +15,7 @@ pub enum Rare {
     FullSignalBuffer,
     WriteByOlderSchema,
     RefusedRelease,
+    SagaNotFound,
 }
 
 const RARE: &[Rare] = &[
@@ -25,6 +26,7 @@ const RARE: &[Rare] = &[
     Rare::FullSignalBuffer,
     Rare::WriteByOlderSchema,
     Rare::RefusedRelease,
+    Rare::SagaNotFound,
 ];
 
 /// The branches that akt logs.

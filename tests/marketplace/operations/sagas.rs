@@ -64,7 +64,11 @@ pub async fn order(user: &mut User) -> Checked<Outcome> {
     let delay = user.seconds_up_to(12).saturating_sub(3 * SECOND);
     user.log(format_args!("{order:?}, through the wallet: {uses_wallet}"));
 
-    let saga = user.node.saga::<Order>(user.key());
+    let mut saga = user.node.saga::<Order>(user.key());
+    // A saga exists once its start is acknowledged, even if that is a durable send that still waits.
+    if user.below(2) == 0 {
+        saga = saga.existing();
+    }
     if uses_wallet {
         user.ask(|| user.wallet.order(order)).await?;
     } else {
@@ -201,5 +205,19 @@ pub async fn auction(user: &mut User) -> Checked<Outcome> {
         "signals arrive once and in order",
         bids,
     )?;
+    check_not_found(user).await?;
     Ok(Outcome::NOTHING)
+}
+
+async fn check_not_found(user: &User) -> Checked {
+    const RULE: &str = "a saga that nobody has started is not found";
+    let id = format!("{}-unused", user.op);
+    let saga = user.node.saga::<Auction>(id).existing();
+    let signal = || saga.signal(Bid(0)).idempotency_key(user.key());
+    let reply = user.try_ask(signal).await?;
+    let is_refused = matches!(reply, Err(AskError::Handler(SignalError::NotFound)));
+    ensure(is_refused, RULE, reply)?;
+    let bids = result(user, &saga).await?;
+    user.world.reach(Rare::SagaNotFound);
+    ensure(bids == Err(SagaError::NotFound), RULE, bids)
 }
