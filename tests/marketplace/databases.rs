@@ -5,14 +5,15 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use akt::Node;
+use akt::persistence::backup;
 use akt::remote::Identity;
 use akt_tests::support::{Seeded, quiet_planned_panics};
 use futures_util::future::join_all;
 
-use crate::app::{Process, Release, configure};
+use crate::app::{Leg, Process, Release, Shop, configure};
 use crate::audit::audit;
 use crate::key_store::FakeKeyStore;
-use crate::plan::{Feature, Plan, USAGE};
+use crate::plan::{Feature, OpId, Plan, USAGE};
 use crate::user::perform;
 use crate::world::{SECOND, World, pass};
 
@@ -34,7 +35,22 @@ async fn start(world: &Arc<World>, url: &str, keys: &FakeKeyStore, seed: Option<
         .unwrap()
 }
 
-async fn check(url: &str) {
+async fn restart_and_audit(world: &Arc<World>, url: &str, keys: &FakeKeyStore) {
+    let node = start(world, url, keys, None).await;
+    // The projections must continue from their offsets.
+    for key in 0..world.plan.keys {
+        let shop = node.grain::<Shop>(key);
+        let post = shop.post(Leg::Receipt.of(OpId::MAX, 0));
+        post.timeout(world.patience).await.unwrap();
+    }
+    audit(node.clone()).await;
+    node.shutdown().await;
+    let facts = world.facts();
+    assert!(facts.violations.is_empty(), "{}", facts.history.join("\n"));
+}
+
+/// Runs the operations on the store at `url`, and then imports its backup at `copy_url`.
+async fn check(url: &str, copy_url: &str) {
     quiet_planned_panics();
     let mut features: BTreeSet<_> = USAGE.iter().copied().collect();
     // A call that panics is postponed for half a minute.
@@ -54,18 +70,21 @@ async fn check(url: &str) {
     }))
     .await;
     join_all(nodes.iter().map(|node| node.shutdown())).await;
+    restart_and_audit(&world, url, &keys).await;
 
-    let node = start(&world, url, &keys, None).await;
-    audit(node.clone()).await;
-    node.shutdown().await;
-    let facts = world.facts();
-    assert!(facts.violations.is_empty(), "{}", facts.history.join("\n"));
+    world.log("a backup is imported");
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("backup");
+    backup::export(url, &file, |_| {}).await.unwrap();
+    backup::import(&file, copy_url, |_| {}).await.unwrap();
+    restart_and_audit(&world, copy_url, &keys).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sqlite_keeps_every_rule() {
     let folder = tempfile::tempdir().unwrap();
-    check(&format!("sqlite:{}/market.db", folder.path().display())).await;
+    let url = |name: &str| format!("sqlite:{}/{name}.db", folder.path().display());
+    check(&url("market"), &url("copy")).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -78,8 +97,11 @@ async fn postgres_keeps_every_rule() {
         .unwrap();
     tokio::spawn(connection);
     client
-        .batch_execute(&format!("CREATE SCHEMA {schema}"))
+        .batch_execute(&format!(
+            "CREATE SCHEMA {schema}; CREATE SCHEMA {schema}_copy"
+        ))
         .await
         .unwrap();
-    check(&format!("{url}?schema={schema}")).await;
+    let url = format!("{url}?schema={schema}");
+    check(&url, &format!("{url}_copy")).await;
 }
