@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use akt::Node;
-use akt::persistence::backup;
+use akt::persistence::{KindRename, backup};
 use akt::remote::Identity;
 use akt_tests::support::{Seeded, quiet_planned_panics};
 use futures_util::future::join_all;
 
-use crate::app::{Leg, Process, Release, Shop, configure};
+use crate::app::{Leg, Process, Release, Shop, configure, encryption, projection_names};
 use crate::audit::audit;
 use crate::key_store::FakeKeyStore;
 use crate::plan::{Feature, OpId, Plan, USAGE};
@@ -44,9 +44,27 @@ async fn restart_and_audit(world: &Arc<World>, url: &str, keys: &FakeKeyStore) {
         post.timeout(world.patience).await.unwrap();
     }
     audit(node.clone()).await;
+    let is_clean = world.facts().violations.is_empty();
+    assert!(is_clean, "{}", world.facts().history.join("\n"));
+    // A rename is refused until the offsets are committed.
+    for name in projection_names(world) {
+        node.projection(*name).caught_up().await.unwrap();
+    }
     node.shutdown().await;
-    let facts = world.facts();
-    assert!(facts.violations.is_empty(), "{}", facts.history.join("\n"));
+}
+
+/// Renames a kind and rolls that back, so the application's types can read it again.
+async fn rename_and_undo(kind: &str, url: &str, keys: &FakeKeyStore) {
+    // On a busy machine, a node may stop without removing itself from the list of hosts.
+    let rename = |from: &str, to: &str| {
+        KindRename::new(from, to)
+            .force(true)
+            .encryption(encryption(keys.clone()))
+    };
+    let other = format!("{kind}2");
+    let moved = rename(kind, &other).run(url).await.unwrap();
+    assert!(moved > 0);
+    assert_eq!(rename(&other, kind).run(url).await, Ok(moved));
 }
 
 /// Runs the operations on the store at `url`, and then imports its backup at `copy_url`.
@@ -77,6 +95,12 @@ async fn check(url: &str, copy_url: &str) {
     let file = folder.path().join("backup");
     backup::export(url, &file, |_| {}).await.unwrap();
     backup::import(&file, copy_url, |_| {}).await.unwrap();
+    restart_and_audit(&world, copy_url, &keys).await;
+
+    world.log("kinds are renamed");
+    for kind in ["market.Shop", "market.Wallet"] {
+        rename_and_undo(kind, copy_url, &keys).await;
+    }
     restart_and_audit(&world, copy_url, &keys).await;
 }
 

@@ -142,8 +142,12 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
         node = node.projection(projection(name));
     }
     if world.uses(Feature::Encryption) {
-        let master = MasterKey::from_hex(&"5a".repeat(32)).unwrap();
-        node = node.encryption(Encryption::new(master, keys));
+        node = node.encryption(encryption(keys));
     }
     node
+}
+
+pub fn encryption(keys: impl KeyStore) -> Encryption {
+    let master = MasterKey::from_hex(&"5a".repeat(32)).unwrap();
+    Encryption::new(master, keys)
 }
