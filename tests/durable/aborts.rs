@@ -187,7 +187,7 @@ fn frozen_with(balance: u64, notes: &[&str]) -> View {
     }
 }
 
-/// Fills its cache in a pipe, which only a restart can run again.
+/// Fills its cache in a pipe, which a rebuild must run again.
 #[grain(key = u64, durable)]
 #[derive(Default)]
 struct Lazy {

@@ -30,6 +30,7 @@ mod postgres_server;
 mod postgres_urls;
 #[cfg(unix)]
 mod processes;
+mod rebuilds;
 mod records;
 mod rename;
 mod renamed;

@@ -452,7 +452,11 @@ impl Turn {
         let kept = self.work_if_any().and_then(|work| work.next_inside());
         if let Some(kept) = kept.or_else(|| self.next_later()) {
             self.publish_waiting();
+            #[cfg(feature = "persistence")]
+            self.enter_work(kept.origin.place);
             self.deliver_deferred(kept);
+            #[cfg(feature = "persistence")]
+            self.leave_work();
         } else if self.is_exclusive() && self.side().is_some_and(|side| !side.has_passing()) {
             return self.wait_for_answer();
         } else {

@@ -147,6 +147,7 @@ impl<A: Actor> Ctx<A> {
             self.base().services().set_timer_event(until, late)
         });
         let context = MessageContext::current();
+        let callback = Some(Any::type_id(&then));
         let then = move |parts: Parts<'_>, answer: Option<Box<dyn Any + Send>>| {
             let (actor, ctx) = parts.typed();
             let _scope = Scope::enter(context);
@@ -156,6 +157,7 @@ impl<A: Actor> Ctx<A> {
         work.exclusive += u32::from(exclusive);
         let wait = Wait {
             then: Box::new(then),
+            callback,
             exclusive,
             is_interruptible: false,
             timer_id,

@@ -154,7 +154,8 @@ pub(crate) enum Undone {
     InPlace,
     /// The actor must create a new instance, and pass it to [`Gate::rebuild`].
     NeedsRebuild,
-    NeedsRestart,
+    /// The same, but a new gate must [recover](Gate::recover) it.
+    NeedsReload,
 }
 
 /// Whether an activation can run another step.
@@ -283,9 +284,6 @@ pub(crate) trait Gate: Any + Send + Sync {
 
     /// Makes the running step write, even if it changes nothing that is stored.
     fn force_write(&self);
-
-    /// Reports that the start hooks have left work running, so only a restart can run them again.
-    fn note_start_work(&self);
 
     /// Takes the envelopes of the due records that were read during the recovery.
     fn take_overdue(self: Arc<Self>) -> Vec<InboundCall>;

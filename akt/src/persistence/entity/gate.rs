@@ -240,13 +240,7 @@ impl Gate for Entity {
             step.changes.delete_events_to = self.last_outdated_event(snapshot);
         }
         step.changes.snapshot = snapshot;
-        if step.is_start_hook {
-            state.has_start_work |= state.outputs.count_of(state.steps.current()) > 0;
-        }
-        // The hooks may have resumed work that is still running. A restart ends that first.
-        if step.is_rebuild && state.has_start_work {
-            state.steps.roll_back(aborted());
-        } else if step.transaction.is_some() {
+        if step.transaction.is_some() {
             state.open = step;
             state.phase = Phase::Staged;
         } else {
@@ -296,10 +290,6 @@ impl Gate for Entity {
 
     fn force_write(&self) {
         self.state.lock().open.changes.force_write();
-    }
-
-    fn note_start_work(&self) {
-        self.state.lock().has_start_work = true;
     }
 
     fn take_overdue(self: Arc<Self>) -> Vec<InboundCall> {

@@ -31,7 +31,6 @@ struct IdleState {
     /// Both the last step that ended and the last that is committed.
     step: StepNumber,
     contests: u32,
-    has_start_work: bool,
     keys: IdleKeys,
     inbox: InboxCounters,
 }
@@ -56,7 +55,6 @@ impl IdleState {
             verification: Verification::Done,
             phase: Phase::None,
             undo: None,
-            has_start_work,
             turn,
             keys,
             inbox,
@@ -76,7 +74,6 @@ impl IdleState {
             events: *events,
             step: steps.settled()?,
             contests: *contests,
-            has_start_work: *has_start_work,
             keys: std::mem::take(keys).into(),
             inbox,
         })
@@ -88,7 +85,6 @@ impl IdleState {
             events: self.events,
             steps: Steps::settled_at(self.step),
             contests: self.contests,
-            has_start_work: self.has_start_work,
             turn: Turn::default(),
             keys: Keys::from(std::mem::take(&mut self.keys)),
             inbox: Inbox::from(self.inbox),

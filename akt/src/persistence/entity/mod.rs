@@ -129,8 +129,6 @@ struct State {
     verification: Verification,
     phase: Phase,
     undo: Option<Box<Undo>>,
-    /// The start hooks have sent a message, or left a pipe or a one-shot timer running.
-    has_start_work: bool,
     turn: Turn,
     keys: Keys,
     inbox: Inbox,

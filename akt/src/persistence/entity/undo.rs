@@ -52,13 +52,12 @@ impl Entity {
         };
         let needs_rebuild =
             transient == Transient::Rebuild && state.undo.as_deref().is_some_and(is_incomplete);
-        let can_rebuild =
-            !state.has_start_work && (!self.options.has_events || self.journal.is_inspectable());
+        let can_rebuild = !self.options.has_events || self.journal.is_inspectable();
         drop(state);
         match needs_rebuild {
             true if can_rebuild => Undone::NeedsRebuild,
             false if self.restore_fields(fields).is_ok() => Undone::InPlace,
-            _ => Undone::NeedsRestart,
+            _ => Undone::NeedsReload,
         }
     }
 

@@ -19,14 +19,14 @@ use crate::supervision::Failure;
 pub(super) struct Savepoint {
     pub(super) stage: Stage,
     /// Later timers, waits and stashed messages have higher IDs.
-    last_id: u64,
+    pub(super) last_id: u64,
     behavior: Behavior,
     stashed: BTreeSet<u64>,
     children: BTreeSet<u64>,
 }
 
 /// The behavior state, and the stack below it.
-#[derive(PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Behavior {
     state: u8,
     stack: Vec<u8>,
@@ -38,6 +38,8 @@ pub(super) enum Stage {
     Transaction,
     /// The transient fields are being rebuilt, and the new instance has no stored fields yet.
     Loading,
+    /// The same, but only a new activation of the entity can provide them.
+    Reloading,
     /// The start hooks run on that instance.
     Starting,
 }
@@ -77,9 +79,8 @@ impl Turn {
         let Some(savepoint) = self.session().and_then(|session| session.savepoint.take()) else {
             return;
         };
-        // The hooks ran only for the transient fields. The activation has its timers and its state.
         if savepoint.stage == Stage::Starting {
-            self.restore_behavior_and_timers(&savepoint);
+            self.merge_start_work(savepoint.last_id, &savepoint.behavior);
         }
         if let Some(work) = self.work_if_any() {
             let timers = work.timers.release_displaced();
@@ -124,47 +125,47 @@ impl Turn {
                     self.state_told(outcome);
                 }
             }
-            // The references to children are transient, so they would be orphaned.
-            Some(Undone::NeedsRebuild) if self.base().child_count() == 0 => {
-                self.rebuild_transient_fields()
-            }
-            _ => self.restart_for_abort(),
+            Some(Undone::NeedsRebuild) => self.begin_rebuild(Stage::Loading),
+            Some(Undone::NeedsReload) | None => self.begin_rebuild(Stage::Reloading),
         }
     }
 
-    /// Replaces the instance and runs its start hooks, as a restart does, but keeps all other work.
-    fn rebuild_transient_fields(&mut self) {
+    /// Stops the children first: the references to them are transient, and the new instance needs
+    /// their names.
+    fn begin_rebuild(&mut self, stage: Stage) {
         self.attach();
+        // Every grain has a factory.
         if self.extras().factory.is_none() {
-            return self.restart_for_abort();
+            return self.restart_after(Duration::ZERO);
         }
+        if let Some(session) = self.session() {
+            session.rebuild = Some(stage);
+        }
+        self.cancel_start_waits();
+        self.forget_due();
+        self.enter(Phase::Restarting);
+    }
+
+    /// Replaces the instance and runs its start hooks, as a restart does, but keeps the work of its
+    /// handlers. Returns `false` if no abort has asked for that.
+    pub(in crate::actor::cell) fn rebuild_transient_fields(&mut self) -> bool {
+        let session = self
+            .extras_if_any()
+            .and_then(|extras| extras.session.as_mut());
+        let Some(stage) = session.and_then(|session| session.rebuild.take()) else {
+            return false;
+        };
         self.enter(Phase::New);
         self.drop_state();
         if let Err(payload) = catch(|| self.build_state()) {
-            return self.failed(Failure::from_panic(payload).into());
+            self.failed(Failure::from_panic(payload).into());
+            return true;
         }
-        self.set_savepoint(Stage::Loading);
+        self.set_savepoint(stage);
         if let Some(outcome) = self.run_hook(Activity::Recovery) {
             self.recovered(outcome);
         }
-    }
-
-    /// Restarts an actor whose transient fields cannot be rebuilt otherwise. It keeps its behavior state,
-    /// unless that may be waiting for work that the restart cancels.
-    pub(super) fn restart_for_abort(&mut self) {
-        if let Some(savepoint) = self.session().and_then(|session| session.savepoint.take()) {
-            self.restore_behavior_and_timers(&savepoint);
-            self.restore_waits_and_stash(&savepoint);
-        }
-        let cancels_work = self.base().child_count() > 0
-            || self
-                .work_if_any()
-                .is_some_and(|work| !work.waits.is_empty() || work.timers.has_one_shot());
-        let behavior = (!cancels_work).then(|| Box::new(self.behavior()));
-        if let Some(session) = self.session() {
-            session.behavior = behavior;
-        }
-        self.restart_after(Duration::ZERO);
+        true
     }
 
     /// Returns `true` if a transaction's handler has changed something that an abort would undo.
@@ -190,7 +191,7 @@ impl Turn {
         is_transaction && has_changed
     }
 
-    fn behavior(&mut self) -> Behavior {
+    pub(super) fn behavior(&mut self) -> Behavior {
         Behavior {
             state: self.engine().state,
             stack: self
@@ -253,14 +254,14 @@ impl Turn {
         contain(|| drop(stashed));
     }
 
-    fn discard_timers(&self, timers: Vec<Timer>) {
+    pub(super) fn discard_timers(&self, timers: Vec<Timer>) {
         for timer in timers {
             self.base().services().cancel_timer_event(timer.timer_id);
             contain(|| drop(timer));
         }
     }
 
-    fn discard_waits(&self, waits: impl IntoIterator<Item = Wait>) {
+    pub(super) fn discard_waits(&self, waits: impl IntoIterator<Item = Wait>) {
         for wait in waits {
             if let Some(timer_id) = wait.timer_id {
                 self.base().services().cancel_timer_event(timer_id);

@@ -2,13 +2,15 @@
 
 mod abort;
 mod admission;
+mod start_work;
 mod trace;
 mod vtable;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use self::abort::{Behavior, Savepoint, Stage};
+use self::abort::{Savepoint, Stage};
+pub(super) use self::start_work::StartWork;
 use self::trace::CommitTrace;
 pub(super) use self::vtable::DurableVTable;
 use super::authorize::Authorization;
@@ -47,8 +49,8 @@ pub(super) struct Session {
     /// The session was parked, and no message or step has come since.
     was_idle: bool,
     savepoint: Option<Box<Savepoint>>,
-    /// What the start hooks begin with, after a restart for an abort.
-    behavior: Option<Box<Behavior>>,
+    /// How the transient fields are rebuilt, once the children have stopped.
+    rebuild: Option<Stage>,
     /// That of the running step.
     undone: UndoFlag,
 }
@@ -62,7 +64,7 @@ impl Session {
             trace: None,
             was_idle,
             savepoint: None,
-            behavior: None,
+            rebuild: None,
             undone: UndoFlag::default(),
         })
     }
@@ -109,16 +111,20 @@ pub(super) fn recover<'a>(
         let rebuilt = Arc::clone(&session.gate).rebuild((durability.stored)(actor));
         return slot.run_on_any_thread(async move { Ok(rebuilt.await?) });
     }
-    let behavior = session
+    let mut savepoint = session
         .as_mut()
-        .and_then(|previous| previous.behavior.take());
+        .and_then(|previous| previous.savepoint.take())
+        .filter(|savepoint| savepoint.stage == Stage::Reloading);
+    if let Some(savepoint) = &mut savepoint {
+        savepoint.stage = Stage::Starting;
+    }
     let previous = session.take().map(|previous| previous.gate);
     let gate = match (durability.open)(me, &durability.methods, previous) {
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
     };
     let recovery = Arc::clone(&gate).recover((durability.stored)(actor));
-    session.insert(Session::new(gate, false)).behavior = behavior;
+    session.insert(Session::new(gate, false)).savepoint = savepoint;
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
 
@@ -468,15 +474,7 @@ impl Turn {
         if let Some(trace) = self.session().and_then(|session| session.trace.take()) {
             trace.start();
         }
-        // The gate sees the hooks' pipes and messages for itself.
-        if access == Access::Start
-            && !self.has_savepoint()
-            && self
-                .work_if_any()
-                .is_some_and(|work| work.timers.has_one_shot())
-        {
-            gate.note_start_work();
-        }
+        self.track_start_work(access);
         // Only a write lets a grain find the outcome if the coordinator fails.
         if self.has_changed_since_savepoint() {
             gate.force_write();
@@ -517,9 +515,6 @@ impl Turn {
         let Err(error) = outcome else {
             if self.drop_outdated_wakeups() {
                 return self.end_before_start();
-            }
-            if let Some(behavior) = self.session().and_then(|session| session.behavior.take()) {
-                self.set_behavior(&behavior);
             }
             self.queue_overdue();
             if let Some(outcome) = self.hook(Activity::StartHook) {
@@ -658,14 +653,6 @@ impl Turn {
                 return self.wait().map_or(Next::Phase, Next::Exit);
             }
             Status::Contested => Arc::clone(&session.gate).verify(),
-            Status::RolledBack
-                if session
-                    .savepoint
-                    .as_ref()
-                    .is_some_and(|savepoint| savepoint.stage == Stage::Starting) =>
-            {
-                self.restart_for_abort()
-            }
             Status::RolledBack => self.restart_after(Duration::ZERO),
             Status::Failed(error) => match self.base().owner() {
                 // The directory passes the mailbox to the next activation, on whichever node.

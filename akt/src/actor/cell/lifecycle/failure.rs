@@ -376,6 +376,10 @@ impl Turn {
             return Some(Exit::Again);
         }
         self.budget -= 1;
+        #[cfg(feature = "persistence")]
+        if self.rebuild_transient_fields() {
+            return None;
+        }
         // A durable actor without a factory reloads its stored fields in place.
         let keeps_state = self.vtable().is_durable() && !self.has_factory();
         self.clear_work();

@@ -35,7 +35,7 @@ pub(super) mod exclusive;
 pub(crate) mod in_flight;
 pub(super) mod timers;
 
-use std::any::Any;
+use std::any::{Any, TypeId};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -62,6 +62,9 @@ pub(crate) type Then = Box<dyn FnOnce(Parts<'_>, Option<Box<dyn Any + Send>>) + 
 /// A pending request or pipe, which does not suspend the actor.
 pub(crate) struct Wait {
     pub(crate) then: Then,
+    /// Identifies the closure in the user's code, if there is one.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    pub(crate) callback: Option<TypeId>,
     /// Whether other messages have to wait for it.
     pub(crate) exclusive: bool,
     /// It is a pipe that a moving grain need not finish.
@@ -105,6 +108,8 @@ pub(crate) struct Work {
     /// The number of exclusive requests in flight.
     pub(crate) exclusive: u32,
     pub(crate) timers: Timers,
+    #[cfg(feature = "persistence")]
+    pub(super) start: Option<Box<super::durable::StartWork>>,
 }
 
 impl Work {
@@ -545,6 +550,7 @@ impl Turn {
         let id = self.extras().next_id();
         let wait = Wait {
             then: Box::new(|parts, _| job(parts.untyped().1)),
+            callback: None,
             exclusive: false,
             is_interruptible: false,
             timer_id: None,
@@ -574,6 +580,8 @@ impl Turn {
             self.base().services().cancel_timer_event(timer_id);
         }
         self.touch_idle();
+        #[cfg(feature = "persistence")]
+        self.enter_work(id);
         self.call(|parts| (wait.then)(parts, answer));
         true
     }

@@ -62,10 +62,46 @@ pub(crate) struct Timers {
 
 #[cfg(feature = "persistence")]
 impl Timers {
-    pub(in crate::actor::cell) fn has_one_shot(&self) -> bool {
-        self.by_number
-            .values()
-            .any(|(_, timer)| timer.interval.is_none())
+    pub(in crate::actor::cell) fn has_number(&self, number: u64) -> bool {
+        self.by_number.contains(number)
+    }
+
+    pub(in crate::actor::cell) fn numbers_after(&self, number: u64) -> Vec<u64> {
+        self.by_number.numbers_after(number)
+    }
+
+    /// Merges the timers that start hooks have set again after `last_id` into the earlier ones, which
+    /// keep their deadlines. Returns those that the caller must cancel.
+    pub(in crate::actor::cell) fn merge_repeated(
+        &mut self,
+        last_id: u64,
+        is_from_hook: impl Fn(u64) -> bool,
+    ) -> Vec<Timer> {
+        let mut repeated = BTreeMap::new();
+        for number in self.numbers_after(last_id) {
+            if let Some(entry) = self.by_number.remove(number) {
+                self.by_key.remove(&entry.0);
+                repeated.insert(number, entry);
+            }
+        }
+        let mut unused = self.restore_displaced(last_id);
+        for (number, (key, mut timer)) in repeated {
+            let earlier = self.by_key.get(&key).copied();
+            // The earlier one may have filled a transient field. An interval ends only if it is canceled.
+            if earlier.is_none() && timer.interval.is_none() {
+                unused.extend(self.insert(number, key, timer));
+                continue;
+            }
+            // The earlier action may refer to a child that has been replaced.
+            if let Some(earlier) = earlier.filter(|earlier| is_from_hook(*earlier))
+                && let Some((_, kept)) = self.by_number.get_mut(earlier)
+                && kept.interval == timer.interval
+            {
+                std::mem::swap(&mut kept.action, &mut timer.action);
+            }
+            unused.push(timer);
+        }
+        unused
     }
 
     pub(in crate::actor::cell) fn has_displaced(&self) -> bool {

@@ -1,0 +1,227 @@
+//! Tells the work of the start hooks from that of handlers, so that a rebuild replaces only the former.
+//!
+//! The hooks' pipes and requests may fill transient fields, or hold channels that end in them. So they
+//! belong to the instance, and so do those that their callbacks start. Timers have keys, and are merged.
+
+use std::collections::BTreeSet;
+
+use super::abort::Behavior;
+use crate::actor::cell::Work;
+use crate::actor::cell::turn::Turn;
+use crate::actor::durable::Access;
+
+/// Exists only if the start hooks have left a timer, pipe or request.
+#[derive(Default)]
+pub(in crate::actor::cell) struct StartWork {
+    /// Those timers and waits, and the messages that the waits' callbacks have queued.
+    ids: BTreeSet<u64>,
+    /// Set while such a callback or message runs.
+    running: Option<Callback>,
+    /// Any other handler or callback has run.
+    has_handled: bool,
+    /// The behavior state in which the first start hooks ended.
+    initial: Behavior,
+    /// If the grain only waited for the callbacks in that state, the one to which they switched.
+    ready: Option<Behavior>,
+    /// Replaces `ready` when the callbacks of a rebuild switch to it.
+    interrupted: Option<Behavior>,
+}
+
+struct Callback {
+    /// What it starts has higher IDs.
+    last_id: u64,
+    /// The grain's messages are waiting for it.
+    is_awaited: bool,
+}
+
+impl Work {
+    fn forget_ended_start_work(&mut self) {
+        if let Some(start) = &mut self.start {
+            start.ids.retain(|id| {
+                self.waits.contains(*id)
+                    || self.timers.has_number(*id)
+                    || self.front.places().any(|place| place == *id)
+            });
+        }
+    }
+}
+
+impl Turn {
+    fn start_work(&mut self) -> Option<&mut StartWork> {
+        self.work_if_any()?.start.as_deref_mut()
+    }
+
+    /// Notes the wait or deferred message that is about to be handled.
+    pub(in crate::actor::cell) fn enter_work(&mut self, id: u64) {
+        if !self
+            .start_work()
+            .is_some_and(|start| start.ids.contains(&id))
+        {
+            return;
+        }
+        let last_id = self.extras().last_id;
+        let behavior = self.behavior();
+        let has_stashed = self.work_if_any().is_some_and(|work| work.stashed() > 0);
+        if let Some(start) = self.start_work() {
+            let is_awaited = !start.has_handled
+                || (has_stashed && start.ready.is_none() && behavior == start.initial);
+            start.running = Some(Callback {
+                last_id,
+                is_awaited,
+            });
+        }
+    }
+
+    /// Follows the delivery of a deferred message, which has no step if it was deferred again.
+    pub(in crate::actor::cell) fn leave_work(&mut self) {
+        if self.pending().is_none()
+            && let Some(start) = self.start_work()
+        {
+            start.running = None;
+        }
+    }
+
+    /// Runs before each commit, while the step's pipes have yet to begin.
+    pub(super) fn track_start_work(&mut self, access: Access) {
+        if access == Access::Start {
+            return self.start_hook_ended();
+        }
+        let Some(start) = self.start_work().filter(|_| access != Access::Hook) else {
+            return;
+        };
+        if let Some(callback) = start.running.take() {
+            return self.start_callback_ended(&callback);
+        }
+        start.has_handled = true;
+        if start.interrupted.is_some() && !self.has_savepoint() {
+            // A handler's later change of state takes precedence.
+            let behavior = self.behavior();
+            if let Some(start) = self.start_work().filter(|start| start.initial != behavior) {
+                start.interrupted = None;
+            }
+        }
+    }
+
+    fn start_hook_ended(&mut self) {
+        let savepoint = self
+            .session()
+            .and_then(|session| session.savepoint.as_ref());
+        let rebuilt_after = savepoint.map(|savepoint| savepoint.last_id);
+        if let Some(last_id) = rebuilt_after {
+            self.cancel_repeated_waits(last_id);
+        }
+        let behavior = self.behavior();
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        let last_id = rebuilt_after.unwrap_or(0);
+        let mut added = work.waits.numbers_after(last_id);
+        added.extend(work.timers.numbers_after(last_id));
+        if added.is_empty() {
+            return;
+        }
+        let start = work.start.get_or_insert_default();
+        start.ids.extend(added);
+        if rebuilt_after.is_none() {
+            start.initial = behavior;
+        } else {
+            start.has_handled = true;
+        }
+    }
+
+    fn start_callback_ended(&mut self, callback: &Callback) {
+        let added = callback.last_id + 1..=self.extras().last_id;
+        let behavior = self.behavior();
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        let Some(start) = &mut work.start else {
+            return;
+        };
+        start.ids.extend(work.waits.numbers_after(callback.last_id));
+        start
+            .ids
+            .extend(work.front.places().filter(|place| added.contains(place)));
+        let is_ready = start.ready.as_ref() == Some(&behavior);
+        let interrupted = start.interrupted.take_if(|_| is_ready);
+        if callback.is_awaited && behavior != start.initial {
+            start.ready = Some(behavior);
+        }
+        work.forget_ended_start_work();
+        if let Some(interrupted) = interrupted {
+            self.set_behavior(&interrupted);
+        }
+    }
+
+    /// Cancels the waits of the instance that is being replaced.
+    pub(super) fn cancel_start_waits(&mut self) {
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        let ids = work.start.as_ref().map(|start| start.ids.clone());
+        let mut canceled = Vec::new();
+        for id in ids.unwrap_or_default() {
+            if work
+                .waits
+                .get(id)
+                .is_some_and(|wait| wait.callback.is_some())
+            {
+                canceled.extend(work.end_wait(id));
+            }
+        }
+        self.discard_waits(canceled);
+    }
+
+    /// A start hook may resume a job that the stored fields list, although a handler's pipe is still
+    /// running it. So each wait up to `last_id` takes the place of a later one with the same callback.
+    fn cancel_repeated_waits(&mut self, last_id: u64) {
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        let mut running = Vec::new();
+        let mut repeated = Vec::new();
+        for id in work.waits.numbers_after(0) {
+            let Some(callback) = work.waits.get(id).and_then(|wait| wait.callback) else {
+                continue;
+            };
+            // The `started` hook must not cancel what the start hook has kept.
+            let is_kept = work
+                .start
+                .as_ref()
+                .is_some_and(|start| start.ids.contains(&id));
+            if id <= last_id {
+                running.push(callback);
+            } else if !is_kept
+                && let Some(index) = running.iter().position(|other| *other == callback)
+            {
+                running.swap_remove(index);
+                repeated.extend(work.end_wait(id));
+            }
+        }
+        self.discard_waits(repeated);
+    }
+
+    /// Ends a rebuild whose hooks began after `last_id`, in the state `behavior`.
+    pub(super) fn merge_start_work(&mut self, last_id: u64, behavior: &Behavior) {
+        self.set_behavior(behavior);
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        work.left = None;
+        let start = work.start.as_deref();
+        let is_from_hook = |number| start.is_some_and(|start| start.ids.contains(&number));
+        let repeated = work.timers.merge_repeated(last_id, is_from_hook);
+        work.forget_ended_start_work();
+        // Handlers rely on the fields that the callbacks fill, so they must wait as they did at first.
+        if let Some(start) = &mut work.start
+            && start.ready.is_some()
+            && *behavior != start.initial
+            && start.ids.iter().any(|id| work.waits.contains(*id))
+        {
+            start.interrupted = Some(behavior.clone());
+            let initial = start.initial.clone();
+            self.set_behavior(&initial);
+        }
+        self.discard_timers(repeated);
+    }
+}

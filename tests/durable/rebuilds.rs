@@ -1,0 +1,100 @@
+//! Rebuilding transient fields after an abort replaces the work of the start hooks, and keeps the rest.
+
+use crate::durable::fixtures::*;
+
+#[actor]
+struct Clerk;
+
+#[handlers]
+impl Clerk {
+    #[handler]
+    pub fn ping(&self) {}
+}
+
+#[grain(key = u64, durable, states(Loading, Open, Frozen))]
+#[derive(Default)]
+struct Shop {
+    notes: Vec<String>,
+    #[transient]
+    price: u64,
+    #[transient]
+    clerk: Option<ClerkRef>,
+}
+
+#[handlers]
+impl Shop {
+    #[on(start)]
+    async fn start(&mut self, ctx: &mut Ctx<Self>) {
+        self.clerk = Some(ctx.spawn(Clerk).name("clerk").await.unwrap());
+        ctx.timer("start")
+            .after(secs(30), |me| me.note("start timer".into()));
+        ctx.pipe(pass(1)).tell(|me, _| me.loaded());
+    }
+
+    #[handler]
+    pub fn loaded(&mut self, ctx: &mut Ctx<Self>) {
+        self.price += 7;
+        ctx.become_(ShopState::Open);
+        ctx.pipe(pass(40))
+            .tell(|me, _| me.note("start pipe".into()));
+    }
+
+    #[handler]
+    pub fn note(&mut self, text: String) {
+        self.notes.push(text);
+    }
+
+    #[handler(in = Open)]
+    pub fn freeze(&self, ctx: &mut Ctx<Self>) {
+        ctx.become_(ShopState::Frozen);
+        ctx.timer("other")
+            .after(secs(20), |me| me.note("timer".into()));
+        ctx.pipe(pass(31)).tell(|me, _| me.note("pipe".into()));
+        let me = ctx.this();
+        ctx.stash(me.note("stash".into())).unwrap();
+    }
+
+    #[handler]
+    pub fn unstash(&self, ctx: &mut Ctx<Self>) {
+        ctx.unstash_all();
+    }
+
+    #[handler]
+    pub fn decline(&mut self) -> Result<(), ()> {
+        self.price = 100;
+        Err(())
+    }
+
+    #[handler(in = Frozen)]
+    pub async fn price(&self, ctx: &mut Ctx<Self>) -> u64 {
+        assert_eq!(ctx.restarts(), 0);
+        assert_eq!(ctx.children().len(), 1);
+        self.clerk.as_ref().unwrap().ping().await.unwrap();
+        self.price
+    }
+
+    #[handler]
+    pub fn notes(&self) -> Vec<String> {
+        self.notes.clone()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn grain_with_a_child_and_start_work_keeps_the_work_of_other_handlers() {
+    let node = builder(MemoryStore::new()).grain::<Shop>();
+    let node = node.start().await.unwrap();
+    let shop = node.grain::<Shop>(0);
+    shop.freeze().await.unwrap();
+    for _ in 0..5 {
+        // The second abort interrupts the loading that follows the first.
+        node.transaction(shop.decline()).await.unwrap_err();
+        node.transaction(shop.decline()).await.unwrap_err();
+        assert_eq!(shop.price().timeout(secs(2)).await, Ok(7));
+    }
+    pass(60).await;
+    shop.unstash().await.unwrap();
+    assert_eq!(
+        shop.notes().await.unwrap(),
+        ["timer", "start timer", "pipe", "start pipe", "stash"]
+    );
+}
