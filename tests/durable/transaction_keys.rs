@@ -194,3 +194,45 @@ async fn new_field_inside_a_codec_is_no_other_argument() {
         Err(TransactionError::KeyReused)
     );
 }
+
+/// Reads the purse `holder`, which stores the key, and pays 1 into the purse 9.
+async fn read_and_pay(node: &Node, holder: u64, key: u64) -> u64 {
+    let [read, written] = [holder, 9].map(|key| node.grain::<Purse>(key));
+    for _ in 0..3 {
+        let calls = (read.paid(), written.pay(first::Payment { amount: 1 }));
+        // An attempt may coincide with the expiry.
+        if let Ok((paid, _)) = node
+            .transaction(calls)
+            .idempotency_key(key.to_string())
+            .await
+        {
+            return paid;
+        }
+    }
+    panic!("the transaction keeps failing");
+}
+
+#[tokio::test(start_paused = true)]
+async fn holding_a_key_neither_creates_a_grain_nor_postpones_its_expiry() {
+    let kind = GrainKind::<Purse>::default().expire_after(secs(8));
+    let node = builder(MemoryStore::new()).grain_kind(kind);
+    let node = node.start().await.unwrap();
+    let [expiring, changing] = [1, 2].map(|key| node.grain::<Purse>(key));
+    expiring.pay(first::Payment { amount: 5 }).await.unwrap();
+    for key in 0..14 {
+        changing.pay(first::Payment { amount: 1 }).await.unwrap();
+        for holder in 0..3 {
+            read_and_pay(&node, holder, key).await;
+        }
+        pass(1).await;
+    }
+    for key in [0, 1] {
+        let stored = node.stored::<Purse>().entity(&key).unwrap();
+        assert!(!stored.exists().await.unwrap(), "{key}");
+    }
+    assert_eq!(expiring.paid().await, Ok(0));
+    assert_eq!(changing.paid().await, Ok(14));
+    assert_eq!(read_and_pay(&node, 0, 0).await, 0);
+    assert_eq!(read_and_pay(&node, 1, 0).await, 5);
+    assert_eq!(node.grain::<Purse>(9).paid().await, Ok(42));
+}

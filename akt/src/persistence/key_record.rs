@@ -6,7 +6,7 @@
 use bytes::Bytes;
 
 use super::digest::Digest;
-use super::format::{self, KEY_PREFIX};
+use super::format::{self, KEY_PREFIX, TRANSACTION_METHOD};
 use super::journal::{bounded, millis};
 use super::store::{EntityId, IndexedStore, Record};
 use super::{DurableOptions, StoreError};
@@ -49,6 +49,10 @@ impl KeyRecord {
     pub(super) fn parse_name(name: &[u8]) -> Option<(MethodId, &[u8])> {
         let (method, key) = name.strip_prefix(&[KEY_PREFIX])?.split_first_chunk()?;
         Some((MethodId(u32::from_be_bytes(*method)), key))
+    }
+
+    pub(super) fn is_of_transaction(name: &[u8]) -> bool {
+        Self::parse_name(name).is_some_and(|(method, _)| method == TRANSACTION_METHOD)
     }
 
     pub(super) fn encode(&self) -> Bytes {

@@ -47,6 +47,7 @@ mod source;
 pub mod store;
 pub(crate) mod stored_call;
 mod traits;
+mod unchanged;
 #[cfg(any(feature = "cluster", feature = "encryption"))]
 mod undelivered;
 

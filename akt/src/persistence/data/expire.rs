@@ -20,7 +20,9 @@ use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
 use crate::base::time;
 use crate::persistence::format::{self, SWEEP_KIND as KIND};
 use crate::persistence::journal::{bounded, millis};
+use crate::persistence::key_record::KeyRecord;
 use crate::persistence::store::{EntityId, ListedEntity, Record, RecordId, Snapshot, Write};
+use crate::persistence::unchanged::Unchanged;
 
 /// The first byte of a note's name. The entity's key follows.
 const NOTE_PREFIX: u8 = b'w';
@@ -193,6 +195,20 @@ impl StoredKind {
         let notes = read(self.indexed().await?.find(ids)).await?;
         let notes = notes.into_iter().map(|note| (note.name, note.data));
         let notes: BTreeMap<_, _> = notes.collect();
+        let is_written = |row: &&ListedEntity| {
+            let note = notes
+                .get(&note_name(&row.key))
+                .and_then(|stored| Note::decode(stored));
+            row.exists()
+                && row.has_records
+                && note.is_some_and(|note| note.sequence != row.sequence)
+        };
+        let written = rows
+            .iter()
+            .filter(is_written)
+            .map(|row| row.key.clone())
+            .collect();
+        let unchanged = self.unchanged(written).await?;
         // The clock is read after the rows, so no note is older than the write that it describes.
         let now = self.now();
         let expiry = self.types.expiry();
@@ -216,7 +232,13 @@ impl StoredKind {
                 continue;
             }
             let note = stored.and_then(|stored| Note::decode(stored));
-            match note.filter(|note| note.sequence == row.sequence) {
+            let span = unchanged
+                .get(&row.key)
+                .filter(|span| span.covers(row.sequence));
+            let note = note.filter(|note| {
+                note.sequence == row.sequence || span.is_some_and(|span| span.covers(note.sequence))
+            });
+            match note {
                 Some(note) if now.saturating_sub(note.time) >= lifetime => expired.push(row),
                 Some(_) => {}
                 None => write.put.push(Record {
@@ -230,14 +252,40 @@ impl StoredKind {
         Ok(expired)
     }
 
-    /// Purges an entity, unless it has been written since it was listed or has a waiting call.
+    /// Returns the latest writes that did not change these entities, by key.
+    async fn unchanged(&self, keys: Vec<Bytes>) -> Result<BTreeMap<Bytes, Unchanged>, DataError> {
+        if keys.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let ids = keys
+            .into_iter()
+            .map(|key| Unchanged::id(self.entity(key).id))
+            .collect();
+        let found = read(self.indexed().await?.find(ids)).await?;
+        let decode = |record: Record| Some((record.entity.key, Unchanged::decode(&record.data)?));
+        Ok(found.into_iter().filter_map(decode).collect())
+    }
+
+    /// Returns `true` if transactions have written the entity, but it has the listed state at `sequence`.
+    async fn is_only_read(&self, listed: &ListedEntity, sequence: u64) -> Result<bool, DataError> {
+        if !listed.exists() || !listed.has_records {
+            return Ok(false);
+        }
+        let spans = self.unchanged(vec![listed.key.clone()]).await?;
+        Ok(spans
+            .values()
+            .any(|span| span.covers(listed.sequence) && span.covers(sequence)))
+    }
+
+    /// Purges an entity, unless it has been changed since it was listed or has a waiting call.
     async fn expire_entity(&self, listed: ListedEntity) -> Result<(), DataError> {
-        let entity = self.entity(listed.key);
-        let row = entity.row().await?;
-        if row.sequence != listed.sequence {
+        let entity = self.entity(listed.key.clone());
+        let mut row = entity.row().await?;
+        let is_only_read = self.is_only_read(&listed, row.sequence).await?;
+        if row.sequence != listed.sequence && !is_only_read {
             return Ok(());
         }
-        let write = entity.with_purge(entity.empty_write(&row)).await?;
+        let mut write = entity.with_purge(entity.empty_write(&row)).await?;
         // A durable send that arrives after this point is not among the names, and is delivered.
         let is_waiting = |name: &Bytes| {
             let prefixes = format::REMINDER_PREFIX..=format::SEND_PREFIX;
@@ -247,6 +295,23 @@ impl StoredKind {
             || entity.waiting_records().try_next().await?.is_some()
         {
             return Ok(());
+        }
+        if is_only_read {
+            // Otherwise, frequent transactions would make every attempt conflict.
+            row = entity.fence().await?;
+            if !self.is_only_read(&listed, row.sequence).await? {
+                entity.stop().await;
+                return Ok(());
+            }
+            // Their keys may be seconds old, so they stay where every release finds them. They are
+            // retired once the row has not been written for a lifetime.
+            write
+                .delete
+                .retain(|name| !KeyRecord::is_of_transaction(name));
+            write = Write {
+                delete: write.delete,
+                ..entity.with_deletion(entity.empty_write(&row))
+            };
         }
         match entity.commit(write).await {
             // If the row is unchanged, its key is newer: an erasure was interrupted, or the store was

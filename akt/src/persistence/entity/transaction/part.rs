@@ -4,6 +4,7 @@
 //! Instead, its row is [checked](Part::check_reads) after all parts are prepared and before the commit.
 //! The transaction then takes effect as of the first check. Each row that it read was current until
 //! then, and no row that it writes can be loaded after that without making the commit fail.
+//! If such a part holds the key or a message, it does write, and marks its entity as [`unchanged`].
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -20,6 +21,7 @@ use crate::persistence::entity::reminders::ReminderChanges;
 use crate::persistence::entity::row::NO_ROW;
 use crate::persistence::journal::{bounded, inspectable};
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
+use crate::persistence::unchanged;
 
 /// A summary of version 0, which says nothing about the entity's keys.
 const EMPTY_SUMMARY: &[u8] = &[0];
@@ -92,6 +94,7 @@ impl Part {
             entity.add_key(key, owner, response.cloned());
         }
         let mut changes = std::mem::take(&mut self.changes);
+        let is_unchanged = changes.is_empty();
         let events = entity.state.lock().events.after(&changes);
         let counter;
         let mut pending: PendingWrite = {
@@ -101,6 +104,10 @@ impl Part {
             counter = with_key.counter.or(state.keys.counter);
             entity.pending_write(&mut state, changes, events.last, counter)
         };
+        if is_unchanged {
+            let marked = Box::pin(unchanged::mark(&entity.journal, &mut pending.write));
+            marked.await.map_err(StoreError::unwritten)?;
+        }
         entity.complete(&mut pending).await?;
         self.prepared = Some(Prepared {
             mark: None,
