@@ -1,5 +1,6 @@
 //! Renames a kind in a store whose nodes are stopped.
 
+use akt::grain::TransactionError;
 use akt::node::NodeBuilder;
 use akt::persistence::KindRename;
 use akt::persistence::encryption::{Encryption, KeyStore, MasterKey, SqliteKeyStore};
@@ -153,4 +154,94 @@ async fn used_name_and_lagging_projection_are_refused() {
     node.shutdown().await;
     assert_refused(KindRename::new("Till", "List"), &url, "already has").await;
     assert_refused(KindRename::new("Till", "New"), &url, "unread events").await;
+}
+
+/// Swaps the names of two kinds, which reverses their lock order.
+async fn check_transaction_keys(url: &str, keys: Option<Encryption>) {
+    let start = async || {
+        let plain = builder(url)
+            .grain::<old::Till>()
+            .grain::<new::Till>()
+            .grain::<List>();
+        let node = keys.iter().cloned().fold(plain, NodeBuilder::encryption);
+        node.start().await.unwrap()
+    };
+    let node = start().await;
+    let [a, c] = ["a", "c"].map(|key| node.grain::<old::Till>(key.to_owned()));
+    let b = node.grain::<new::Till>("b".to_owned());
+    let unrelated = list(&node, "a");
+    node.transaction((a.add(1), b.add(1)))
+        .idempotency_key("two kinds")
+        .await
+        .unwrap();
+    node.transaction((a.add(1), c.add(1)))
+        .idempotency_key("one kind")
+        .await
+        .unwrap();
+    node.transaction(unrelated.push(1))
+        .idempotency_key("k")
+        .await
+        .unwrap();
+    node.shutdown().await;
+
+    for [from, to] in [
+        ["Till", "Spare"],
+        ["shop.Till", "Till"],
+        ["Spare", "shop.Till"],
+    ] {
+        let rename = KindRename::new(from, to);
+        let rename = keys.iter().cloned().fold(rename, KindRename::encryption);
+        rename.run(url).await.unwrap();
+    }
+
+    let node = start().await;
+    let [a, c] = ["a", "c"].map(|key| node.grain::<new::Till>(key.to_owned()));
+    let b = node.grain::<old::Till>("b".to_owned());
+    let unrelated = list(&node, "a");
+    let retries = [
+        node.transaction((a.add(1), b.add(1)))
+            .idempotency_key("two kinds")
+            .await,
+        node.transaction((a.add(1), c.add(1)))
+            .idempotency_key("one kind")
+            .await,
+    ];
+    for retry in retries {
+        let error = retry.unwrap_err();
+        assert!(
+            matches!(error, TransactionError::OutcomeUnknown(_)),
+            "{error}"
+        );
+        assert!(
+            !error.is_transient() && error.to_string().contains("renamed"),
+            "{error}"
+        );
+    }
+    let retry = node.transaction(unrelated.push(1)).idempotency_key("k");
+    assert_eq!(retry.await.unwrap(), 1);
+    let next = node
+        .transaction((a.add(1), b.add(1)))
+        .idempotency_key("new");
+    assert_eq!(next.await.unwrap(), (3, 2));
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn earlier_transaction_does_not_run_again_on_sqlite() {
+    let folder = tempfile::tempdir().unwrap();
+    check_transaction_keys(&sqlite(&folder), None).await;
+}
+
+#[tokio::test]
+async fn earlier_transaction_does_not_run_again_with_encryption() {
+    let folder = tempfile::tempdir().unwrap();
+    let keys = SqliteKeyStore::open(folder.path().join("store.db")).await;
+    let encryption = Encryption::new(MasterKey::new([1; 32]), keys.unwrap());
+    check_transaction_keys(&sqlite(&folder), Some(encryption)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn earlier_transaction_does_not_run_again_on_postgres() {
+    check_transaction_keys(&database("renamed_keys").await, None).await;
 }

@@ -9,7 +9,7 @@ use super::digest::Digest;
 use super::format::{self, KEY_PREFIX, TRANSACTION_METHOD};
 use super::journal::{bounded, millis};
 use super::store::{EntityId, IndexedStore, Record};
-use super::{DurableOptions, StoreError};
+use super::{DurableOptions, StoreError, renamed_keys};
 use crate::base::limits::{IDEMPOTENCY_TTL, STORE_PAGE};
 use crate::wire::MethodId;
 use crate::wire::inspect::{Composite, Field};
@@ -36,6 +36,8 @@ pub(super) struct KeyRecord {
     /// The entity's settings at that time.
     pub(super) retention: Option<Retention>,
     pub(super) reply: Option<Bytes>,
+    /// It belongs to a transaction, and a kind has been [renamed](renamed_keys) since.
+    pub(super) precedes_rename: bool,
 }
 
 impl KeyRecord {
@@ -61,6 +63,7 @@ impl KeyRecord {
         let retention = format::note(&self.retention.map(Retention::to_stored));
         let codecs = self.arguments.as_ref().and_then(Digest::coded_to_bytes);
         let codecs = codecs.map(|bytes| format::note(&bytes));
+        let renamed = self.precedes_rename.then(|| format::note(&true));
         let mut notes = vec![
             Field {
                 names: TIME,
@@ -77,6 +80,10 @@ impl KeyRecord {
         ];
         notes.extend(codecs.as_deref().map(|value| Field {
             names: CODECS,
+            value,
+        }));
+        notes.extend(renamed.as_deref().map(|value| Field {
+            names: renamed_keys::NOTE,
             value,
         }));
         let reply = Composite::result(self.reply.as_deref().unwrap_or(NO_REPLY));
@@ -102,6 +109,9 @@ impl KeyRecord {
         let retention: Option<StoredRetention> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, RETENTION));
+        let precedes_rename = noted
+            .as_ref()
+            .is_some_and(|noted| noted.field(renamed_keys::NOTE).is_some());
         let has_reply = noted.is_none_or(|noted| noted.variant != Some(NO_REPLY_VARIANT));
         Ok(Self {
             number,
@@ -109,6 +119,7 @@ impl KeyRecord {
             arguments: arguments.and_then(|bytes| Digest::from_bytes(&bytes, codecs.as_deref())),
             retention: retention.map(Retention::from_stored),
             reply: reply.filter(|_| has_reply),
+            precedes_rename,
         })
     }
 }

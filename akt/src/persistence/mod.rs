@@ -40,6 +40,7 @@ pub(crate) mod listing;
 mod measures;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 mod rename;
+pub(crate) mod renamed_keys;
 mod restore;
 mod retired_key;
 mod sharing;

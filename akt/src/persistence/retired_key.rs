@@ -14,7 +14,7 @@ use super::key_record::KeyRecord;
 use super::store::{EntityId, Record, RecordId};
 use crate::base::limits::RETIRED_KEY_TTL;
 
-const PREFIX: u8 = b't';
+pub(super) const PREFIX: u8 = b't';
 
 /// Returns where the key with this record name is after `entity` is deleted. The hash is part of the
 /// stored format.

@@ -15,6 +15,7 @@ use super::liveness::{Liveness, is_member};
 use super::proto::{
     BallotId, Change, Decision, GrainCall, Identity, Outcome, RemoteVote, Response, Role, Vote,
 };
+use super::renamed::FormerHolders;
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, InboundCall, SendFault, StoreError, StoreErrorKind};
 use crate::base::limits::{
@@ -34,6 +35,7 @@ pub(in crate::grain) struct Transactions {
     /// The votes that they wait for: at most one for each active grain.
     ballots: Mutex<HashMap<BallotId, oneshot::Sender<Ballot>>>,
     liveness: Arc<Liveness>,
+    former_holders: FormerHolders,
 }
 
 struct Ballot {
@@ -80,6 +82,7 @@ impl Transactions {
             service: Arc::downgrade(service),
             ballots: Mutex::default(),
             liveness: Arc::default(),
+            former_holders: FormerHolders::default(),
         });
         if let Some(remote) = service.coordinator().cluster.remote() {
             let receiving = Arc::clone(&transactions);
@@ -121,6 +124,11 @@ impl Transactions {
     ) -> Result<Resolution, StoreError> {
         let mut voters = Voters::default();
         let system = service.coordinator().cluster.system();
+        // This also precedes a handler's error, which the first attempt's commit may have caused.
+        if let Err(fault) = self.former_holders.check(system, part, &others).await {
+            system.count(Measure::TRANSACTION, "call_failed", 1);
+            return Ok(Resolution::Aborted(fault));
+        }
         let began = time::now();
         let outcome = self.collect(service, part, others, &mut voters).await?;
         system.time(Measure::TRANSACTION_LOCK_WAIT, "", began);

@@ -15,6 +15,7 @@ mod error;
 mod liveness;
 mod plan;
 mod proto;
+mod renamed;
 mod request;
 #[cfg(feature = "encryption")]
 pub(super) mod sealed;

@@ -17,6 +17,7 @@ use crate::actor::{ActorPath, ActorRef, AskFault, InboundCall, SendFault, WirePr
 use crate::base::limits::TRANSACTION_CALLS;
 use crate::persistence::digest::Digest;
 use crate::persistence::format::{Envelope, TransactionCall};
+use crate::persistence::renamed_keys;
 use crate::remote::{QUALIFIED, cbor, decode_fault};
 use crate::system::ActorSystem;
 use crate::wire::{Encoding, MethodId};
@@ -308,6 +309,10 @@ impl<T, E> EncodedTransaction<T, E> {
                 },
             )
         };
+        // `KeyReused` would advise a new key, with which the transaction would run again.
+        if check && identity.calls != self.identity.calls && renamed_keys::is_marked(response) {
+            return Err(TransactionError::OutcomeUnknown(super::renamed::fault()));
+        }
         if check && identity.differs(&self.identity, has_stable_order) {
             return Err(TransactionError::KeyReused);
         }

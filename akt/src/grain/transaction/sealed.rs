@@ -13,8 +13,8 @@ use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::persistence::encryption::Encryption;
-use crate::persistence::format;
 use crate::persistence::store::EntityId;
+use crate::persistence::{format, renamed_keys};
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, EncodeError};
 
@@ -120,14 +120,24 @@ async fn unseal(encryption: &Encryption, stored: Bytes) -> Result<Bytes, AskFaul
             AskFault::reply_not_sent(error)
         }
     })?;
+    let precedes_rename = renamed_keys::is_marked(&stored);
     if replies.iter().any(Bytes::is_empty) {
+        // A rename destroys the data keys of the old name.
+        if precedes_rename {
+            return Err(super::renamed::fault());
+        }
         let reason = "this idempotency key was handled, but a grain's reply has been erased";
         return Err(AskFault::ReplyNotSent(reason.into()));
     }
     let outcome = *outcome;
-    Response { identity, outcome }
+    let response = Response { identity, outcome }
         .encode()
-        .map_err(AskFault::reply_not_sent)
+        .map_err(AskFault::reply_not_sent)?;
+    Ok(if precedes_rename {
+        renamed_keys::with_mark(&response)
+    } else {
+        response
+    })
 }
 
 pub(in crate::grain) fn unsealing(

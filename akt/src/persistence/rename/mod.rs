@@ -14,7 +14,7 @@ use futures_util::future::BoxFuture;
 #[cfg(feature = "encryption")]
 use super::encryption::Encryption;
 use super::store::{Statement, StoreFuture, Value};
-use super::{StoreError, StoreErrorKind};
+use super::{StoreError, StoreErrorKind, renamed_keys};
 
 /// An open transaction that excludes other writers.
 pub(super) trait Session: Sync {
@@ -142,9 +142,23 @@ impl KindRename {
         self.check_target(db).await?;
         self.check_projections(db).await?;
         self.rewrite_values(db).await?;
+        mark_store(db).await?;
         self.move_events(db).await?;
         self.move_entities(db).await.map(Some)
     }
+}
+
+async fn mark_store(db: &dyn Session) -> Result<(), StoreError> {
+    const INSERT: &str = "
+        INSERT INTO akt_records (kind, key, name, data) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+    let marker = renamed_keys::marker();
+    let values = vec![
+        Value::from(&*marker.entity.kind),
+        Value::Bytes(marker.entity.key.to_vec()),
+        Value::Bytes(marker.name.to_vec()),
+        Value::Bytes(Vec::new()),
+    ];
+    db.run(Statement::new(INSERT, values)).await.map(drop)
 }
 
 fn bytes(row: &[Value], column: usize) -> &[u8] {

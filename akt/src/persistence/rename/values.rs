@@ -7,6 +7,7 @@ use crate::actor::StoreError;
 #[cfg(feature = "encryption")]
 use crate::persistence::encryption::Place;
 use crate::persistence::format::{self, ENCRYPTION_KIND};
+use crate::persistence::renamed_keys;
 use crate::persistence::store::{EntityId, Statement, Value};
 use crate::persistence::stored_call::{Callback, ReplyTo, Requester, StoredCall};
 use crate::wire::inspect::{Composite, scalar};
@@ -142,7 +143,7 @@ impl KindRename {
                 }
                 // No node can read a value that fails to decrypt, so its contents do not matter.
                 if let Some(plain) = keys.decrypt(&entity, place(table, row), bytes(row, 3))
-                    && let Some(new) = self.rewrite(table, &entity, &plain)?
+                    && let Some(new) = self.rewrite(table, row, &plain)?
                 {
                     let new = keys.encrypt(&entity, place(table, row), new)?;
                     db.run(statement(table.update(), row, new.into())).await?;
@@ -151,7 +152,7 @@ impl KindRename {
             return Ok(());
         }
         for row in page {
-            if let Some(new) = self.rewrite(table, &owner(row), bytes(row, 3))? {
+            if let Some(new) = self.rewrite(table, row, bytes(row, 3))? {
                 db.run(statement(table.update(), row, new.into())).await?;
             }
         }
@@ -162,15 +163,19 @@ impl KindRename {
     fn rewrite(
         &self,
         table: Table,
-        entity: &EntityId,
+        row: &[Value],
         value: &[u8],
     ) -> Result<Option<Vec<u8>>, StoreError> {
-        let call = match table {
+        let entity = &owner(row);
+        let record = match table {
             Table::States => self.check_saga(entity, value).map(|()| None)?,
             Table::Events => None,
-            Table::Records => self.redirect_reply(value)?,
+            Table::Records => match renamed_keys::mark_record(entity, bytes(row, 2), value) {
+                Some(key) => Some(key),
+                None => self.redirect_reply(value)?,
+            },
         };
-        let mut new = call.as_deref().unwrap_or(value).to_vec();
+        let mut new = record.as_deref().unwrap_or(value).to_vec();
         self.replace_references(entity, &mut new)?;
         Ok((new != value).then_some(new))
     }

@@ -36,7 +36,7 @@ pub(super) struct Key {
     handler: Arc<Handler>,
     text: Bytes,
     /// The name of its record under the handler's current ID.
-    name: Bytes,
+    pub(super) name: Bytes,
 }
 
 impl Key {
@@ -240,6 +240,7 @@ impl Entity {
             arguments,
             retention: Some(retention),
             reply,
+            precedes_rename: false,
         };
         counter.count += 1;
         for record in self.key_records(&key, &record) {

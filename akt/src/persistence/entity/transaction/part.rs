@@ -41,6 +41,11 @@ impl Part {
         self.key.is_some()
     }
 
+    /// Returns the name of the idempotency key's record.
+    pub(crate) fn key_name(&self) -> Option<&Bytes> {
+        Some(&self.key.as_ref()?.key.name)
+    }
+
     pub(crate) async fn store_id(&self) -> Result<u64, StoreError> {
         Ok(self.entity.journal.connect().await?.store.id())
     }
