@@ -344,6 +344,10 @@ impl Store for Encrypted {
         self.inner.concurrent_commits()
     }
 
+    fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
+        self.inner.server_time()
+    }
+
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         Box::pin(async move { Ok(self.activate_all(entities).await?.0) })
     }

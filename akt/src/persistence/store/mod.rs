@@ -64,6 +64,13 @@ pub trait Store: Send + Sync + 'static {
         1
     }
 
+    /// Returns the time of the database server, with which nodes check their own clocks. The default
+    /// is `None`, for a store without a clock of its own. A store that wraps another should pass
+    /// this call on.
+    fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
+
     /// Durably increments the epoch of each entity, creating it if necessary, and then reads it.
     /// The entities are distinct, and the results are in the same order.
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>>;

@@ -202,6 +202,14 @@ impl Store for PostgresStore {
         self.writers.database.pool_settings().writers
     }
 
+    fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
+        const SELECT: &str = "SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint";
+        Box::pin(async move {
+            let rows = self.readers.query(SELECT, &[]).await?;
+            Ok(rows.first().map(|row| number(row, 0)))
+        })
+    }
+
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         // This returns little, because the server cannot commit while a paused client leaves a
         // large result unread.
