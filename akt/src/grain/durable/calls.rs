@@ -129,7 +129,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
         delay: Duration,
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
-        self.set(call, &|_, now| Ok(now + millis(delay)));
+        self.set(call, &|_, now| Ok(Some(now + millis(delay))));
     }
 
     /// Fires once, at `time`.
@@ -138,7 +138,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
         time: SystemTime,
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
-        self.set(call, &|_, _| Ok(unix_millis(time)));
+        self.set(call, &|_, _| Ok(Some(unix_millis(time))));
     }
 
     /// Fires every `interval`, starting one interval from now.
@@ -150,12 +150,12 @@ impl<G: Actor> ReminderSetup<'_, G> {
         self.set(call, &|stored, now| {
             let millis = millis(interval).max(1);
             stored.repeat = Repeat::Every { millis };
-            Ok(now + millis)
+            Ok(Some(now + millis))
         });
     }
 
-    /// Fires at each time that matches `cron`. If no such time is left, this fails the handler, but
-    /// does nothing in a start hook.
+    /// Fires at each time that matches `cron`. If no such time is left, this fails the handler. In a
+    /// start hook, it instead cancels a reminder of this name that has another schedule.
     #[cfg(feature = "cron")]
     pub fn cron<T, E>(
         self,
@@ -163,17 +163,16 @@ impl<G: Actor> ReminderSetup<'_, G> {
         call: impl FnOnce(&G::Ref) -> Call<'_, G::Protocol, T, E>,
     ) {
         // The hook runs again for the last tick and after it, and must neither cancel it nor fail.
-        let entity = self.ctx.entity();
-        if entity.is_starting() && cron.next_millis(entity.now()).is_none() {
-            return;
-        }
+        let is_starting = self.ctx.entity().is_starting();
         self.set(call, &|stored, now| {
             stored.repeat = Repeat::Cron {
                 expression: cron.stored(),
                 zone: cron.zone().to_owned(),
             };
-            cron.next_millis(now)
-                .ok_or_else(|| rejected("the cron expression never matches"))
+            match cron.next_millis(now) {
+                None if !is_starting => Err(rejected("the cron expression never matches")),
+                due => Ok(due),
+            }
         });
     }
 
@@ -188,8 +187,8 @@ impl<G: Actor> ReminderSetup<'_, G> {
     }
 }
 
-/// Sets how a call repeats, and returns its first due time from the current time.
-type Schedule<'a> = &'a dyn Fn(&mut StoredCall, u64) -> Result<u64, StoreError>;
+/// Sets how a call repeats, and returns its first due time from the current time, if one is left.
+type Schedule<'a> = &'a dyn Fn(&mut StoredCall, u64) -> Result<Option<u64>, StoreError>;
 
 fn set_reminder(
     entity: &Entity,

@@ -3,6 +3,9 @@
 //! A grain often sets a reminder that it already has, typically in its start hook. Replacing it
 //! would put it off on every activation, including the one that it causes, so it keeps its due time.
 //! An activation does not load its reminders, so it compares them when it next reads or writes.
+//!
+//! A reminder whose schedule has ended has no due time. Unless it takes over the last tick of the same
+//! schedule, it becomes a deletion.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +24,8 @@ use crate::persistence::stored_call::{Repeat, StoredCall};
 
 /// A reminder that a handler sets.
 pub(crate) struct NewReminder {
-    pub(crate) due: u64,
+    /// `None` if its schedule has ended.
+    pub(crate) due: Option<u64>,
     pub(crate) call: StoredCall,
 }
 
@@ -114,7 +118,7 @@ impl Entity {
                 entity: self.id.clone(),
                 name,
                 data: reminder.call.encode()?,
-                due: Some(reminder.due),
+                due: reminder.due,
             })
         });
         let state = &mut *self.state.lock();
@@ -168,6 +172,10 @@ impl Entity {
                 *new = merged;
             }
         }
+        let ended = write.put.extract_if(.., |new| {
+            unsettled.contains_key(&new.name) && has_ended(new)
+        });
+        write.delete.extend(ended.map(|record| record.name));
         Ok(())
     }
 }
@@ -203,7 +211,11 @@ impl State {
                 if let Some(inbox) = self.inbox_for_change() {
                     inbox.forget(&name);
                 }
-                self.open.changes.put(new);
+                if has_ended(&new) {
+                    self.open.changes.delete(name);
+                } else {
+                    self.open.changes.put(new);
+                }
             }
         }
     }
@@ -219,12 +231,18 @@ impl State {
         for changes in std::iter::once(&mut self.pending).chain(open) {
             if let Some(staged) = changes.records.get_mut(&record.name) {
                 let keeps_tick = changes.unsettled.remove(&record.name)?;
-                record = keeps_tick.merge(&record, staged.as_ref()?)?;
+                let merged = keeps_tick.merge(&record, staged.as_ref()?);
+                staged.take_if(|new| has_ended(new));
+                record = merged?;
                 *staged = Some(record.clone());
             }
         }
         Some(record)
     }
+}
+
+fn has_ended(reminder: &Record) -> bool {
+    reminder.due.is_none()
 }
 
 /// Returns a repeating reminder's first tick after `now`. Missed ticks are merged into this one.
