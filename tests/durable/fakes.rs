@@ -142,3 +142,63 @@ impl Store for Throttled {
         self.store.claim(kind, now, until, limit)
     }
 }
+
+/// Has a clock of its own, like a database server.
+pub struct WithClock {
+    pub store: MemoryStore,
+    pub clock: Box<dyn Fn() -> u64 + Send + Sync>,
+}
+
+impl Store for WithClock {
+    fn id(&self) -> u64 {
+        self.store.id()
+    }
+
+    fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async { Ok(Some((self.clock)())) })
+    }
+
+    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+        self.store.activate(entities)
+    }
+
+    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        self.store.commit(writes)
+    }
+
+    fn events<'a>(
+        &'a self,
+        id: &'a EntityId,
+        after: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        self.store.events(id, after, limit)
+    }
+
+    fn slice_events<'a>(
+        &'a self,
+        kind: &'a str,
+        ranges: &'a [SliceRange],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        self.store.slice_events(kind, ranges, limit)
+    }
+
+    fn projections(&self) -> &dyn ProjectionStore {
+        self.store.projections()
+    }
+
+    fn due<'a>(&'a self, id: &'a EntityId, now: u64, limit: usize) -> StoreFuture<'a, Vec<Record>> {
+        self.store.due(id, now, limit)
+    }
+
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed> {
+        self.store.claim(kind, now, until, limit)
+    }
+}

@@ -119,6 +119,23 @@ fn clock_that_is_ahead_is_not_trusted_when_its_peer_leaves() {
 }
 
 #[test]
+fn two_nodes_ignore_the_clock_that_has_jumped() {
+    for is_ahead in [false, true] {
+        let mut sim = cluster(2);
+        sim.shutdown(1);
+        sim.run_for(3 * SECOND);
+        let now = sim.clock().wall_time();
+        sim.set_wall_clock(0, if is_ahead { now + HOUR } else { now - HOUR });
+        sim.start(1);
+        sim.run_for(8 * SECOND);
+        for key in 0..8 {
+            let time = set(&mut sim, key, HOUR, false);
+            assert!((now..now + HOUR / 2).contains(&time), "ahead: {is_ahead}");
+        }
+    }
+}
+
+#[test]
 fn failed_tick_does_not_shift_the_later_ones() {
     let mut sim = cluster(1);
     let time = set(&mut sim, 0, 12 * SECOND, true);

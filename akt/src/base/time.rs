@@ -105,17 +105,36 @@ impl Stamp {
     }
 }
 
+/// A time of day that advances with the monotonic clock, and so never jumps.
+#[derive(Clone, Copy)]
+pub(crate) struct Anchor {
+    wall: SystemTime,
+    /// When it was `wall`.
+    since: Instant,
+}
+
+impl Anchor {
+    pub(crate) fn new(wall: SystemTime) -> Self {
+        Self { wall, since: now() }
+    }
+
+    /// Returns the time of day at a later instant.
+    pub(crate) fn at(self, instant: Instant) -> SystemTime {
+        let elapsed = instant.saturating_duration_since(self.since);
+        self.wall.checked_add(elapsed).unwrap_or(self.wall)
+    }
+}
+
 /// A wall clock that follows virtual time.
 ///
 /// While tokio's clock matches the real one, this returns the system time, which can jump after a
 /// correction or a suspend. Once tokio's clock diverges because it was paused or advanced, this
 /// follows it from the last reading.
 pub(crate) struct WallClock {
-    /// A wall-clock time and the corresponding tokio instant.
-    anchor: Mutex<(SystemTime, Instant)>,
+    anchor: Mutex<Anchor>,
     follows_machine: bool,
-    /// The same for the time on which the cluster agrees, while there are other clocks to compare.
-    checked: Mutex<Option<(SystemTime, Instant)>>,
+    /// The time on which the cluster agrees, while there are other clocks to compare.
+    checked: Mutex<Option<Anchor>>,
 }
 
 impl WallClock {
@@ -126,7 +145,7 @@ impl WallClock {
     /// Creates a clock that follows the system time.
     pub(crate) fn of_machine() -> Self {
         Self {
-            anchor: Mutex::new((machine_wall(), now())),
+            anchor: Mutex::new(Anchor::new(machine_wall())),
             follows_machine: true,
             checked: Mutex::new(None),
         }
@@ -135,7 +154,7 @@ impl WallClock {
     /// Creates a clock that starts at `start` and follows only tokio's clock.
     pub(crate) fn starting_at(start: SystemTime) -> Self {
         Self {
-            anchor: Mutex::new((start, now())),
+            anchor: Mutex::new(Anchor::new(start)),
             follows_machine: false,
             checked: Mutex::new(None),
         }
@@ -152,9 +171,9 @@ impl WallClock {
 
     fn overruling(&self, own: SystemTime) -> Option<SystemTime> {
         let mut checked = self.checked.lock();
-        let (wall, since) = (*checked)?;
+        let anchor = (*checked)?;
         let at = now();
-        let steady = wall.checked_add(at.saturating_duration_since(since))?;
+        let steady = anchor.at(at);
         if own
             .duration_since(steady)
             .unwrap_or_else(|behind| behind.duration())
@@ -162,7 +181,10 @@ impl WallClock {
         {
             return Some(steady);
         }
-        *checked = Some((own, at));
+        *checked = Some(Anchor {
+            wall: own,
+            since: at,
+        });
         None
     }
 
@@ -171,10 +193,16 @@ impl WallClock {
         self.overruling(self.now()).is_some()
     }
 
+    /// Returns `false` if the program has chosen the time, as tests do.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn follows_machine(&self) -> bool {
+        self.follows_machine
+    }
+
     /// Sets the cluster's time. With `None`, this machine's clock is trusted.
     #[cfg(all(feature = "cluster", feature = "persistence"))]
     pub(crate) fn set_checked(&self, time: Option<SystemTime>) {
-        *self.checked.lock() = time.map(|time| (time, now()));
+        *self.checked.lock() = time.map(Anchor::new);
     }
 
     /// The time of day.
@@ -187,15 +215,16 @@ impl WallClock {
             .max(machine.saturating_duration_since(virtual_now));
         let mut anchor = self.anchor.lock();
         if self.follows_machine && apart < Self::APART {
-            *anchor = (machine_wall(), at);
+            *anchor = Anchor {
+                wall: machine_wall(),
+                since: at,
+            };
         }
-        let (wall, since) = *anchor;
-        let steady = wall.checked_add(at.saturating_duration_since(since));
         #[cfg(all(feature = "testkit", feature = "cluster"))]
         if let Some(machine) = crate::base::sim::machine().filter(|_| !self.follows_machine) {
-            return machine.with_jumps(steady.unwrap_or(wall));
+            return machine.with_jumps(anchor.at(at));
         }
-        steady.unwrap_or(wall)
+        anchor.at(at)
     }
 }
 
@@ -307,7 +336,7 @@ mod tests {
     async fn real_time_uses_system_wall_clock() {
         let clock = WallClock::of_machine();
         // As if the machine had been suspended since, or its clock corrected.
-        clock.anchor.lock().0 = UNIX_EPOCH;
+        clock.anchor.lock().wall = UNIX_EPOCH;
         let deadline = cpu_now() + Duration::from_secs(60);
         while apart(clock.now(), machine_wall()) > HOUR {
             assert!(cpu_now() < deadline, "it does not follow the machine");

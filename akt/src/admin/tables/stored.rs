@@ -122,21 +122,16 @@ async fn misconfigurations(state: &Arc<State>) -> Vec<Value> {
 async fn wrong_clocks(cluster: &Cluster) -> Vec<Value> {
     let members = cluster.members();
     let nodes: Vec<_> = members.iter().map(|member| member.node.addr).collect();
-    let readings = clock::read_all(cluster, &nodes).await;
-    let now =
-        clock::majority(&readings).unwrap_or_else(|| unix_millis(cluster.system().wall_time()));
-    let rows = members
-        .iter()
-        .zip(readings)
-        .filter_map(|(member, reading)| {
-            let own = reading?.own;
-            let skew = Some(own.abs_diff(now)).filter(|skew| *skew > clock::TOLERANCE)?;
-            let skew =
-                humantime::format_duration(Duration::from_secs(skew.saturating_add(500) / 1000));
-            let direction = if own > now { "ahead of" } else { "behind" };
-            let text = format!("Its clock is {skew} {direction} the cluster's");
-            Some(problem("clocks", "skewed", &member.name, &text))
-        });
+    let votes = clock::read_all(cluster, &nodes).await;
+    let now = clock::majority(&votes).unwrap_or_else(|| unix_millis(cluster.system().wall_time()));
+    let rows = members.iter().zip(votes).filter_map(|(member, vote)| {
+        let own = vote.reading()?.own;
+        let skew = Some(own.abs_diff(now)).filter(|skew| *skew > clock::TOLERANCE)?;
+        let skew = humantime::format_duration(Duration::from_secs(skew.saturating_add(500) / 1000));
+        let direction = if own > now { "ahead of" } else { "behind" };
+        let text = format!("Its clock is {skew} {direction} the cluster's");
+        Some(problem("clocks", "skewed", &member.name, &text))
+    });
     rows.collect()
 }
 

@@ -13,6 +13,7 @@ pub(crate) mod hosts;
 mod renamed;
 mod scanner;
 mod schema;
+mod store_clock;
 mod stored;
 
 use std::collections::BTreeSet;
@@ -70,7 +71,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         kinds: hosts.map(|host| host.name()).collect(),
         store_id: OnceLock::new(),
         verdict: watch::Sender::default(),
-        is_clock_checked: watch::Sender::new(cluster.remote().is_none()),
+        is_clock_checked: watch::Sender::new(false),
         next_scan: AtomicU64::new(0),
         rescheduled: Notify::new(),
         waking: Mutex::default(),
@@ -83,11 +84,11 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         !durable.kinds.is_empty() || !service.coordinator().hosting.durable_actors.is_empty();
     let probe = health::probe_store(Arc::clone(service), has_durable_kinds);
     let mut tasks = Vec::new();
+    if has_durable_kinds {
+        let monitor = clock::monitor(cluster.clone(), durable.is_clock_checked.clone());
+        tasks.push(task::spawn_on(system.runtime(), monitor));
+    }
     if cluster.remote().is_some() {
-        if has_durable_kinds {
-            let monitor = clock::monitor(cluster.clone(), durable.is_clock_checked.clone());
-            tasks.push(task::spawn_on(system.runtime(), monitor));
-        }
         tasks.push(task::spawn_on(system.runtime(), probe));
     }
     if has_durable_kinds {
