@@ -14,6 +14,7 @@ mod races;
 mod recovery;
 #[cfg(unix)]
 mod releases;
+mod signal_pages;
 mod signals;
 mod steps;
 mod transactions;

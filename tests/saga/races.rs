@@ -173,7 +173,7 @@ async fn check_cancel_after_durable_start(node: &Node) {
     for id in 0..5 {
         let poll = node.saga::<Poll>(id.to_string());
         node.grain::<Voter>(0).open(id.to_string()).await.unwrap();
-        poll.cancel().await.unwrap();
+        assert_ne!(poll.cancel().await.unwrap(), SagaStatus::NotStarted);
         assert_eq!(
             soon(poll.existing().result()).await,
             Err(SagaError::Canceled)

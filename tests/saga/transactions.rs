@@ -73,3 +73,26 @@ async fn other_arguments_in_a_replay_suspend_the_saga() {
     assert!(reason.contains("other arguments"), "{reason}");
     assert_eq!(balances(&node).await, (7, 3));
 }
+
+#[tokio::test(start_paused = true)]
+async fn transaction_that_is_out_of_attempts_compensates_at_the_deadline() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let [payer, frozen] = [1, 2].map(|key| ctx.grain::<Account>(key));
+            ctx.set_deadline(secs(100));
+            ctx.call(frozen.freeze(true)).await;
+            ctx.compensate(payer.note("refunded".into()));
+            let _ = ctx.transaction((payer.deposit(1), frozen.bonus())).await;
+            Ok(0)
+        })
+    };
+    let (node, saga) = World::default().run(code).await;
+    pass(50).await;
+    // Another message must not cancel the wakeup.
+    saga.signal(Approval(1)).await.unwrap();
+    assert_suspended(&saga, "failed 3 times").await;
+    pass(60).await;
+    assert_eq!(notes(&node, 1).await, ["refunded"]);
+    assert_eq!(saga.result().await, Err(SagaError::TimedOut));
+    assert_eq!(balances(&node).await, (0, 0));
+}

@@ -73,6 +73,8 @@ pub(super) const FAILURE_PREFIX: u8 = b'f';
 #[cfg(feature = "saga")]
 pub(crate) const SAGA_STEP_PREFIX: u8 = b'j';
 pub(super) const KEY_PREFIX: u8 = b'k';
+#[cfg(feature = "saga")]
+pub(crate) const SAGA_SIGNALS_PREFIX: u8 = b'p';
 pub(crate) const REMINDER_PREFIX: u8 = b'r';
 pub(super) const SEND_PREFIX: u8 = b's';
 /// Ends the name of an encrypted send whose sender can be told of an erasure.

@@ -13,7 +13,7 @@ use super::child::{Child, Request};
 use super::journal::{Ending, Entry, Journal, Patch};
 use super::obstacle::{Difference, InvalidStep, Obstacle};
 use super::replay::Kind;
-use super::signal::Buffered;
+use super::signal::{Buffered, wait_label};
 use super::status::result_of;
 use super::step::{Action, EncodedCall, Step};
 use super::{Saga, SagaError, SagaSignal, StepError, StepFailure, StepPolicy, payload, shortened};
@@ -246,7 +246,7 @@ impl SagaCtx {
 
     async fn receive_or_time_out<T: SagaSignal>(&mut self, timeout: Option<Duration>) -> Option<T> {
         let name = T::NAME;
-        let label = format!("signal `{name}`");
+        let label = wait_label(name);
         let action = Action::Receive {
             name,
             timeout,

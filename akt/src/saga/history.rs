@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::journal::{Cause, Entry, Remains, State};
 use super::replay::Kind;
+use super::signal_pages::Page;
 use super::{Saga, SagaStatus};
 use crate::actor::StoreError;
 use crate::persistence::format;
@@ -52,7 +53,7 @@ impl SagaHistory {
     /// Returns the saga's status.
     #[must_use]
     pub fn status(&self) -> SagaStatus {
-        self.state.status()
+        self.state.reported_status()
     }
 
     /// Returns the last text that the saga passed to [`set_progress`](super::SagaCtx::set_progress).
@@ -99,6 +100,7 @@ impl SagaHistory {
     }
 
     /// Returns the signals that the saga has accepted but not received. `ended` is when each was sent.
+    /// Those beyond 2 MiB are listed in groups, without their values.
     #[must_use]
     pub fn unread_signals(&self) -> Vec<StepRecord> {
         let signals = self.remains().unread.into_iter();
@@ -109,7 +111,10 @@ impl SagaHistory {
             ended: signal
                 .time
                 .map(|time| SystemTime::UNIX_EPOCH + Duration::from_millis(time)),
-            result: shown(&signal.value),
+            result: match Page::of(&signal) {
+                Some(page) => Some(format!("a group of {}", page.count)),
+                None => shown(&signal.value),
+            },
         });
         records.collect()
     }

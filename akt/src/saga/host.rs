@@ -18,6 +18,7 @@ use super::payload::Payload;
 use super::replay::Kind;
 use super::report::{announce, report_unread};
 use super::signal::{Buffered, Capacity};
+use super::signal_pages::{self, Page};
 use super::status::Command;
 use super::step::{AttemptError, Outcome};
 use super::step_records::StepRecords;
@@ -49,6 +50,9 @@ pub struct Host<S: Saga> {
     /// The due time of the reminder, if this activation has set it and it has not fired.
     #[transient]
     wake: Option<u64>,
+    /// The page of signals to load when that reminder fires.
+    #[transient]
+    awaited_page: Option<Page>,
     /// Transient on purpose: a task ends with its activation, and the next one must restart it.
     #[transient]
     task_token: Option<u64>,
@@ -66,6 +70,7 @@ impl<S: Saga> Default for Host<S> {
             remains: None,
             steps: StepRecords::default(),
             wake: None,
+            awaited_page: None,
             task_token: None,
             waiters: Mutex::default(),
             kind: PhantomData,
@@ -80,6 +85,7 @@ impl<S: Saga> Host<S> {
         let entity = ctx.entity();
         self.steps = StepRecords::load(&ctx.system(), &entity.id, &self.state).await?;
         self.wake = None;
+        self.awaited_page = None;
         Ok(())
     }
 
@@ -107,13 +113,17 @@ impl<S: Saga> Host<S> {
         let entity = ctx.entity();
         let now = entity.now();
         let sent = entity.stored_call_time();
-        let capacity = sent.map_or(Capacity::Direct(S::SIGNAL_CAPACITY), |_| Capacity::Durable);
+        let capacity = match sent {
+            None => Capacity::Direct(S::SIGNAL_CAPACITY),
+            Some(_) if signal_pages::is_supported(&ctx.system()) => Capacity::Paged,
+            Some(_) => Capacity::Durable,
+        };
         let signal = Buffered::new(name, value, sent.unwrap_or(now).min(now));
         let buffered = self.state.buffer(signal, capacity, now);
         match (buffered, capacity) {
             (Err(SignalError::Full), Capacity::Direct(_)) => entity.discard_key(),
             // Failing the step postpones the send, whereas an error would end it.
-            (Err(full @ SignalError::Full), Capacity::Durable) => entity.put(Err(rejected(full))),
+            (Err(full @ SignalError::Full), _) => entity.put(Err(rejected(full))),
             _ => self.update(ctx, |_, _| {}),
         }
         buffered
@@ -188,7 +198,17 @@ impl<S: Saga> Host<S> {
     #[handler]
     pub async fn wake(&mut self, ctx: &mut Ctx<Self>) {
         self.wake = None;
-        let due = ctx.entity().stored_call_time();
+        let entity = ctx.entity();
+        if let Some(page) = self.awaited_page.take()
+            && let Some(journal) = self.state.journal_mut()
+        {
+            let system = ctx.system();
+            if let Err(error) = Box::pin(page.load(&system, &entity, journal)).await {
+                entity.put(Err(error.unwritten()));
+                return;
+            }
+        }
+        let due = entity.stored_call_time();
         self.update(ctx, |engine, _| {
             engine.delivered_to = due.unwrap_or(engine.now)
         });
@@ -209,12 +229,12 @@ impl<S: Saga> Host<S> {
         if command == Command::Delete {
             self.forget_if_deleted(ctx).await;
         }
-        self.state.status()
+        self.state.reported_status()
     }
 
     #[handler]
     pub fn status(&self) -> SagaStatus {
-        self.state.status()
+        self.state.reported_status()
     }
 
     /// Replies when the saga has ended or is suspended.
@@ -319,8 +339,13 @@ impl<S: Saga> Host<S> {
         engine.advance(&mut self.state);
         self.steps.detach(&system, &entity, &mut self.state);
         report_unread(&entity, &system, engine.id, &engine.effects.unread);
+        signal_pages::delete(&entity, &engine.effects.unread);
+        if let Some(journal) = self.state.journal_mut() {
+            signal_pages::write_excess(&system, &entity, journal);
+        }
         if let Some(journal) = engine.effects.ended.take() {
             report_unread(&entity, &system, engine.id, &journal.signals);
+            signal_pages::delete(&entity, &journal.signals);
             let remains = Remains::of(&journal);
             if S::RETENTION.is_some() {
                 self.remains = Some(remains);
@@ -345,6 +370,11 @@ impl<S: Saga> Host<S> {
     fn apply(&mut self, ctx: &mut Ctx<Self>, entity: &Entity, effects: Effects) {
         for send in effects.sends {
             entity.send(send);
+        }
+        if self.awaited_page != effects.awaited_page {
+            self.awaited_page = effects.awaited_page;
+            // Only a new reminder is certain to fire after the page is committed.
+            self.wake = None;
         }
         match (effects.wake, self.wake) {
             // Keeping the reminder of the previous step saves a write.

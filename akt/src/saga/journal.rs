@@ -12,6 +12,7 @@ use bytes::Bytes;
 use super::arguments::RecordedArguments;
 use super::child::{Parent, SagaId};
 use super::signal::Buffered;
+use super::signal_pages::Page;
 use super::{SagaStatus, StepFailure};
 
 #[message(part, name = "akt.saga.State", version = 1)]
@@ -107,6 +108,7 @@ impl Remains {
         self.children.clear();
         self.unread
             .iter_mut()
+            .filter(|signal| Page::of(signal).is_none())
             .for_each(|signal| signal.value = Bytes::new());
         (!self.unread.is_empty()).then_some(self)
     }
@@ -285,6 +287,16 @@ impl State {
             (Some(reason), _) => SagaStatus::Suspended(reason.clone()),
             (None, Some(_)) => SagaStatus::Compensating(step),
             (None, None) => SagaStatus::Running(step),
+        }
+    }
+
+    /// Returns the status for callers, to whom a saga that was canceled ahead of its durable start exists.
+    pub(super) fn reported_status(&self) -> SagaStatus {
+        match self.journal() {
+            Some(journal) if journal.awaits_start && journal.is_canceled => {
+                SagaStatus::Compensating("canceled before its start".to_owned())
+            }
+            _ => self.status(),
         }
     }
 

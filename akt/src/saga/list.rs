@@ -241,7 +241,7 @@ impl Sagas {
             None => {}
             Some(Err(error)) => summary.status = SagaStatus::Suspended(error.detail().to_string()),
             Some(Ok(Stored { state, .. })) => {
-                summary.status = state.status();
+                summary.status = state.reported_status();
                 if let Some(journal) = state.journal() {
                     let started = Duration::from_millis(journal.started);
                     summary.started = Some(SystemTime::UNIX_EPOCH + started);

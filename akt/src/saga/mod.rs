@@ -28,6 +28,7 @@ mod registry;
 mod replay;
 mod report;
 mod signal;
+mod signal_pages;
 mod status;
 mod step;
 mod step_records;

@@ -8,6 +8,7 @@ use futures_util::FutureExt;
 
 use super::journal::{Cause, Journal, Pending, Wait};
 use super::obstacle::{Difference, Obstacle};
+use super::signal_pages::Page;
 use super::step::{Action, Step};
 use super::{Saga, SagaCtx, payload};
 use crate::base::backoff::Backoff;
@@ -186,6 +187,7 @@ fn check_signal(journal: &mut Journal, step: &Step, deadline: Option<u64>) -> Re
         && !journal.is_canceled
         && let Some(signal) = journal.next_signal(name)
         && signal.came_by(end)
+        && Page::of(signal).is_none()
     {
         check(signal)?;
     }

@@ -68,7 +68,7 @@ pub(super) fn report_unread(
     if signals.is_empty() {
         return;
     }
-    let count = signals.len();
+    let count: usize = signals.iter().map(Buffered::count).sum();
     let names: BTreeSet<_> = signals.iter().map(|signal| signal.name.clone()).collect();
     let kind = Arc::clone(&entity.id.kind);
     let system = system.clone();

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use super::journal::{Journal, State};
 use super::obstacle::{Difference, Obstacle};
 use super::payload::{self, Payload};
+use super::signal_pages::Page;
 use crate::base::limits::{DURABLE_STATE_BYTES, SAGA_SIGNAL_BYTES};
 use crate::system::ActorSystem;
 use crate::wire::{NamedError, Schema, Wire, WireType};
@@ -58,7 +59,7 @@ pub enum SignalError {
     NotFound,
 }
 
-/// A signal that the function has not received yet.
+/// A signal that the function has not received yet, or the placeholder of a [`Page`] of them.
 #[message(part, name = "akt.saga.Signal")]
 #[derive(Debug, Clone)]
 pub struct Buffered {
@@ -75,12 +76,22 @@ pub struct Buffered {
 /// What a stored signal takes besides its name and value.
 const OVERHEAD: usize = 96;
 
+/// How much of a saga's state its unread signals may take.
+pub(super) const INLINE_BYTES: usize = DURABLE_STATE_BYTES / 2;
+
+/// Returns the label of the step that waits for a signal.
+pub(super) fn wait_label(name: &str) -> String {
+    format!("signal `{name}`")
+}
+
 /// How many unread signals a saga accepts.
 #[derive(Clone, Copy)]
 pub(super) enum Capacity {
     Direct(usize),
     /// The sender cannot retry, so the signal may take all the space that the state has left.
     Durable,
+    /// The same, and the excess is moved to [pages](Page).
+    Paged,
 }
 
 /// The result of [`Journal::signal_by`].
@@ -89,6 +100,8 @@ pub(super) enum Arrival {
     Taken(Buffered),
     /// A direct signal that is too late had overtaken it.
     MovedToFront,
+    /// It is in this page, which must be loaded first.
+    InPage(Page),
 }
 
 impl Buffered {
@@ -118,6 +131,22 @@ impl Buffered {
             }
             decoded => decoded.map(drop),
         }
+    }
+
+    /// Returns the number of signals for which this stands.
+    pub(super) fn count(&self) -> usize {
+        Page::of(self)
+            .and_then(|page| usize::try_from(page.count).ok())
+            .unwrap_or(1)
+    }
+
+    /// Returns the time of the last signal for which this stands.
+    pub(super) fn latest(&self) -> Option<u64> {
+        Page::of(self).map(|page| page.latest).or(self.time)
+    }
+
+    pub(super) fn stored_size(&self) -> usize {
+        self.size() + OVERHEAD
     }
 
     fn size(&self) -> usize {
@@ -153,11 +182,21 @@ impl State {
             .ok_or(SignalError::Ended)?;
         let count = journal.signals.len() + 1;
         let bytes = journal.signals.iter().map(Buffered::size).sum::<usize>() + signal.size();
+        let inline = journal.inline_signal_bytes();
+        let fits_inline = inline + signal.stored_size() <= INLINE_BYTES;
         let fits = match capacity {
-            Capacity::Direct(most) => count <= most && bytes <= SAGA_SIGNAL_BYTES,
-            Capacity::Durable => true,
+            Capacity::Direct(most) => {
+                let has_pages = journal
+                    .signals
+                    .iter()
+                    .any(|signal| Page::of(signal).is_some());
+                fits_inline && !has_pages && count <= most && bytes <= SAGA_SIGNAL_BYTES
+            }
+            Capacity::Durable => fits_inline,
+            // This fails only once the placeholders fill the state.
+            Capacity::Paged => inline <= INLINE_BYTES,
         };
-        if !fits || bytes + count * OVERHEAD > DURABLE_STATE_BYTES / 2 {
+        if !fits {
             return Err(SignalError::Full);
         }
         journal.signals.push(signal);
@@ -167,6 +206,10 @@ impl State {
 }
 
 impl Journal {
+    pub(super) fn inline_signal_bytes(&self) -> usize {
+        self.signals.iter().map(Buffered::stored_size).sum()
+    }
+
     /// Looks for the first signal with this name that came by `end`.
     pub(super) fn signal_by(&mut self, name: &str, end: Option<u64>) -> Arrival {
         let first = self.signals.iter().position(|signal| signal.name == name);
@@ -174,6 +217,9 @@ impl Journal {
         let Some((first, found)) = first.zip(self.signals.iter().position(is_in_time)) else {
             return Arrival::None;
         };
+        if let Some(page) = self.signals.get(found).and_then(Page::of) {
+            return Arrival::InPage(page);
+        }
         let signal = self.signals.remove(found);
         if found == first {
             return Arrival::Taken(signal);

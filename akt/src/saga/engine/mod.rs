@@ -27,6 +27,7 @@ use super::obstacle::{Obstacle, Remedy};
 use super::replay::{Kind, Replayed};
 use super::shortened;
 use super::signal::{Arrival, Buffered};
+use super::signal_pages::Page;
 use super::status::Command;
 use super::step::{Action, Outcome, Step};
 use crate::actor::StoreError;
@@ -78,6 +79,8 @@ pub(super) struct Effects {
     pub(super) ended: Option<Journal>,
     /// The signals that are dropped because their saga has not started.
     pub(super) unread: Vec<Buffered>,
+    /// The page to load at the next wakeup.
+    pub(super) awaited_page: Option<Page>,
     /// Nothing more can be done before the next message.
     is_waiting: bool,
 }
@@ -189,12 +192,12 @@ impl Engine<'_> {
                 |time: Option<u64>| time.unwrap_or(started) + millis(SAGA_EARLY_SIGNAL_TTL);
             let expired = journal
                 .signals
-                .extract_if(.., |signal| expiry(signal.time) <= self.now);
+                .extract_if(.., |signal| expiry(signal.latest()) <= self.now);
             self.effects.unread.extend(expired);
             let next = journal
                 .signals
                 .iter()
-                .map(|signal| expiry(signal.time))
+                .map(|signal| expiry(signal.latest()))
                 .min();
             return match next.unwrap_or(expiry(None)) {
                 next if next > self.now => self.wait_until(Some(next)),
@@ -203,7 +206,11 @@ impl Engine<'_> {
         }
         // The host may have other code by now.
         let code_wait = journal.code_wait.take();
-        if code_wait.is_some() {
+        if code_wait.is_some()
+            || self
+                .deadline_of_failed_step(journal)
+                .is_some_and(|deadline| deadline <= self.now)
+        {
             journal.suspension = None;
         }
         while journal.ending.is_none() && journal.suspension.is_none() && !self.effects.is_waiting {
@@ -211,8 +218,26 @@ impl Engine<'_> {
                 self.suspend(journal, obstacle, code_wait.map_or(0, |wait| wait.checks));
             }
         }
+        if let Some(deadline) = self.deadline_of_failed_step(journal) {
+            self.wait_until(Some(deadline));
+        }
         self.stop_children(journal);
         self.report_ending(state);
+    }
+
+    /// Returns the deadline of a saga that is suspended because a step has failed for good. No attempt
+    /// is in progress, so the deadline applies as it does between attempts.
+    fn deadline_of_failed_step(&self, journal: &Journal) -> Option<u64> {
+        let awaits_operator = journal.suspension.is_some() && journal.code_wait.is_none();
+        let has_failed = matches!(journal.pending.as_ref()?.wait, Wait::Retry(_));
+        if !(awaits_operator && has_failed && journal.is_in_progress()) {
+            return None;
+        }
+        // A replay under other code could change the journal.
+        match self.kind.replay(self.system, self.id, &mut journal.clone()) {
+            Ok(Replayed::Step(_, deadline)) => deadline,
+            _ => None,
+        }
     }
 
     fn suspend(&mut self, journal: &mut Journal, obstacle: Obstacle, checks: u32) {
@@ -356,6 +381,12 @@ impl Engine<'_> {
                 Arrival::None => {}
                 // The next replay checks that it can be decoded.
                 Arrival::MovedToFront => return,
+                Arrival::InPage(page) => {
+                    self.effects.awaited_page = Some(page);
+                    // Otherwise, each further signal would put the wakeup off.
+                    self.effects.may_wake_early = true;
+                    return self.wait_until(Some(self.now));
+                }
                 Arrival::Taken(signal) => {
                     self.record(journal, signal.value);
                     if let Some(entry) = journal.steps.last_mut() {
