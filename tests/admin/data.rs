@@ -419,6 +419,30 @@ fn browses_stored_grains_and_renders_markup_as_text() {
 
 #[test]
 #[ignore = "needs .ci/services"]
+fn retry_button_asks_for_the_write_token_and_sends_a_failed_call_again() {
+    let browser = Browser::start();
+    let shop = shop(with_tokens());
+    let path = format!("entity?kind=shop.Order&key={}", escape(MARKUP));
+    let failed_id = || shop.read(&path).json()["failed_calls"]["rows"][0]["id"].clone();
+    let first = eventually(failed_id, Value::is_string);
+    browser.open(&shop.node.admin().unwrap().dashboard_url().unwrap());
+    browser.click("nav a[href='#data']");
+    browser.enter("#data-token", READ);
+    browser.expect("#stored-kinds", "shop.Order");
+    browser.eval("(window.confirm = () => true) && null");
+    let page = format!("#data?kind=shop.Order&key={}", escape(MARKUP));
+    browser.eval(&format!("location.hash = {page:?}"));
+    browser.click("#stored-failures tbody button");
+    browser.expect("#retry-outcome", "can only read");
+    browser.screenshot("retry");
+    browser.enter("#data-token", WRITE);
+    browser.click("#stored-failures tbody button");
+    eventually(failed_id, |id| id.is_string() && *id != first);
+    assert_eq!(browser.errors(), Vec::<Value>::new());
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
 fn saga_page_signals_cancels_and_links_to_children() {
     let browser = Browser::start();
     let runtime = Runtime::new().unwrap();

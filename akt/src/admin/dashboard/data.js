@@ -1,6 +1,6 @@
 // Stored grains: kinds, keys, one grain's state and history, and waiting calls. These need a data token.
 
-import { ApiError, get, hasToken, poll, setToken } from "./api.js";
+import { ApiError, get, hasToken, poll, post, setToken } from "./api.js";
 import { form, h, panel, render } from "./dom.js";
 import { bytes, count, dateTime, status } from "./format.js";
 import { pager, table } from "./table.js";
@@ -33,7 +33,7 @@ export function loader(body, load) {
     const attempt = ++latest;
     if (!body.hasChildNodes()) render(body, h("p.empty", {}, "Loading…"));
     const content = await load().catch((error) => {
-      if (error instanceof ApiError && error.status === 401) return [tokenForm()];
+      if (error instanceof ApiError && error.status === 401) return [tokenForm("The admin token cannot read stored data. Enter the token that the node has in AKT_DATA_READ_TOKEN.")];
       return [h("p.error", {}, error instanceof ApiError ? error.message : "Cannot reach the admin server.")];
     });
     if (attempt !== latest) return;
@@ -44,15 +44,18 @@ export function loader(body, load) {
   return run;
 }
 
-/** @returns {HTMLElement} */
-function tokenForm() {
+/**
+ * @param {string} prompt
+ * @returns {HTMLElement}
+ */
+function tokenForm(prompt) {
   const input = h("input", { id: "data-token", type: "password", autocomplete: "off", required: true, "aria-label": "Data token", placeholder: "Data token" });
   const submit = () => {
     setToken(input.value.trim(), "data");
     dispatchEvent(new HashChangeEvent("hashchange"));
   };
   return h("div.unlock", {},
-    h("p", {}, "The admin token cannot read stored data. Enter the token that the node has in AKT_DATA_READ_TOKEN."),
+    h("p", {}, prompt),
     form(submit, input, h("button", {}, "Continue")),
     hasToken("data") && h("p.error", {}, "The token was rejected."));
 }
@@ -176,6 +179,31 @@ function callCell(row, { key, format }) {
 }
 
 /**
+ * Lists a grain's failed calls, each with a button that sends it again.
+ * @param {Row} grain
+ * @returns {HTMLElement}
+ */
+function failedCalls({ kind, key_hex, failed_calls: page }) {
+  const report = h("div", { id: "retry-outcome", role: "status" });
+  /** @param {Row} row */
+  const retry = async (row) => {
+    if (!confirm(`Send ${row.call} again? Its handler repeats any changes that it made before it failed.`)) return;
+    try {
+      await post("data/repair", { kind, key_hex, action: "retry", call: row.id });
+      dispatchEvent(new HashChangeEvent("hashchange"));
+    } catch (error) {
+      const needsToken = error instanceof ApiError && [401, 403].includes(error.status);
+      render(report, h("p.error", {}, error instanceof ApiError ? error.message : "Cannot reach the admin server."));
+      if (needsToken) report.append(tokenForm("A retry changes stored data. Enter the token that the node has in AKT_DATA_WRITE_TOKEN."));
+    }
+  };
+  /** @type {(row: Row, column: Column) => Child} */
+  const custom = (row, column) => (column.key === "retry" ? h("button", { onclick: () => retry(row) }, "Retry") : callCell(row, column));
+  const columns = [...page.columns, { key: "retry", label: "Action", format: "text" }];
+  return h("div", {}, table({ ...page, columns }, { custom }), report);
+}
+
+/**
  * Shows the latest events first, starting at the selected one.
  * @param {Element} body
  * @param {Row} grain
@@ -236,7 +264,7 @@ function entity(main, signal, params) {
     render(panel(main, { id: "stored-calls", title: "Reminders and sends" }), table(grain.calls, { custom: callCell, empty: "Nothing is waiting" }));
     if (grain.failed_calls.rows.length > 0) {
       const failed = panel(main, { id: "stored-failures", title: "Failed calls", hint: "Their handlers returned an error." });
-      render(failed, table(grain.failed_calls, { custom: callCell }));
+      render(failed, failedCalls(grain));
     }
     return state(grain);
   });
