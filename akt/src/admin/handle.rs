@@ -9,6 +9,7 @@ use crate::admin::{AdminBuilder, http, peers, tables};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::grain::Grains;
+use crate::server::unread;
 
 /// A handle to a node's admin server, which runs until the node has shut down.
 #[derive(Clone)]
@@ -57,7 +58,9 @@ impl Admin {
 
     /// Returns the server's routes, to merge into or nest in an axum 0.8 router.
     pub fn router<S: Clone + Send + Sync + 'static>(&self) -> axum::Router<S> {
-        http::routes(&self.state).with_state(Arc::clone(&self.state))
+        http::routes(&self.state)
+            .route_layer(axum::middleware::from_fn(unread::drain))
+            .with_state(Arc::clone(&self.state))
     }
 
     /// Marks the node as started, and serves its cluster and grains. [`Node`](crate::Node) does this

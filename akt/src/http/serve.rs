@@ -1,15 +1,17 @@
 //! An HTTP server that finishes its requests before its node leaves the cluster.
 
+use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::time::Duration;
 
 use axum::Router;
+use axum::body::Body;
 use axum::extract::ConnectInfo;
 use axum::http::HeaderValue;
 use axum::http::header::CONNECTION;
-use futures_util::{FutureExt, TryFutureExt};
+use futures_util::FutureExt;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
@@ -19,20 +21,28 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
+use super::capacity::{self, CONNECTIONS, Socket};
 use crate::base::limits::{HTTP_CONNECTIONS, HTTP_DRAIN, HTTP_IDLE_GRACE, HTTP_IDLE_TIMEOUT};
 use crate::base::time;
+use crate::server::files;
+use crate::server::unread::{self, UnreadBody};
 use crate::system::{ActorSystem, Phase, ShutdownReport};
 
 /// The pause after a failed `accept`, for example when no file descriptor is left.
 const RETRY: Duration = Duration::from_millis(100);
 /// The limit of a request's head, and of what is buffered for a slow reader.
 const BUFFER_BYTES: usize = 64 << 10;
+/// How long a connection beyond the limit stays open to receive its 503.
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Serves `app` over HTTP/1.1 until `system` has shut down, and returns the report of the shutdown.
 ///
 /// When shutdown begins, the listener closes and event streams end. The system then waits up to
 /// [9 seconds](HTTP_DRAIN) for the requests in progress, before it hands off any grain. This also covers
 /// your own routes, which can extract `ConnectInfo<SocketAddr>`.
+///
+/// On Linux, this raises the process's soft limit on open files, and responds with 503 to connections
+/// that would leave too few for the rest of the node.
 ///
 /// # Errors
 /// Fails if the system is already shutting down.
@@ -50,26 +60,7 @@ pub async fn serve(
         .on_shutdown_of_part(Phase::BEFORE_STOP, "http", hook)
         .map_err(io::Error::other)?;
 
-    let mut connections = JoinSet::new();
-    let mut shutting_down = pin!(system.shutting_down());
-    loop {
-        while connections.try_join_next().is_some() {}
-        let has_capacity = connections.len() < HTTP_CONNECTIONS;
-        tokio::select! {
-            biased;
-            () = &mut shutting_down => break,
-            _ = connections.join_next(), if !has_capacity => {}
-            accepted = listener.accept(), if has_capacity => match accepted {
-                Ok((stream, peer)) => {
-                    connections.spawn(connection(system.clone(), app.clone(), stream, peer));
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "HTTP server failed to accept a connection");
-                    time::sleep(RETRY).await;
-                }
-            },
-        }
-    }
+    let mut connections = accept_until_shutdown(system, &listener, &app).await;
     // Closing the listener would reset the connections in its backlog, which may have sent requests.
     if let Ok(listener) = listener.into_std() {
         let backlog = std::iter::from_fn(|| listener.accept().ok()).take(HTTP_CONNECTIONS);
@@ -80,7 +71,8 @@ pub async fn serve(
                 .set_nonblocking(true)
                 .and_then(|()| TcpStream::from_std(stream))
             {
-                connections.spawn(connection(system.clone(), app.clone(), stream, peer));
+                let socket = Socket::new(stream, None);
+                connections.spawn(connection(system.clone(), app.clone(), socket, peer));
             }
         }
     }
@@ -102,45 +94,95 @@ pub async fn serve(
     Ok(system.terminated().await)
 }
 
-async fn connection(system: ActorSystem, app: Router, stream: TcpStream, peer: SocketAddr) {
-    // Without it, small events wait for the acknowledgment of earlier ones.
-    drop(stream.set_nodelay(true));
+/// Returns the connections that are still open.
+async fn accept_until_shutdown(
+    system: &ActorSystem,
+    listener: &TcpListener,
+    app: &Router,
+) -> JoinSet<()> {
+    let refuse_all = capacity::refuse_all();
+    let mut connections = JoinSet::new();
+    let mut refusals = JoinSet::<Option<()>>::new();
+    let mut shutting_down = pin!(system.shutting_down());
+    loop {
+        while connections.try_join_next().is_some() {}
+        while refusals.try_join_next().is_some() {}
+        let can_serve = connections.len() < HTTP_CONNECTIONS;
+        let can_refuse = refusals.len() < files::reserved_connections();
+        let accepted = tokio::select! {
+            biased;
+            () = &mut shutting_down => return connections,
+            _ = connections.join_next(), if !can_serve => continue,
+            _ = refusals.join_next(), if !can_refuse => continue,
+            accepted = listener.accept(), if can_serve && can_refuse => accepted,
+        };
+        let (stream, peer) = match accepted {
+            Ok(accepted) => accepted,
+            Err(error) => {
+                tracing::warn!(%error, "HTTP server failed to accept a connection");
+                time::sleep(RETRY).await;
+                continue;
+            }
+        };
+        if let Some(permit) = CONNECTIONS.try_acquire() {
+            let socket = Socket::new(stream, Some(permit));
+            connections.spawn(connection(system.clone(), app.clone(), socket, peer));
+        } else {
+            let socket = Socket::new(stream, None);
+            let refusal = connection(system.clone(), refuse_all.clone(), socket, peer);
+            refusals.spawn(time::within(REFUSAL_TIMEOUT, refusal));
+        }
+    }
+}
+
+async fn connection(system: ActorSystem, app: Router, socket: Socket, peer: SocketAddr) {
     let shutting_down = system.shutting_down();
     let app = TowerToHyperService::new(app);
-    let service = service_fn(move |mut request: hyper::Request<Incoming>| {
+    let service = service_fn(move |request: hyper::Request<Incoming>| {
+        let mut request = request.map(Body::new);
+        let unread = UnreadBody::watch(&mut request);
         request.extensions_mut().insert(ConnectInfo(peer));
         let system = system.clone();
-        app.call(request).map_ok(move |mut response| {
+        let response = app.call(request);
+        async move {
+            let mut response = unread.drain(response.await?).await;
+            capacity::disable_proxy_buffering(&mut response);
             // The client then sends nothing more, so closing the connection loses no request.
             if system.is_shutting_down() && !response.status().is_informational() {
                 response
                     .headers_mut()
                     .insert(CONNECTION, HeaderValue::from_static("close"));
             }
-            response
-        })
+            Ok::<_, Infallible>(response)
+        }
     });
-    let mut connection = pin!(
-        http1::Builder::new()
-            .timer(TokioTimer::new())
-            .header_read_timeout(HTTP_IDLE_TIMEOUT)
-            .max_buf_size(BUFFER_BYTES)
-            .serve_connection(TokioIo::new(stream), service)
-            .with_upgrades()
-    );
+    let mut connection = http1::Builder::new()
+        .timer(TokioTimer::new())
+        .header_read_timeout(HTTP_IDLE_TIMEOUT)
+        .max_buf_size(BUFFER_BYTES)
+        .serve_connection(TokioIo::new(socket), service)
+        .with_upgrades();
     let grace = async {
         shutting_down.await;
         time::sleep(HTTP_IDLE_GRACE).await;
     };
+    let mut should_linger = true;
     let result = tokio::select! {
         biased;
-        result = connection.as_mut() => result,
+        result = &mut connection => result,
         () = grace => {
-            connection.as_mut().graceful_shutdown();
-            connection.await
+            // An idle client may not close its side, which would delay the shutdown.
+            should_linger = false;
+            Pin::new(&mut connection).graceful_shutdown();
+            (&mut connection).await
         }
     };
     if let Err(error) = result {
         tracing::debug!(%error, %peer, "HTTP connection failed");
+    }
+    // An upgraded connection belongs to its handler.
+    let socket = connection.into_parts().map(|parts| parts.io.into_inner());
+    if should_linger && let Some(socket) = socket {
+        unread::linger(socket).await;
     }
 }

@@ -1,0 +1,96 @@
+//! Reads a request's body within the memory budget.
+
+use std::sync::Arc;
+
+use axum::body::{Body, HttpBody};
+use futures_util::StreamExt;
+
+use super::SMALL_BYTES;
+use super::budget::{Budget, Charge};
+use crate::http::problem::{Class, Problem};
+
+/// The memory that is reserved for a request's input. It is kept until the reply, because the call's
+/// arguments take the place of the body.
+#[derive(Default)]
+pub(in crate::http) struct Upload {
+    body: Option<Charge>,
+    parsed: Option<Charge>,
+}
+
+impl Upload {
+    /// Reads a body of up to `limit` bytes, and reserves the memory to parse it.
+    pub(in crate::http) async fn read(
+        &mut self,
+        budget: &Arc<Budget>,
+        body: Body,
+        limit: usize,
+    ) -> Result<Vec<u8>, Problem> {
+        let too_large = || Problem::new(Class::TOO_LARGE, format!("the limit is {limit} bytes"));
+        let hint = body.size_hint();
+        let length = usize::try_from(hint.lower()).unwrap_or(usize::MAX);
+        if length > limit {
+            return Err(too_large());
+        }
+        let expected = hint.exact().map_or(limit, |_| length);
+        let mut chunks = body.into_data_stream();
+        let mut bytes = Vec::new();
+        loop {
+            let next = budget.unless_stalled(chunks.next()).await;
+            let Some(chunk) = next.ok_or(Class::SLOW_BODY)? else {
+                break;
+            };
+            let chunk = chunk.map_err(|_| Problem::invalid("", "the body is incomplete"))?;
+            let received = bytes.len() + chunk.len();
+            if received > limit {
+                return Err(too_large());
+            }
+            // Uploads that reserved chunk by chunk could all be waiting for each other.
+            if received > SMALL_BYTES && self.body.is_none() {
+                self.body = Some(budget.reserve_upload(expected).await?);
+            }
+            bytes.extend_from_slice(&chunk);
+        }
+        // Parsing does not yield, so there is at most one small body per thread in parsed form.
+        if self.body.is_some() {
+            self.parsed = Some(budget.reserve_parsed(parsed_size(&bytes)).await?);
+        }
+        Ok(bytes)
+    }
+
+    /// Releases the memory of the parsed JSON.
+    pub(in crate::http) fn finish_parsing(&mut self) {
+        drop(self.parsed.take());
+    }
+}
+
+/// Estimates the memory of `json` as a `serde_json::Value`, and in the named encoding.
+fn parsed_size(json: &[u8]) -> usize {
+    /// A B-tree node has space for eleven entries.
+    const OBJECT: usize = 640;
+    /// A vector starts with space for four values.
+    const ARRAY: usize = 144;
+    /// A key or a value, in a collection that may be half empty.
+    const ENTRY: usize = 64;
+    /// The smallest allocation.
+    const STRING: usize = 32;
+
+    let mut size = 2 * json.len();
+    let mut is_in_string = false;
+    let mut is_escaped = false;
+    for &byte in json {
+        if is_in_string {
+            is_in_string = is_escaped || byte != b'"';
+            is_escaped = !is_escaped && byte == b'\\';
+            continue;
+        }
+        is_in_string = byte == b'"';
+        size += match byte {
+            b'{' => OBJECT,
+            b'[' => ARRAY,
+            b',' | b':' => ENTRY,
+            b'"' => STRING,
+            _ => 0,
+        };
+    }
+    size
+}
