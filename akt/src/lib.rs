@@ -82,7 +82,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 7 | `cluster` | Bootstrap, membership, failure detection, placement and the control log |
 //! | 8 | `grain`, `pubsub`, `crdt` | Virtual actors, handoff, cluster-wide names and schedules; cluster-wide topics; replicated data |
 //! | 9 | `datacenter`, `projection`, `saga` | The control plane and table of datacenters; queries, projections and publishers; durable workflows |
-//! | 10 | `telemetry` | The metric catalog, its Prometheus format, and trace propagation |
+//! | 10 | `server`, `telemetry` | File limits and unread input of the HTTP servers; the metric catalog, its Prometheus format, and trace propagation |
 //! | 11 | `admin`, `http`, `integration` | Health checks, the JSON API and the dashboard; the generated HTTP API; redb queues, discovery providers, control planes, publishers and OTLP export |
 //! | 12 | `node` | `Node` and `Client`, which start the layers below |
 //! | 13 | `testkit` | The test kit and the cluster simulator |
@@ -149,6 +149,8 @@ pub mod projection;
 #[cfg(feature = "saga")]
 pub mod saga;
 
+#[cfg(any(feature = "admin", feature = "http"))]
+pub(crate) mod server;
 #[cfg(feature = "metrics")]
 pub mod telemetry;
 

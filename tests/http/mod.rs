@@ -3,7 +3,11 @@
 mod authorization;
 mod calls;
 mod client;
+mod connections;
+#[cfg(target_os = "linux")]
+mod files;
 mod fixtures;
+mod nginx;
 mod sagas;
 mod shutdown;
 mod streams;

@@ -8,6 +8,7 @@ use axum::Router;
 use axum::http::request::Parts;
 use serde_json::{Value, json};
 
+use super::capacity::Budget;
 use super::operation::{Kind, Operation};
 use super::route::{self, Access};
 use super::{HttpHandlers, events, grain, openapi};
@@ -82,6 +83,15 @@ impl Api {
     /// Sets the maximum size of a request's body. Defaults to [1 MiB](HTTP_BODY_BYTES).
     pub fn body_limit(mut self, bytes: usize) -> Self {
         self.body_limit = bytes;
+        self
+    }
+
+    /// Sets the memory for uploads, parsed JSON and unsent responses. Defaults to 64 MiB.
+    ///
+    /// All APIs of a system share one limit, so the last call wins. Once it is set, a body whose parsed
+    /// form would take more than half of it is refused with 413.
+    pub fn memory_limit(self, bytes: usize) -> Self {
+        Budget::of(&self.system).set_limit(bytes);
         self
     }
 

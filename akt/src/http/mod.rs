@@ -30,6 +30,7 @@
 //! The manual's HTTP chapter describes the routes, the JSON mapping and the statuses.
 
 mod api;
+mod capacity;
 mod events;
 mod grain;
 mod method;

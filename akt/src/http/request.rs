@@ -1,10 +1,8 @@
 //! Reads the body, the query and the headers of a request. All of them are untrusted.
 
-use axum::body::{Body, HttpBody};
 use axum::extract::Query;
 use axum::http::header::{CONTENT_TYPE, ORIGIN};
 use axum::http::{HeaderMap, Uri};
-use futures_util::StreamExt;
 use ring::digest::{Context, SHA256};
 use serde_json::{Map, Value};
 
@@ -20,23 +18,6 @@ pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";
 
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
-}
-
-pub(super) async fn read_body(body: Body, limit: usize) -> Result<Vec<u8>, Problem> {
-    let too_large = || Problem::new(Class::TOO_LARGE, format!("the limit is {limit} bytes"));
-    if !usize::try_from(body.size_hint().lower()).is_ok_and(|length| length <= limit) {
-        return Err(too_large());
-    }
-    let mut chunks = body.into_data_stream();
-    let mut bytes = Vec::new();
-    while let Some(chunk) = chunks.next().await {
-        let chunk = chunk.map_err(|_| Problem::invalid("", "the body is incomplete"))?;
-        if bytes.len() + chunk.len() > limit {
-            return Err(too_large());
-        }
-        bytes.extend_from_slice(&chunk);
-    }
-    Ok(bytes)
 }
 
 /// Parses the body of a `POST`. Returns `None` if it is empty.

@@ -13,6 +13,7 @@ use axum::routing::any;
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value, json};
 
+use super::capacity::{self, Budget, Upload};
 use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
 use super::problem::{Class, Problem};
 use super::{Api, events, request};
@@ -34,6 +35,7 @@ struct Service {
     api: Api,
     access: Access,
     document: Value,
+    budget: Arc<Budget>,
 }
 
 /// The router has no fallback, so that it can be merged with one that has.
@@ -42,10 +44,12 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
     access: Access,
     document: Value,
 ) -> Router<S> {
+    let budget = Budget::of(&api.system);
     let service = Arc::new(Service {
         api,
         access,
         document,
+        budget: Arc::clone(&budget),
     });
     let mut router = Router::new();
     for &kind in service.api.kinds.keys() {
@@ -61,7 +65,7 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
         let response = service.describe(&request.into_parts().0);
         response.unwrap_or_else(Problem::into_response)
     };
-    router.route("/openapi.json", any(describe))
+    capacity::limit(router.route("/openapi.json", any(describe)), budget)
 }
 
 /// What an authorized request is addressed to.
@@ -139,15 +143,17 @@ impl Service {
         let kind = self.api.kinds.get(kind).ok_or(Class::NOT_FOUND)?;
         let target = self.authorize(kind, &parts)?;
         let operation = target.operation;
+        let mut upload = Upload::default();
         let mut given = None;
         if parts.method == Method::POST {
             let body = time::within(
                 self.api.timeout,
-                request::read_body(body, self.api.body_limit),
+                upload.read(&self.budget, body, self.api.body_limit),
             );
             given = request::parse_body(&parts.headers, &body.await.ok_or(Class::SLOW_BODY)??)?;
         }
         let invocation = self.invocation(target, &parts, given)?;
+        upload.finish_parsing();
         let last_id = operation
             .output
             .is_resumable()
