@@ -32,12 +32,13 @@ use diagnostic::{Code, Diagnostics};
 pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();
     let model = parse::message::message(args, &item, &mut diagnostics);
-    let item = parse::message::without_helpers(&item);
+    let mut item = parse::message::without_helpers(&item);
     let Some(model) = model else {
         return verbatim(diagnostics, item);
     };
     let archivable = validate::message::message(&model, &mut diagnostics);
     let errors = diagnostics.finish();
+    let debug = expand::message::debug::replace_derive(&mut item, &model);
     let item = if let (true, Some(codec)) = (archivable, &model.codec) {
         let item = expand::message::serde::item(item, &model);
         let archived = expand::codec::archived(&model, codec);
@@ -50,8 +51,8 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     };
     // A non-`Send` field is already reported. Skip the impls, which would report it again.
     let impls = (archivable || validate::message::moves(&model))
-        .then(|| expand::message::impls(&model, errors.is_none()));
-    quote!(#item #errors #impls)
+        .then(|| expand::message::impls(&model, errors.is_none(), debug.is_some()));
+    quote!(#item #errors #impls #debug)
 }
 
 /// Expands `#[actor]` on a struct or an enum.

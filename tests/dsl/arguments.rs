@@ -262,3 +262,69 @@ fn protocol_redaction_applies_to_implementors() {
         }
     });
 }
+
+#[message]
+#[derive(Debug, Clone)]
+pub enum Payment<T> {
+    Cash,
+    Card {
+        label: String,
+        #[redact]
+        number: T,
+    },
+    Voucher(u8, #[redact] T),
+}
+
+/// Has no schema.
+#[derive(Debug)]
+pub struct Basket(Vec<Payment<u64>>);
+
+#[message]
+pub struct Token {
+    #[redact]
+    value: u64,
+}
+
+impl std::fmt::Debug for Token {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}", self.value)
+    }
+}
+
+#[actor]
+struct Checkout;
+
+#[handlers]
+impl Checkout {
+    #[handler]
+    pub fn pay(&self, basket: Basket, tip: Payment<u64>, tokens: Vec<Token>) {
+        drop((basket.0, tip, tokens));
+    }
+}
+
+#[test]
+fn redacted_fields_are_hidden_at_any_depth() {
+    akt::testkit::run(async |kit| {
+        let (checkout, mock) = kit.mock::<Checkout>();
+        let card = Payment::Card {
+            label: "work".to_owned(),
+            number: 4111_u64,
+        };
+        let basket = Basket(vec![Payment::Cash, card.clone()]);
+        let tokens = vec![Token { value: 4111 }];
+        checkout
+            .pay(basket, Payment::Voucher(1, 4111), tokens)
+            .tell()
+            .unwrap();
+        let message = mock.expect_method("pay").await.into_message();
+        assert_eq!(
+            akt::actor::shown(&message).to_string(),
+            "basket: Basket([Cash, Card { label: \"work\", number: … }]), \
+             tip: Voucher(1, …), tokens: …"
+        );
+        assert_eq!(
+            format!("{card:?}"),
+            "Card { label: \"work\", number: 4111 }"
+        );
+    });
+}

@@ -160,6 +160,10 @@ impl Message {
         self.version.unwrap_or(1)
     }
 
+    pub(crate) fn has_redacted_field(&self) -> bool {
+        self.fields().iter().any(|field| field.is_redacted)
+    }
+
     pub(crate) fn fields(&self) -> Vec<&Field> {
         match &self.shape {
             Shape::Struct(fields) => fields.iter().collect(),

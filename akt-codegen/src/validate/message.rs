@@ -97,7 +97,7 @@ fn comes_from_an_earlier_version(model: &Message, diagnostics: &mut Diagnostics)
 /// Rejects schema evolution options on a message with a custom codec.
 fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
     let Some(codec) = &model.codec else { return };
-    if model.fields().iter().any(|field| field.is_redacted) {
+    if model.has_redacted_field() {
         diagnostics.report(
             &Code::CODEC_EVOLVES,
             &codec.key,

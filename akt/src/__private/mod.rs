@@ -30,6 +30,7 @@ pub use crate::actor::{
 #[cfg(feature = "persistence")]
 pub use crate::actor::{StoredSchema, StoredState};
 pub use crate::base::limits;
+pub use crate::base::text::RedactedField;
 #[cfg(feature = "cluster")]
 pub use crate::grain::{Grain, GrainReference, GrainSpec};
 #[cfg(feature = "http")]

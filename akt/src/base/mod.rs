@@ -15,6 +15,7 @@ pub(crate) mod rng;
 #[cfg(all(feature = "testkit", feature = "cluster"))]
 pub(crate) mod sim;
 pub(crate) mod sync;
+pub(crate) mod text;
 pub(crate) mod time;
 pub(crate) mod wheel;
 pub(crate) mod window;

@@ -17,13 +17,14 @@ use super::{FinalError, StepError, StepPolicy};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
 use crate::actor::{ActorRef, Call, SendFault, WireProtocol};
+use crate::base::text::Sanitized;
 use crate::grain::Grains;
 use crate::grain::transaction::Begin;
 use crate::persistence::format::{self, named_call};
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{CallFailure, StoredCall};
 use crate::system::ActorSystem;
-use crate::wire::{KeyBytes, KindId, MethodId, Wire, stable_id};
+use crate::wire::{KeyBytes, KindId, MethodId, Wire, may_show_redacted, stable_id};
 
 pub(super) struct Step {
     /// Compared with the journal. It leaves out the arguments, which are compared by value.
@@ -196,7 +197,12 @@ impl Step {
             },
             check: |result| {
                 let result = format::decode::<Result<T, E>>(result)?;
-                result.map(drop).map_err(|error| format!("{error:?}"))
+                result.map(drop).map_err(|error| {
+                    if may_show_redacted::<Result<T, E>>() {
+                        return "…".to_owned();
+                    }
+                    format!("{}", Sanitized(&format_args!("{error:?}")))
+                })
             },
         }
     }

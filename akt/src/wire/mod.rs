@@ -17,6 +17,7 @@ mod id;
 mod key;
 mod keys;
 mod named;
+mod redaction;
 mod schema;
 mod schema_std;
 #[cfg(test)]
@@ -58,6 +59,7 @@ pub(crate) use named::json;
 pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
 #[cfg(feature = "persistence")]
 pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
+pub(crate) use redaction::may_show_redacted;
 #[cfg_attr(not(feature = "persistence"), allow(unused_imports))]
 pub(crate) use schema::WireType;
 pub use schema::{FieldWriter, RequiresSchema, Schema, SchemaWriter, VariantWriter};

@@ -124,6 +124,7 @@ pub struct SchemaWriter {
     deep: bool,
     /// Whether a part of the type has a custom codec.
     has_codec: bool,
+    pub(super) may_show_redacted: bool,
     /// While it is set, the parts of a type are listed here instead of being described.
     outline: Option<Outline>,
 }
@@ -228,6 +229,12 @@ impl WireType {
 }
 
 impl SchemaWriter {
+    /// Notes that the type's `Debug` may show a redacted field. This is not part of the description.
+    #[doc(hidden)]
+    pub fn note_unredacted_debug(&mut self) {
+        self.may_show_redacted = true;
+    }
+
     /// Describes a struct: its name without module path, then its fields in order.
     pub fn structure(&mut self, name: &str, fields: impl FnOnce(&mut FieldWriter<'_>)) {
         self.named(Tag::Structure, name);

@@ -1,6 +1,7 @@
 //! Expands `#[message]` into rkyv's derives and the `Schema` and `Message` impls.
 
 mod annotations;
+pub(crate) mod debug;
 mod keys;
 pub(crate) mod named;
 mod parameters;
@@ -262,7 +263,7 @@ pub(crate) fn archive_stub(model: &Message) -> TokenStream {
 }
 
 /// Generates the `Schema` and `Message` impls. Fields are omitted unless the message is `valid`.
-pub(crate) fn impls(model: &Message, valid: bool) -> TokenStream {
+pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenStream {
     if model.generics.lifetimes().next().is_some() {
         return TokenStream::new();
     }
@@ -280,7 +281,12 @@ pub(crate) fn impls(model: &Message, valid: bool) -> TokenStream {
     } else if valid {
         let described = described(model);
         let annotations = annotations::annotations(model);
-        (quote!(#described #annotations), named::functions(model))
+        let note = (model.has_redacted_field() && !debug_redacts)
+            .then(|| quote!(__schema.note_unredacted_debug();));
+        (
+            quote!(#described #annotations #note),
+            named::functions(model),
+        )
     } else {
         (quote!(let _ = __schema;), named::stubs(model))
     };

@@ -78,7 +78,7 @@ impl MethodTable {
     /// Formats arguments in the named encoding as a span does, without the redacted ones.
     pub(crate) fn show(&self, method: MethodId, body: &Bytes) -> Option<String> {
         let text = (self.show)(named_call(method, body))?;
-        // An argument is formatted by its `Debug`, which knows nothing of redacted fields.
+        // The release that stored the call may redact fields that this one does not.
         let is_secret = crate::wire::inspect::has_redacted_field(body);
         Some(if is_secret { "…".to_owned() } else { text })
     }

@@ -6,32 +6,38 @@
 use std::fmt;
 
 use crate::actor::traits::Protocol;
+use crate::base::text::Sanitized;
+use crate::wire::{Schema, may_show_redacted};
 
 /// Probes whether a message argument implements `Debug`.
 #[derive(Debug)]
 pub struct ShowProbe<'a, T>(pub &'a T);
 
-impl<'a, T: fmt::Debug> ShowProbe<'a, T> {
-    /// Returns the argument for formatting.
+impl<'a, T: fmt::Debug + Schema> ShowProbe<'a, T> {
+    /// Returns the argument for formatting, unless that could show a redacted field.
     #[must_use]
-    #[allow(
-        clippy::unnecessary_wraps,
-        reason = "the method of types that cannot be shown has the same form"
-    )]
     pub fn shown(&self) -> Option<&'a dyn fmt::Debug> {
-        Some(self.0)
+        let argument: &'a dyn fmt::Debug = self.0;
+        (!may_show_redacted::<T>()).then_some(argument)
     }
 }
 
-/// The fallback for types that are not `Debug`. Generated code imports it.
-pub trait NotShown {
-    /// Returns `None`.
-    fn shown(&self) -> Option<&'static dyn fmt::Debug> {
+/// The fallback for types that lack `Debug` or a schema. Generated code imports it.
+pub trait NotShown<'a>: Sized {
+    /// Returns the argument if it is `Debug`.
+    fn shown(self) -> Option<&'a dyn fmt::Debug> {
         None
     }
 }
 
-impl<T> NotShown for ShowProbe<'_, T> {}
+impl<'a, T: fmt::Debug> NotShown<'a> for &ShowProbe<'a, T> {
+    fn shown(self) -> Option<&'a dyn fmt::Debug> {
+        Some(self.0)
+    }
+}
+
+// Method resolution tries a mutable reference last.
+impl<'a, T> NotShown<'a> for &mut ShowProbe<'a, T> {}
 
 /// [`Implements::hides`](crate::actor::Implements::hides) of one protocol of an actor.
 pub type Hides<P> = fn(&P, usize) -> bool;
@@ -54,7 +60,11 @@ pub fn show(
     for (index, (name, value)) in arguments.iter().enumerate() {
         let comma = if index == 0 { "" } else { ", " };
         match value {
-            Some(value) => write!(f, "{comma}{name}: {value:?}")?,
+            Some(value) => write!(
+                f,
+                "{comma}{name}: {}",
+                Sanitized(&format_args!("{value:?}"))
+            )?,
             None => write!(f, "{comma}{name}: …")?,
         }
     }

@@ -10,7 +10,6 @@ use xxhash_rust::const_xxh3::xxh3_64;
 const OR: char = '|';
 
 /// Follows the names of a field that is marked `#[redact]`.
-#[cfg(feature = "persistence")]
 pub(super) const REDACTED: &str = "|akt.redacted.";
 
 /// Returns a stable, order-sensitive hash of the current names.

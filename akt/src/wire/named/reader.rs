@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use crate::base::limits::WIRE_MESSAGE_BYTES;
 use crate::wire::named::audit::{Audit, Digest, Mark, Position};
-use crate::wire::named::names::{agree, meet, present};
+use crate::wire::named::names::{REDACTED, agree, meet, present};
 use crate::wire::named::{Arguments, DEPTH, Part, Tag, split_options};
 use crate::wire::schema_std::{RESULT, RESULTS};
 use crate::wire::{CodecError, Schema};
@@ -20,6 +20,8 @@ pub struct NamedError {
     text: Box<str>,
     is_newer: bool,
     is_in_address: bool,
+    /// The text may contain a part of the value.
+    quotes_value: bool,
 }
 
 /// The length at which an error stops adding context, since the sender controls the nesting depth.
@@ -42,6 +44,7 @@ impl NamedError {
             text: why.to_string().into(),
             is_newer: false,
             is_in_address: false,
+            quotes_value: false,
         }
     }
 
@@ -68,13 +71,20 @@ impl NamedError {
         Self { is_newer, ..self }
     }
 
+    fn quoting_value(self) -> Self {
+        Self {
+            quotes_value: true,
+            ..self
+        }
+    }
+
     /// Wraps a codec's error.
     #[cold]
     pub(crate) fn of_codec(error: impl fmt::Display) -> Self {
         let error = Self::new(error);
         // serde reports this only as text.
         let is_newer = error.text.contains("unknown variant `");
-        error.newer_if(is_newer)
+        error.newer_if(is_newer).quoting_value()
     }
 
     /// The input is truncated or malformed.
@@ -91,7 +101,7 @@ impl NamedError {
     /// The value has the right kind but is out of range.
     #[cold]
     pub(crate) fn beyond<T>(number: impl fmt::Display) -> Self {
-        Self::new(format_args!("{number} does not fit `{}`", type_name::<T>()))
+        Self::new(format_args!("{number} does not fit `{}`", type_name::<T>())).quoting_value()
     }
 
     #[cold]
@@ -126,13 +136,15 @@ impl NamedError {
     }
 
     #[cold]
-    fn within(self, name: &str) -> Self {
+    fn within(mut self, name: &str) -> Self {
+        if self.quotes_value && name.contains(REDACTED) {
+            self.text = "the redacted value does not fit its type".into();
+        }
         if self.text.len() > TEXT_BYTES {
             return self;
         }
-        Self::new(format_args!("`{}`: {}", present(name), self.text))
-            .newer_if(self.is_newer)
-            .in_address_if(self.is_in_address)
+        self.text = format!("`{}`: {}", present(name), self.text).into();
+        self
     }
 }
 
@@ -687,4 +699,19 @@ fn find_in<'a>(
         }
     }
     None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::NamedError;
+
+    #[test]
+    fn error_omits_the_value_of_a_redacted_field() {
+        for error in [NamedError::beyond::<u8>(4111), NamedError::of_codec(4111)] {
+            let error = error.within("digits");
+            assert!(error.to_string().contains("4111"));
+            let text = error.within("pin|akt.redacted.pin").to_string();
+            assert_eq!(text, "`pin`: the redacted value does not fit its type");
+        }
+    }
 }
