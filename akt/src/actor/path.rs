@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::base::limits::NAME_BYTES_MAX;
+use crate::base::text::Sanitized;
 
 /// The path of an actor in its system's tree, such as `/user/bank/teller`.
 ///
@@ -64,8 +65,9 @@ impl fmt::Display for ActorPath {
     }
 }
 
+/// Escapes control characters, which a grain's key can contain. Use this form in logs.
 impl fmt::Debug for ActorPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        write!(f, "{}", Sanitized(self))
     }
 }

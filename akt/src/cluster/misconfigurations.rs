@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
+use crate::base::text::Sanitized;
+
 /// The current problems, by subject.
 #[derive(Default)]
 pub(crate) struct Misconfigurations(Mutex<BTreeMap<String, String>>);
@@ -13,7 +15,7 @@ impl Misconfigurations {
     pub(crate) fn report(&self, subject: &str, problem: &str) {
         let previous = self.0.lock().insert(subject.to_owned(), problem.to_owned());
         if previous.is_none() {
-            tracing::warn!(subject, "{problem}");
+            tracing::warn!(subject, "{}", Sanitized(&problem));
         }
     }
 

@@ -5,6 +5,7 @@ use std::fmt;
 use tokio::sync::watch;
 
 use crate::actor::{Accepts, ActorRef, SendFault};
+use crate::base::text::Sanitized;
 use crate::crdt::driver::CacheGuard;
 use crate::crdt::error::CrdtError;
 use crate::crdt::key::Key;
@@ -119,7 +120,7 @@ impl<T: Crdt> Subscription<T> {
                 },
                 Err(error) => error.to_string(),
             };
-            tracing::warn!(key = %self.key, error, "failed to forward a change");
+            tracing::warn!(key = %Sanitized(&self.key), error, "failed to forward a change");
         }
     }
 }

@@ -10,6 +10,7 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::services::{Handoff, Owner};
 use crate::actor::reply::unhandled;
 use crate::actor::{InboundCall, SendFault, StopReason};
+use crate::base::text::Sanitized;
 use crate::grain::activation::Parcel;
 use crate::grain::entry::Entry;
 use crate::grain::host::Host;
@@ -127,7 +128,7 @@ impl Handoff for SlotHandoff {
 }
 
 pub(super) fn migration_failed(entry: &Entry, error: &dyn Display) {
-    tracing::error!(grain = %entry.grain_path(), %error, "failed to migrate grain state");
+    tracing::error!(grain = ?entry.grain_path(), error = %Sanitized(&error), "failed to migrate grain state");
 }
 
 /// Follows a batch of messages, and requests the next batch when the activation reaches it.

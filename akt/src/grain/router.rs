@@ -14,6 +14,7 @@ use crate::actor::{
 };
 use crate::base::limits;
 use crate::base::panic::contain;
+use crate::base::text::Sanitized;
 use crate::grain::activation::Parcel;
 use crate::grain::client::Links;
 use crate::grain::handoff::Coordinator;
@@ -156,7 +157,7 @@ impl Router {
 
     /// Rejects a message. An ask fails, and a tell becomes a dead letter.
     pub(super) fn refuse(&self, vtable: &KindVTable, key: &[u8], fault: SendFault, parcel: Parcel) {
-        debug!(grain.kind = (vtable.name)().text, fault = %fault, "grain message rejected");
+        debug!(grain.kind = (vtable.name)().text, fault = %Sanitized(&fault), "grain message rejected");
         match parcel {
             Parcel::Activate => {}
             Parcel::Call(call) => refuse_call(self.system(), call, fault, |method| {
@@ -196,7 +197,7 @@ pub(super) fn reject_unknown_kind(
     fault: SendFault,
     call: InboundCall,
 ) {
-    debug!(grain.kind = kind.0, fault = %fault, "rejected a call to an unknown grain kind");
+    debug!(grain.kind = kind.0, fault = %Sanitized(&fault), "rejected a call to an unknown grain kind");
     refuse_call(system, call, fault, |_| {
         (
             unread_path(&format_args!("{:016x}", kind.0), key),

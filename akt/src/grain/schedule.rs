@@ -13,6 +13,7 @@ use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{Call, WireProtocol};
 use crate::base::catch_up::next_tick_millis;
+use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::control::state::{Job, Op, Rejection, Timing};
 use crate::dispatch::task;
@@ -366,7 +367,7 @@ async fn fire(service: Arc<Service>, name: String, job: Job, due: u64) {
         if !(error.not_delivered() && error.is_transient())
             || began.elapsed() > limits::GRAIN_HANDOFF_TIMEOUT
         {
-            return tracing::warn!(name, %error, "a scheduled call failed");
+            return tracing::warn!(name, error = %Sanitized(&error), "a scheduled call failed");
         }
         time::sleep(MIN_INTERVAL).await;
     }

@@ -9,6 +9,7 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value};
 
 use crate::actor::{AskFault, SendFault, StoreErrorKind, StreamError};
+use crate::base::text::Sanitized;
 use crate::wire::api::InputError;
 
 pub(super) const PROBLEM_JSON: &str = "application/problem+json";
@@ -127,7 +128,7 @@ impl Problem {
 
     /// Logs the cause, which can name hosts and tables, instead of sending it.
     pub(super) fn internal(error: impl fmt::Display) -> Self {
-        tracing::error!(%error, "HTTP call failed");
+        tracing::error!(error = %Sanitized(&error), "HTTP call failed");
         Class::INTERNAL.into()
     }
 
@@ -222,7 +223,7 @@ impl From<AskFault> for Problem {
             _ if fault.not_delivered() => Class::NOT_DELIVERED,
             _ => Class::OUTCOME_UNKNOWN,
         };
-        tracing::debug!(%fault, status = class.status.as_u16(), "HTTP call failed");
+        tracing::debug!(fault = %Sanitized(&fault), status = class.status.as_u16(), "HTTP call failed");
         class.into()
     }
 }

@@ -16,6 +16,7 @@ use super::store::{EntityId, Store, StoreFuture};
 use super::{StoreError, StoreErrorKind};
 use crate::actor::admission::{Admission, Stall};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_RETRY, STORE_TIMEOUT};
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant, Pulse};
 use crate::dispatch::task;
 
@@ -232,7 +233,7 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
             }
             Err(error) => {
                 if !was_failing {
-                    tracing::error!(%error, "store operation failed");
+                    tracing::error!(error = %Sanitized(&error), "store operation failed");
                 }
                 for request in batch {
                     drop(request.caller.send(Err(error.clone())));

@@ -12,6 +12,7 @@ use super::rewind::{self, Marks};
 use super::{Event, Feed};
 use crate::actor::StoreError;
 use crate::base::limits::{PROJECTION_BATCH, STORE_PAGE, STORE_RETRY};
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::persistence::Store;
 use crate::persistence::journal::{Journal, bounded};
@@ -162,7 +163,7 @@ impl Reader {
         loop {
             match (self.read().await, &mut self.live) {
                 (Err(error), Some(_)) if error.is_transient() => {
-                    tracing::debug!(%error, kind = self.kind, "live query failed; retrying");
+                    tracing::debug!(error = %Sanitized(&error), kind = self.kind, "live query failed; retrying");
                     time::sleep(STORE_RETRY).await;
                 }
                 (Ok(None), Some(live)) => match (&self.cursor, &self.heads) {

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::sync::atomic::Ordering::Relaxed;
 
 use crate::base::panic;
+use crate::base::text::Sanitized;
 use crate::cluster::service::framing::Reader;
 use crate::pattern::topic::relay::Namespace;
 use crate::pubsub::driver::Driver;
@@ -39,7 +40,7 @@ impl<M: Wire + Clone> AnyNamespace for Namespace<M> {
             if let Err(error) = &message
                 && !std::mem::replace(&mut has_warned, true)
             {
-                tracing::warn!(?topic, %error, "failed to deserialize a published message");
+                tracing::warn!(?topic, error = %Sanitized(&error), "failed to deserialize a published message");
             }
             let published =
                 driver.deliver(&topic, message.ok()?, publication.id, &publication.groups);

@@ -11,6 +11,7 @@ use arc_swap::{ArcSwap, Guard};
 use tokio::sync::oneshot;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
+use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::service::bridge::has_prefix;
 use crate::pattern::topic::relay::{Namespace, Relay};
@@ -302,7 +303,7 @@ impl<M: Wire + Clone> Relay<M> for Publisher {
     fn publish(&self, topic: &Topic<M>, message: M) -> Published {
         self.send(topic, message, None, None)
             .unwrap_or_else(|error| {
-                tracing::warn!(?topic, %error, "failed to serialize a published message");
+                tracing::warn!(?topic, error = %Sanitized(&error), "failed to serialize a published message");
                 let dropped = self.route(topic.name()).targets.len();
                 self.count(topic, dropped);
                 Published { taken: 0, dropped }

@@ -15,6 +15,7 @@ use super::step_records::StepRecords;
 use super::{Saga, SagaHistory, SagaStatus, index};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::SAGA_BULK_TIMEOUT;
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::Grains;
 use crate::persistence::data::{DataError, DataStream, Page, StoredEntity, StoredKind, paged};
@@ -283,7 +284,7 @@ impl Sagas {
                 Some(Err(error)) => error.to_string(),
                 None => "no reply".to_owned(),
             };
-            tracing::warn!(saga = self.kind.name, ?id, ?command, %error, "saga command failed");
+            tracing::warn!(saga = self.kind.name, ?id, ?command, error = %Sanitized(&error), "saga command failed");
             false
         });
         for is_applied in join_all(calls).await {

@@ -9,6 +9,7 @@ use super::{SagaStatus, index};
 use crate::actor::durable::Gate;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
+use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
 use crate::system::ActorSystem;
 
@@ -49,7 +50,7 @@ pub(super) fn announce(
         match &after {
             SagaStatus::NotStarted | SagaStatus::Running(_) | SagaStatus::Compensating(_) => return,
             SagaStatus::Suspended(reason) => {
-                tracing::error!(saga = %kind, ?id, %reason, "saga suspended");
+                tracing::error!(saga = %kind, ?id, reason = %Sanitized(&reason), "saga suspended");
             }
             _ => {}
         }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::Span;
 
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::stream::engine::operator::{Input, Next, Operator};
 use crate::stream::engine::task::current_metrics;
@@ -188,7 +189,7 @@ impl<T: Send + 'static> Operator<T> for Outlet {
                 self.waiting = true;
             }
             Some(Err(error)) => {
-                tracing::debug!(%error, "stage failed");
+                tracing::debug!(error = %Sanitized(&error), "stage failed");
                 if !stage.upstream_failed.load(Ordering::Relaxed) {
                     stage.totals().metrics.errors += 1;
                 }

@@ -10,6 +10,7 @@ use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument;
 
+use crate::base::text::Sanitized;
 use crate::dispatch::task;
 use crate::stream::engine::shutdown::{self, State};
 use crate::stream::engine::stop::{StopCause, StopSignals, Truncation};
@@ -76,7 +77,7 @@ fn log_unobserved(error: &Error) {
         error.kind(),
         ErrorKind::Aborted | ErrorKind::Shutdown | ErrorKind::SinkClosed
     ) {
-        tracing::warn!(%error, "detached stream failed");
+        tracing::warn!(error = %Sanitized(&error), "detached stream failed");
     }
 }
 

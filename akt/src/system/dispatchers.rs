@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use crate::actor::cell::services::{HomeServices, Services};
 use crate::actor::{ActorPath, AnyRef};
 use crate::base::limits::WORKERS_MAX;
+use crate::base::text::Sanitized;
 use crate::dispatch::{Dispatcher, Fairness, Home, Owner, Pinned, task};
 use crate::system::core::Core;
 
@@ -227,7 +228,10 @@ impl Core {
             worker,
             since,
         };
-        tracing::warn!("{event}; use `#[handler(blocking)]` or yield periodically");
+        tracing::warn!(
+            "{}; use `#[handler(blocking)]` or yield periodically",
+            Sanitized(&event)
+        );
         self.events.publish(event);
     }
 }

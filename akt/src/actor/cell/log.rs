@@ -8,21 +8,22 @@ use tracing::field::display;
 
 use crate::actor::cell::Base;
 use crate::actor::path::ActorPath;
+use crate::base::text::Sanitized;
 
 pub(super) fn warn(path: &ActorPath, failure: Option<&dyn Display>, message: &str) {
-    tracing::warn!(actor.path = %path, failure = failure.map(display), "{message}");
+    tracing::warn!(actor.path = ?path, failure = failure.map(Sanitized).map(display), "{message}");
 }
 
 pub(super) fn error(path: &ActorPath, failure: Option<&dyn Display>, message: &str) {
-    tracing::error!(actor.path = %path, failure = failure.map(display), "{message}");
+    tracing::error!(actor.path = ?path, failure = failure.map(Sanitized).map(display), "{message}");
 }
 
 pub(super) fn restart(path: &ActorPath, failure: &dyn Display, pause: Duration) {
-    tracing::warn!(actor.path = %path, %failure, ?pause, "actor failed; restarting");
+    tracing::warn!(actor.path = ?path, failure = %Sanitized(&failure), ?pause, "actor failed; restarting");
 }
 
 pub(super) fn hook_failed(path: &ActorPath, hook: &str, error: &dyn Display) {
-    tracing::error!(actor.path = %path, %error, hook, "lifecycle hook failed");
+    tracing::error!(actor.path = ?path, error = %Sanitized(&error), hook, "lifecycle hook failed");
 }
 
 pub(super) fn message_span(base: &Base, method: &str, arguments: &dyn Display) -> Span {
@@ -32,9 +33,30 @@ pub(super) fn message_span(base: &Base, method: &str, arguments: &dyn Display) -
     tracing::info_span!(
         parent: None,
         "akt.message",
-        actor.path = %base.path(),
+        actor.path = ?base.path(),
         method,
         uid = base.uid,
         arguments
     )
+}
+
+#[cfg(feature = "testkit")]
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tracing::Level;
+
+    use crate::actor::path::ActorPath;
+    use crate::testkit::TestKit;
+
+    #[test]
+    fn key_and_failure_are_escaped() {
+        TestKit::builder().capture_logs().run(async |kit| {
+            let path = ActorPath::new("/grain/Room/a\nb");
+            super::restart(&path, &"\u{1b}[2J", Duration::ZERO);
+            let fields = r"actor.path=/grain/Room/a\nb failure=\u{1b}[2J";
+            kit.expect_log(Level::WARN, fields).await;
+        });
+    }
 }

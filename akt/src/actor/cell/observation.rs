@@ -133,7 +133,7 @@ fn traced_span(
     let span = tracing::info_span!(
         parent: None,
         "akt.message",
-        actor.path = %base.owner().map_or_else(|| base.path(), |owner| owner.path()),
+        actor.path = ?base.owner().map_or_else(|| base.path(), |owner| owner.path()),
         actor.kind = kind,
         method,
         uid = base.uid,

@@ -22,6 +22,7 @@ use crate::actor::remoting::name::WireName;
 use crate::actor::remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
 use crate::actor::reply::{Handover, Reply, ReplyPort, unhandled_reason};
 use crate::actor::traits::{Actor, Protocol};
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::wire;
 use crate::wire::{
@@ -314,7 +315,7 @@ where
 #[cold]
 pub fn unwritten<T, E>(error: EncodeError, reply: Reply<T, E>) {
     if !reply.is_some() {
-        tracing::warn!(%error, "dropping a message: failed to serialize an argument");
+        tracing::warn!(error = %Sanitized(&error), "dropping a message: failed to serialize an argument");
     }
     reply.complete(Err(AskError::NotSent(SendFault::Encode(error))));
 }
@@ -607,7 +608,9 @@ impl RejectedCall {
     pub fn reject(self) {
         match self.sink {
             Some(sink) => sink.fault(self.fault),
-            None => tracing::debug!(fault = %self.fault, "a message from another node was refused"),
+            None => {
+                tracing::debug!(fault = %Sanitized(&self.fault), "a message from another node was refused")
+            }
         }
     }
 }

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::Shared;
 use crate::admin::error::{ApiError, ApiResult};
+use crate::base::text::Sanitized;
 use crate::projection::{Command, ProjectionError, Projections};
 
 #[derive(Deserialize)]
@@ -41,7 +42,7 @@ pub(super) async fn control(
         ProjectionError::Store(_) => ApiError::unavailable(error),
         error => ApiError::conflict(error),
     })?;
-    tracing::info!(projection = %name, ?action, "projection changed through the admin API");
+    tracing::info!(projection = %Sanitized(&name), ?action, "projection changed through the admin API");
     let state = match action {
         Command::Remove => "removed".to_owned(),
         _ => {

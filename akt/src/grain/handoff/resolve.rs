@@ -55,7 +55,7 @@ pub(in crate::grain) fn resolve(coordinator: &Arc<Coordinator>, entry: Arc<Entry
             .await
             .is_none()
         {
-            tracing::warn!(grain = %entry.grain_path(), "grain handoff timed out; failing held calls");
+            tracing::warn!(grain = ?entry.grain_path(), "grain handoff timed out; failing held calls");
             entry.reject(&SendFault::GrainMoving);
         }
         coordinator.resolving.lock().try_remove(slot);
@@ -167,7 +167,7 @@ async fn transfer_state(
     match coordinator.request(owner, &transfer).await {
         Ok(Response::Done) => {}
         Err(ControlError::TooLarge) => {
-            tracing::error!(grain = %entry.grain_path(), bytes, "grain state too large to migrate; raise `message_limit`");
+            tracing::error!(grain = ?entry.grain_path(), bytes, "grain state too large to migrate; raise `message_limit`");
         }
         _ => return false,
     }

@@ -10,6 +10,7 @@ use super::host::HostActor;
 use super::{Directory, Placement};
 use crate::actor::meter::Measure;
 use crate::base::backoff::Backoff;
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
@@ -99,7 +100,7 @@ async fn find_host(
         };
         drop(slot);
         if delays.attempts() > 0 {
-            tracing::warn!(name, %error, "failed to relocate an actor; retrying");
+            tracing::warn!(name, error = %Sanitized(&error), "failed to relocate an actor; retrying");
         }
         time::within(delays.advance(), directory.coordinator().changed(epoch)).await;
     }

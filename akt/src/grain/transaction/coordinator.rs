@@ -22,6 +22,7 @@ use crate::base::limits::{
     TRANSACTION_CALLS, TRANSACTION_DECISION_WAIT, TRANSACTION_LOCK_WAIT, TRANSACTION_PRELOAD_AFTER,
 };
 use crate::base::rng::Rng;
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::grain::service::Service;
 use crate::persistence::entity::transaction::{Part, Resolution, aborted, conflict};
@@ -327,7 +328,7 @@ impl Transactions {
             _ if is_read => Ok(Resolution::Aborted(aborted())),
             Some(Ok(Decision::Unknown) | Err(_)) | None => {
                 let detail = "the coordinator of a transaction reported no outcome";
-                tracing::warn!(%coordinator, "{detail}; checking the store");
+                tracing::warn!(coordinator = %Sanitized(&coordinator), "{}; checking the store", Sanitized(&detail));
                 let unknown = StoreError::new(StoreErrorKind::OutcomeUnknown, detail);
                 part.find_outcome(unknown).await?;
                 Ok(Resolution::Committed)

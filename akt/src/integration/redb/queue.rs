@@ -9,6 +9,7 @@ use ::redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
 
 use crate::actor::full_wire_name;
 use crate::base::rng::Rng;
+use crate::base::text::Sanitized;
 use crate::integration::redb::record::{FORMAT_2, Record};
 use crate::integration::redb::store::{SharedDatabase, blocking, failed};
 use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError};
@@ -152,7 +153,7 @@ fn messages<M: Wire + Sync>(
             Err(error) if ours == theirs => unreadable.push((seq, Arc::from(error.to_string()))),
             // Another version of the type can read it, so skipping it would reorder messages.
             Err(error) => {
-                tracing::error!(queue = name, seq, %error, "incompatible message in durable queue");
+                tracing::error!(queue = name, seq, error = %Sanitized(&error), "incompatible message in durable queue");
                 return Err(QueueError::Incompatible { ours, theirs });
             }
         }

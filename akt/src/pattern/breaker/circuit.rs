@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 
 use crate::actor::{AskError, SendFault};
 use crate::base::panic::contain;
+use crate::base::text::Sanitized;
 use crate::base::time::{Instant, now};
 use crate::pattern::breaker::config::{BreakerBuilder, OnChange};
 use crate::pattern::breaker::error::BreakerError;
@@ -375,7 +376,7 @@ impl Inner {
     #[cold]
     fn tell(&self, moved: Moved) {
         let Moved { from, to, era } = moved;
-        tracing::info!(breaker = %self.name, %from, %to, "circuit breaker changed state");
+        tracing::info!(breaker = %Sanitized(&self.name), %from, %to, "circuit breaker changed state");
         let Some(listener) = &self.on_change else {
             return;
         };
@@ -386,7 +387,7 @@ impl Inner {
             number: era,
         };
         if !contain(|| listener(&change)) {
-            tracing::error!(breaker = %self.name, "circuit breaker listener panicked");
+            tracing::error!(breaker = %Sanitized(&self.name), "circuit breaker listener panicked");
         }
     }
 }

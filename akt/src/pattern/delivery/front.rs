@@ -10,6 +10,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::base::panic::{Contained, contain};
+use crate::base::text::Sanitized;
 use crate::pattern::delivery::group_commit::Ledger;
 use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::{Batch, DeliveryFault, DeliveryId, Rejected, SendError};
@@ -283,7 +284,7 @@ impl<M: Send + Sync + 'static> Front<M> {
                 tracing::error!(producer = %name, seq, "`on_rejected` hook panicked");
             }
         } else {
-            tracing::warn!(producer = %name, seq, attempts, %reason, "message rejected");
+            tracing::warn!(producer = %name, seq, attempts, reason = %Sanitized(&reason), "message rejected");
         }
         self.close(seq, Err(fault));
     }

@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 
 use crate::base::panic::Contained;
 use crate::base::rng::Rng;
+use crate::base::text::Sanitized;
 use crate::pattern::delivery::QueueError;
 use crate::pattern::delivery::message::Retained;
 use crate::wire::EncodeError;
@@ -59,7 +60,7 @@ impl<M> Loaded<M> {
     pub(super) fn log_unreadable(&self, name: &str) {
         for (seq, reason) in &self.unreadable {
             tracing::error!(
-                producer = %name, seq, %reason,
+                producer = %name, seq, reason = %Sanitized(&reason),
                 "skipping unreadable message; it remains in the durable queue"
             );
         }

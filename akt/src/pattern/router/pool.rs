@@ -19,6 +19,7 @@ use crate::actor::{
 };
 use crate::base::limits::ROUTER_ROUTEES;
 use crate::base::panic::{catch, discard};
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::pattern::router::event::{RouterError, RouterEvent};
 use crate::pattern::router::slots::{Places, Replacements, RouteeStopPolicy, Vacancy};
@@ -154,7 +155,7 @@ impl<A: Actor> PoolTask<A> {
                 }
                 Event::Hired(place, Ok(actor)) => self.assign_slots(vec![(place, actor)]),
                 Event::Hired(place, Err(error)) if !self.closing => {
-                    tracing::warn!(router = %self.core.path, %error, "a routee could not be replaced");
+                    tracing::warn!(router = %self.core.path, error = %Sanitized(&error), "a routee could not be replaced");
                     self.vacant(place);
                 }
                 Event::Grown(hired, answer) => self.grown(hired, answer),

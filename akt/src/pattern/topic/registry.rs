@@ -412,7 +412,7 @@ impl<M: Send + 'static> Registry<M> {
         if let Some(oldest) = released.first() {
             tracing::warn!(
                 count = released.len(),
-                oldest = %oldest.recipient.path(),
+                oldest = ?oldest.recipient.path(),
                 "a topic limit was reached, so passivated grains were unsubscribed; unsubscribe unused \
                  grains, or raise `max_topics`, `max_topic_patterns` or `max_topic_subscribers`"
             );

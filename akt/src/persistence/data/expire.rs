@@ -17,6 +17,7 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 use super::deletion::RETIRED_UNTIL;
 use super::{DataError, StoredEntity, StoredKind, read};
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::persistence::format::{self, SWEEP_KIND as KIND};
 use crate::persistence::journal::{bounded, millis};
@@ -84,7 +85,7 @@ impl StoredKind {
                     return;
                 }
                 Err(error) => {
-                    tracing::warn!(kind = self.types.name(), %error, "failed to expire entities");
+                    tracing::warn!(kind = self.types.name(), error = %Sanitized(&error), "failed to expire entities");
                 }
             }
             time::sleep((interval / 4).min(EXPIRY_POLL_INTERVAL)).await;
@@ -325,7 +326,7 @@ impl StoredKind {
             }
             // One unusable key must not hold up the sweep.
             Err(error) => {
-                tracing::warn!(entity = entity.path(), %error, "failed to expire an entity")
+                tracing::warn!(entity = entity.path(), error = %Sanitized(&error), "failed to expire an entity")
             }
         }
         Ok(())

@@ -29,6 +29,7 @@ use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
@@ -387,7 +388,7 @@ impl Entity {
         if let Err(error) = result {
             let error = self.named(&error);
             if error.kind() == StoreErrorKind::Superseded {
-                tracing::warn!(%error, "dropping a superseded activation");
+                tracing::warn!(error = %Sanitized(&error), "dropping a superseded activation");
                 self.system.count(Measure::STORE_ERROR, "conflict", 1);
             } else {
                 self.system.count(Measure::STORE_ERROR, "write", 1);
@@ -419,7 +420,7 @@ impl Entity {
         let tells = self.state.lock().outputs.count_tells_to(last_step);
         if tells > 0 {
             tracing::warn!(
-                entity = %self.path(),
+                entity = ?self.path(),
                 tells,
                 "dropping the tells of a write that may have been committed; use `send_durable` \
                  for messages that must arrive"

@@ -21,6 +21,7 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX,
 };
+use crate::base::text::Sanitized;
 use crate::persistence::format::REMINDER_PREFIX;
 use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
@@ -75,12 +76,12 @@ impl Entity {
         }
         let delay = BACKOFF.delay(failures - 1, 0);
         tracing::error!(
-            entity = %self.path(),
+            entity = ?self.path(),
             method,
             reminder = reminder_name(&record),
             failures,
             retry_in = ?delay,
-            %reason,
+            reason = %Sanitized(&reason),
             "postponing a reminder or durable send"
         );
         self.system
@@ -201,7 +202,7 @@ impl ReplySink for ErrorSink {
                     entity = failure.grain,
                     method = failure.method,
                     reminder = failure.reminder,
-                    error = %failure.text,
+                    error = %Sanitized(&failure.text),
                     "a reminder or durable send returned an error"
                 );
                 system.count(Measure::CALL_ERROR, kind, 1);

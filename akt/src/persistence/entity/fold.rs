@@ -4,6 +4,7 @@ use super::Entity;
 use crate::actor::durable::Access;
 use crate::actor::meter::Measure;
 use crate::actor::{StoreError, StoredState};
+use crate::base::text::Sanitized;
 use crate::persistence::format::{self, rejected};
 use crate::persistence::store::Snapshot;
 
@@ -79,7 +80,7 @@ impl Entity {
     /// A snapshot only shortens recovery, so the events commit without it. The next attempt is one
     /// interval later, and no event is deleted until one succeeds.
     fn skip_snapshot(&self, event: u64, error: &StoreError) {
-        tracing::warn!(entity = %self.path(), event, %error, "skipping a snapshot");
+        tracing::warn!(entity = ?self.path(), event, error = %Sanitized(&error), "skipping a snapshot");
         self.system.count(Measure::STORE_ERROR, "snapshot", 1);
         self.state.lock().events.snapshot = event;
     }

@@ -15,6 +15,7 @@ use crate::actor::meter::Measure;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{DURABLE_STATE_BYTES, STORE_PAGE};
 use crate::base::panic::{catch, discard};
+use crate::base::text::Sanitized;
 use crate::persistence::DurableOptions;
 use crate::persistence::format::{self, rejected};
 use crate::persistence::journal::bounded;
@@ -203,7 +204,7 @@ impl<'a> Snapshots<'a> {
             Ok(()) => {
                 if let Some(entity) = self.activation {
                     if let Err(error) = missing {
-                        tracing::warn!(entity = %entity.path(), %error, "replayed the events of an undecodable snapshot");
+                        tracing::warn!(entity = ?entity.path(), error = %Sanitized(&error), "replayed the events of an undecodable snapshot");
                     }
                     entity.note_mismatch("replayed", 1);
                 }
@@ -224,9 +225,9 @@ impl<'a> Snapshots<'a> {
         }
         if let Some(entity) = self.activation {
             tracing::warn!(
-                entity = %entity.path(),
+                entity = ?entity.path(),
                 fields = ?missing,
-                "new fields start from their defaults at the last snapshot, because {reason}"
+                "new fields start from their defaults at the last snapshot, because {}", Sanitized(&reason)
             );
             entity.note_mismatch("defaulted", 1);
         }
@@ -436,7 +437,7 @@ impl<'a> Snapshots<'a> {
             && let Some(entity) = self.activation
         {
             tracing::warn!(
-                entity = %entity.path(),
+                entity = ?entity.path(),
                 fields = ?dropped.names,
                 count = dropped.count,
                 "dropping stored fields that this release does not know, because the values that held them changed"

@@ -134,7 +134,7 @@ impl Entity {
         let handler = (Arc::clone(&self.id.kind), method.0);
         if self.journal.unstored_work.lock().insert(handler) {
             tracing::warn!(
-                entity = %self.path(),
+                entity = ?self.path(),
                 method = self.method_name(method),
                 "a reminder or durable send counts as handled, but its work continues in memory, \
                  where a crash would lose it; keep the work in a stored field"

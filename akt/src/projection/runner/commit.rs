@@ -3,6 +3,7 @@
 use super::Runner;
 use super::batch::Handled;
 use super::retry::Verdict;
+use crate::base::text::Sanitized;
 use crate::persistence::store::{ProjectionChange, SaveOutcome, SliceRange, Statement};
 use crate::projection::BoxError;
 use crate::projection::handler::Failure;
@@ -159,7 +160,7 @@ impl Runner {
             && let Some(retry) = self.retries.remove(&range.slice)
             && retry.verdict == Verdict::Skip
         {
-            tracing::warn!(projection = %self.record.name, error = %retry.error, "event skipped");
+            tracing::warn!(projection = %self.record.name, error = %Sanitized(&retry.error), "event skipped");
             self.progress.lock().stats.skipped += 1;
         }
     }

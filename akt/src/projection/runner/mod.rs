@@ -34,6 +34,7 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{
     PROJECTION_BACKOFF_MIN, PROJECTION_BATCH, PROJECTION_ERROR_BYTES, PROJECTION_STORE_BACKOFF_MAX,
 };
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::Store;
@@ -112,7 +113,7 @@ impl Runner {
                 continue;
             };
             if delays.attempts() == 0 {
-                tracing::warn!(projection = %self.record.name, %error, "projection failed; retrying");
+                tracing::warn!(projection = %self.record.name, error = %Sanitized(&error), "projection failed; retrying");
             }
             self.note_error(error.to_string());
             // A failed write may still have been committed, so the offsets must be read again.

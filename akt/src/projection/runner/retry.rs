@@ -3,6 +3,7 @@
 use super::Runner;
 use crate::base::backoff::Delays;
 use crate::base::limits::PROJECTION_ERROR_BYTES;
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::projection::OnError;
 use crate::projection::handler::Failure;
@@ -73,7 +74,7 @@ impl Runner {
                     retry.at = now;
                 }
                 OnError::Halt { retries } if retry.faults > retries => {
-                    tracing::error!(projection, %error, "projection halted");
+                    tracing::error!(projection, error = %Sanitized(&error), "projection halted");
                     retry.verdict = Verdict::Halt;
                 }
                 _ => {}
@@ -81,7 +82,7 @@ impl Runner {
         }
         retry.is_deferred = is_deferred && retry.verdict == Verdict::Retry;
         if retry.delays.attempts() == 1 && retry.verdict == Verdict::Retry {
-            tracing::warn!(projection, %error, "event failed; retrying");
+            tracing::warn!(projection, error = %Sanitized(&error), "event failed; retrying");
         }
         self.retries.insert(slice, retry);
         self.note_error(error);

@@ -12,6 +12,7 @@ use crate::actor::call::timeouts::Told;
 use crate::actor::{
     AnyRef, AskFault, DeadLetterReason, InboundCall, SendFault, StopKind, WhenFull,
 };
+use crate::base::text::Sanitized;
 use crate::base::time::now;
 use crate::remote::NodeId;
 use crate::remote::authorize::Permissions;
@@ -93,7 +94,7 @@ impl Inbound {
                 .core
                 .gossip_arrived(self.from.addr, Bytes::copy_from_slice(frame.body())),
             Kind::Goodbye => {
-                tracing::debug!(peer = %self.from, why = %frame.text(), "peer is closing the connection")
+                tracing::debug!(peer = %self.from, why = %Sanitized(&frame.text()), "peer is closing the connection")
             }
             Kind::Protocols => match protocols::decode(frame.body()) {
                 Some(list) => self.core.heard(&self.peer, |theirs| theirs.announced(list)),

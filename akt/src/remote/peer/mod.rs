@@ -37,6 +37,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, oneshot};
 
 use crate::actor::{AskFault, DeadLetterReason, PendingReply, SendFault};
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::remote::call::context::Propagator;
 use crate::remote::call::deadlock::Tracked;
@@ -672,7 +673,7 @@ impl Peer {
     }
 
     pub(crate) fn dial_failed(&self, ticket: Ticket, why: &Why) {
-        tracing::debug!(peer = %self.addr, why = %why.text, "failed to connect to peer");
+        tracing::debug!(peer = %self.addr, why = %Sanitized(&why.text), "failed to connect to peer");
         let reason = why.reason.filter(|reason| {
             !matches!(
                 reason,
@@ -684,7 +685,7 @@ impl Peer {
             reason.map(|reason| (reason, Arc::clone(&why.text))),
         );
         if reason.is_some_and(|reason| !reason.is_routine()) && before.is_none() {
-            tracing::warn!(peer = %self.addr, why = %why.text, "connection refused");
+            tracing::warn!(peer = %self.addr, why = %Sanitized(&why.text), "connection refused");
         }
         self.connections.lock().remove(&ticket);
         let jitter = self.jitter();

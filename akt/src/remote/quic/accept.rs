@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::base::panic::contain;
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::remote::authorize::{PeerCertificate, Permissions};
@@ -209,10 +210,10 @@ impl Core {
 
     fn log_refusal(&self, peer: SocketAddr, why: &Why) {
         if why.reason.is_none_or(RefusalReason::is_routine) {
-            tracing::debug!(%peer, why = %why.text, "discarded an incoming connection");
+            tracing::debug!(%peer, why = %Sanitized(&why.text), "discarded an incoming connection");
         } else {
             self.stats.refused();
-            tracing::warn!(%peer, reason = ?why.reason, why = %why.text, "an incoming connection was refused");
+            tracing::warn!(%peer, reason = ?why.reason, why = %Sanitized(&why.text), "an incoming connection was refused");
         }
     }
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use quinn::RecvStream;
 
+use crate::base::text::Sanitized;
 use crate::dispatch::task;
 use crate::remote::authorize::Permissions;
 use crate::remote::call::inbound::Inbound;
@@ -76,7 +77,7 @@ impl Readers {
                 && (caller.permissions == Permissions::MEMBER || peer.is_foreign()),
         };
         if let Err(StreamEnd::Violation(text)) = lane.run(frames).await {
-            tracing::warn!(peer = %caller.node, violation = %text, "protocol violation by peer");
+            tracing::warn!(peer = %caller.node, violation = %Sanitized(&text), "protocol violation by peer");
             connection.close(CLOSE_CODE, text.as_bytes());
             peer.lost(*ticket, &Why::from(text.as_str()));
         }

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use super::{Engine, FailedAttempt, REASON_BYTES};
 use crate::base::limits::DURABLE_RECORD_BYTES;
 use crate::base::rng::Rng;
+use crate::base::text::Sanitized;
 use crate::persistence::journal::millis;
 use crate::saga::journal::{Entry, Journal, Pending, Wait};
 use crate::saga::step::{AttemptError, Outcome, Step};
@@ -131,7 +132,7 @@ impl Engine<'_> {
         let FailedAttempt { reason, is_final } = failed;
         let label = &step.label;
         if !is_final && pending.failures < self.attempts(step) {
-            tracing::warn!(saga = self.kind.name, id = ?self.id, step = %label, %reason, "saga step failed");
+            tracing::warn!(saga = self.kind.name, id = ?self.id, step = %Sanitized(&label), reason = %Sanitized(&reason), "saga step failed");
             let backoff = step.policy.backoff.unwrap_or(self.kind.backoff);
             let delay = backoff.delay(pending.failures - 1, Rng::fresh().next_u64());
             pending.wait = Wait::Retry(self.now + millis(delay));

@@ -11,6 +11,7 @@ use std::task::{Context, Poll, ready};
 use futures_util::StreamExt;
 
 use crate::base::panic::catch;
+use crate::base::text::Sanitized;
 use crate::pattern::retry::{RetryError, RetryPolicy, retry};
 use crate::stream::engine::operator::{Input, Next, Operator};
 use crate::stream::error::{BoxError, Error};
@@ -90,7 +91,7 @@ impl<T: Send + 'static, E: Send + 'static, S: Elements<Result<T, E>>> Source<Res
         fn step<T, E: Display>(recorder: Recorder) -> impl FnMut(Result<T, E>) -> Option<T> {
             move |result| {
                 if let Err(error) = &result {
-                    tracing::debug!(%error, "skipped a stream element");
+                    tracing::debug!(error = %Sanitized(&error), "skipped a stream element");
                     recorder.error();
                     recorder.dropped();
                 }

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use crate::base::backoff::{Backoff, Delays};
 use crate::base::limits::STREAM_STABLE_AFTER;
 use crate::base::panic::catch;
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant, Sleep};
 use crate::stream::engine::operator::Next;
 use crate::stream::engine::stop::{StopCause, StopSignal};
@@ -164,7 +165,7 @@ impl<T: Send + 'static> Restarts<T> {
             return Err(error);
         }
         let delay = self.delays.advance();
-        tracing::warn!(%error, ?delay, "restarting a failed stream stage");
+        tracing::warn!(error = %Sanitized(&error), ?delay, "restarting a failed stream stage");
         self.backoff = Some(Box::pin(time::sleep(delay)));
         Ok(())
     }

@@ -12,6 +12,7 @@ use crate::actor::DeadLetter;
 use crate::base::limits::DEAD_LETTER_LOGS_PER_SECOND;
 use crate::base::panic::contain;
 use crate::base::sync::wide::{AtomicBool, AtomicU64, Ordering};
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::base::window::Window;
 use crate::dispatch::task;
@@ -212,10 +213,10 @@ impl DeadLetterSink {
         match verdict {
             Verdict::Logged => log_at!(
                 log.level(),
-                actor.path = %letter.path,
+                actor.path = ?letter.path,
                 method = letter.method,
-                reason = %letter.reason,
-                sender = letter.sender.as_ref().map(tracing::field::display),
+                reason = %Sanitized(&letter.reason),
+                sender = letter.sender.as_ref().map(tracing::field::debug),
                 "dead letter"
             ),
             Verdict::Suppressed { first: true } => {

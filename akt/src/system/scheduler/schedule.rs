@@ -228,7 +228,7 @@ impl Entry {
                         discard(payload);
                         tracing::error!(
                             schedule = self.name.as_deref().unwrap_or_default(),
-                            actor.path = %self.callee.path(),
+                            actor.path = ?self.callee.path(),
                             "schedule closure panicked; skipping this tick"
                         );
                     }

@@ -17,6 +17,7 @@ use tokio::runtime::{Builder, Handle, Id, Runtime};
 
 use crate::actor::ActorPath;
 use crate::base::limits::{SHUTDOWN_KILL_GRACE, SHUTDOWN_LISTED};
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::system::core::Core;
@@ -236,7 +237,7 @@ fn announce(reason: &str, actors: &[ActorPath]) {
         format!("{reason}; actors still running: {}", actors.join(", "))
     };
     if tracing::enabled!(tracing::Level::ERROR) {
-        tracing::error!("{message}");
+        tracing::error!("{}", Sanitized(&message));
     } else {
         let _ = writeln!(io::stderr(), "akt: {message}");
     }

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 use crate::actor::{ActorPath, AnyRef, StopKind};
 use crate::base::limits::{SHUTDOWN_KILL_GRACE, SHUTDOWN_LISTED, SHUTDOWN_PHASE_FACTOR};
 use crate::base::panic::{catch, contain, discard};
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::system::core::Core;
@@ -275,7 +276,7 @@ async fn run_hook(core: Arc<Core>, hook: ShutdownHook, end: Instant) -> (HookRep
     };
     let fails = outcome != HookOutcome::Done;
     if fails {
-        tracing::error!(hook = %name, %outcome, attempts, "shutdown hook failed");
+        tracing::error!(hook = %name, outcome = %Sanitized(&outcome), attempts, "shutdown hook failed");
     }
     let report = HookReport {
         name: name.into_owned(),

@@ -7,6 +7,7 @@ use tracing::field::{Empty, display};
 
 use crate::actor::durable::output::Output;
 use crate::actor::durable::{Gate, StepNumber};
+use crate::base::text::Sanitized;
 
 /// The span of a commit that has not started.
 pub(super) struct CommitTrace {
@@ -21,7 +22,7 @@ impl CommitTrace {
         // As the step's first output, this ends the span before its messages are released.
         let end = Output::Run(Box::new(move |verdict| {
             if let (Some(span), Err(fault)) = (held.get(), verdict) {
-                span.record("otel.status_description", display(fault));
+                span.record("otel.status_description", display(Sanitized(&fault)));
             }
         }));
         gate.hold(step, end);

@@ -15,6 +15,7 @@ use self::values::ValueCheck;
 use super::{DataError, StoredKind, read};
 use crate::actor::{ActorPath, StoreError, StoreErrorKind};
 use crate::base::limits::STORE_PAGE;
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::persistence::Store;
 use crate::persistence::format::{SCHEMA_KIND, rejected};
@@ -170,7 +171,7 @@ impl StoredKind {
                     Err(error @ DataError::Invalid(_))
                         if !std::mem::replace(&mut has_warned, true) =>
                     {
-                        tracing::warn!(entity = entity.path(), %error, "cannot check the schema of grains whose factory fails");
+                        tracing::warn!(entity = entity.path(), error = %Sanitized(&error), "cannot check the schema of grains whose factory fails");
                     }
                     // A key that was given up is no change of the schema.
                     Ok(None) | Err(_) => {}
@@ -189,7 +190,7 @@ impl StoredKind {
         // A record of the wrong key would refuse the release that corrects it.
         let problem = self.key_problem(None, &current).await?;
         if let Some(problem) = &problem {
-            tracing::warn!(kind, %problem, "stored grains cannot be reached; was the key changed?");
+            tracing::warn!(kind, problem = %Sanitized(&problem), "stored grains cannot be reached; was the key changed?");
         }
         Ok(problem.is_none())
     }

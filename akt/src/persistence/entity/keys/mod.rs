@@ -22,6 +22,7 @@ use crate::actor::durable::methods::Handler;
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, InboundCall, StoreError, StoreErrorKind};
 use crate::base::limits::{IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME};
+use crate::base::text::Sanitized;
 use crate::persistence::digest::Digest;
 use crate::persistence::expiry;
 use crate::persistence::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
@@ -192,7 +193,7 @@ impl Entity {
 
     fn refuse_keyed(&self, call: InboundCall, error: StoreError) {
         if call.sink.is_none() {
-            tracing::error!(entity = %self.path(), %error, "dropping a tell with an idempotency key");
+            tracing::error!(entity = ?self.path(), error = %Sanitized(&error), "dropping a tell with an idempotency key");
         }
         call.refuse(AskFault::Store(error));
     }
@@ -207,7 +208,7 @@ impl Entity {
             return Err(self.named(&StoreError::new(StoreErrorKind::KeyReused, detail)));
         }
         tracing::warn!(
-            entity = %self.path(),
+            entity = ?self.path(),
             method,
             key = %key.text.escape_ascii(),
             "idempotency key reused with other arguments; returning the first call's reply"
