@@ -400,6 +400,8 @@ mod memory {
 
     #[test]
     fn percentage_reads_the_real_limits() {
+        // Without this, the process's share of a large machine would round to zero.
+        let _resident = std::hint::black_box(vec![1_u8; 128 << 20]);
         let builder = threshold(MemoryThreshold::Percent(1)).grain::<Counter>();
         run(builder, async |node| {
             pass(SECOND).await;

@@ -4,6 +4,10 @@
 //! the reading falls would therefore evict every grain. Instead, reaching the threshold limits the
 //! grains to nine tenths of their number, and only a new peak lowers the limit further.
 //!
+//! Grains differ in size, and the least recently used may be the smallest. A new peak with fewer
+//! grains shows that the last cut freed too little, so the next one is twice as deep. This needs no
+//! estimate of a grain's size, which akt has only for stored fields.
+//!
 //! Something other than grains may have caused the peak, and left memory that they can use. So the
 //! limit rises again gradually, until that causes a new peak.
 //!
@@ -22,6 +26,9 @@ const RELIEVED: u32 = 95;
 /// The limit does not rise at this pressure or above.
 const CRITICAL: u32 = 110;
 
+/// Eight cuts of a tenth leave 43% of the grains.
+const CUTS_PER_POINT_MAX: u32 = 8;
+
 const RAISE_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
@@ -31,6 +38,9 @@ struct Limit {
     grains: usize,
     /// The highest pressure since the threshold was reached.
     peak: u32,
+    grains_at_peak: usize,
+    /// How many times a tenth is taken off for each point by which the peak rises.
+    cuts_per_point: u32,
     changed_at: Instant,
     trend: Trend,
 }
@@ -53,6 +63,8 @@ impl Budget {
             self.0.get_or_insert(Limit {
                 grains,
                 peak: AT_THRESHOLD - 1,
+                grains_at_peak: grains,
+                cuts_per_point: 1,
                 changed_at: now,
                 trend: Trend::Lowered,
             });
@@ -68,10 +80,17 @@ impl Budget {
 }
 
 impl Limit {
-    /// Takes off a tenth for each point by which the peak has risen.
     fn lower(&mut self, pressure: u32, grains: usize, now: Instant) {
+        // Half of the smallest cut, so that a fluctuation or a cut in progress does not count.
+        let has_fewer = grains < self.grains_at_peak - self.grains_at_peak / 20;
+        self.cuts_per_point = if has_fewer {
+            (2 * self.cuts_per_point).min(CUTS_PER_POINT_MAX)
+        } else {
+            1
+        };
+        self.grains_at_peak = grains;
         self.grains = self.grains.min(grains);
-        for _ in self.peak..pressure {
+        for _ in 0..(pressure - self.peak).saturating_mul(self.cuts_per_point) {
             if self.grains == 0 {
                 break;
             }
@@ -80,8 +99,8 @@ impl Limit {
         self.peak = pressure;
         self.changed_at = now;
         self.trend = match self.trend {
-            Trend::Raised => Trend::Settled,
-            Trend::Lowered | Trend::Settled => Trend::Lowered,
+            Trend::Raised if !has_fewer => Trend::Settled,
+            Trend::Raised | Trend::Lowered | Trend::Settled => Trend::Lowered,
         };
     }
 
@@ -96,6 +115,7 @@ impl Limit {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::VecDeque;
     use std::time::Duration;
 
     use super::Budget;
@@ -188,5 +208,28 @@ mod tests {
         assert_eq!(budget.update(u32::MAX, 1_000_000, now), Some(0));
         let later = now + Duration::from_secs(60);
         assert_eq!(budget.update(u32::MAX, 10, later), Some(0));
+    }
+
+    /// Sizes are in kB, and the allocator never returns memory.
+    #[test]
+    fn large_grains_after_many_small_ones_stay_within_the_limit() {
+        for per_tick in [1_u32, 4] {
+            let mut budget = Budget::default();
+            let mut now = time::now();
+            let mut sizes = VecDeque::from(vec![2_u32; 40_000]);
+            let mut used = 100_000_u32;
+            let mut pressure = 0_u32;
+            for _ in 0..12_000 {
+                now += Duration::from_millis(50);
+                sizes.extend((0..per_tick).map(|_| 500_u32));
+                used += 500 * per_tick;
+                pressure = pressure.max(used / 2048);
+                let limit = budget.update(pressure, sizes.len(), now);
+                let excess = sizes.len().saturating_sub(limit.unwrap_or(usize::MAX));
+                used -= sizes.drain(..excess).sum::<u32>();
+            }
+            assert!(pressure <= 112, "{pressure}");
+            assert!(sizes.len() >= 150, "{}", sizes.len());
+        }
     }
 }

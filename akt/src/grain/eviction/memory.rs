@@ -1,5 +1,6 @@
 //! The memory threshold, and the readings from Linux that it is compared with.
 
+use std::cell::LazyCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -18,7 +19,8 @@ const READING_LIFETIME: Duration = Duration::from_millis(25);
 #[non_exhaustive]
 pub enum MemoryThreshold {
     /// A percentage of the memory limit of the process's cgroup (v1 or v2), or of the machine's
-    /// memory if there is no limit. All processes in the cgroup or on the machine count. It is
+    /// memory if there is no limit. All processes in that cgroup count. On the machine or in a parent
+    /// cgroup, it is a percentage of the memory that other processes leave. It is
     /// clamped to between 1 and 100, and the default is [80](limits::GRAIN_MEMORY_PERCENT).
     Percent(u8),
     /// The resident memory of this process.
@@ -88,10 +90,25 @@ impl Monitor {
                 let pressure = |usage: Usage| percent(usage.used, usage.limit / 100 * share);
                 let machine = self.machine()?;
                 // Limits are read each time, because a running container can be resized.
-                let cgroups = self.cgroups.iter();
-                let limited = cgroups.filter_map(|cgroup| cgroup.usage(machine.limit));
-                limited.map(pressure).max().or(Some(pressure(machine)))
+                let usage = |cgroup: &Cgroup| cgroup.usage(machine.limit);
+                let own = self.cgroups.first().and_then(usage);
+                let parents = self.cgroups.iter().skip(1).filter_map(usage);
+                let limited = parents.map(|parent| self.without_others(parent)).chain(own);
+                let fullest = limited.map(pressure).max();
+                Some(fullest.unwrap_or_else(|| pressure(self.without_others(machine))))
             }
+        }
+    }
+
+    /// Takes the memory of other processes off both the use and the limit. Eviction cannot free it,
+    /// so it must not make a small node evict grains for which there is ample memory.
+    fn without_others(&self, shared: Usage) -> Usage {
+        let others = self
+            .resident()
+            .map_or(0, |own| shared.used.saturating_sub(own));
+        Usage {
+            used: shared.used - others,
+            limit: shared.limit.saturating_sub(others),
         }
     }
 
@@ -115,6 +132,7 @@ impl Monitor {
 const KIB: u64 = 1024;
 
 /// In bytes.
+#[derive(Clone, Copy)]
 struct Usage {
     used: u64,
     limit: u64,
@@ -183,9 +201,19 @@ impl Cgroup {
                 &["active_file", "inactive_file", "slab_reclaimable"],
             ),
         };
-        let limit = limits.iter().filter_map(|file| self.number(file)).min();
-        let limit = limit.filter(|limit| *limit < machine)?;
-        let stat = fs::read_to_string(self.directory.join("memory.stat")).unwrap_or_default();
+        let stat = LazyCell::new(|| {
+            fs::read_to_string(self.directory.join("memory.stat")).unwrap_or_default()
+        });
+        // Only v1 shows the limit of an ancestor that is outside the container's mount.
+        let inherited = match self.version {
+            Version::V1 => field(&stat, "hierarchical_memory_limit"),
+            Version::V2 => None,
+        };
+        let own = limits.iter().filter_map(|file| self.number(file));
+        let limit = own
+            .chain(inherited)
+            .min()
+            .filter(|limit| *limit < machine)?;
         let cache = reclaimable.iter().filter_map(|name| field(&stat, name));
         Some(Usage {
             used: self.number(usage)?.saturating_sub(cache.sum()),
@@ -316,7 +344,33 @@ mod tests {
         let stat = "inactive_file 1\ntotal_inactive_file 2000\ntotal_active_file 1000\n";
         files.write("v1/memory.stat", stat);
         assert_eq!(files.pressure(HALF), Some(50), "no limit");
+        files.write(
+            "v1/memory.stat",
+            &format!("{stat}hierarchical_memory_limit 12000\n"),
+        );
+        assert_eq!(files.pressure(HALF), Some(100), "a parent's limit");
         files.write("v1/memory.limit_in_bytes", "10000\n");
         assert_eq!(files.pressure(HALF), Some(120));
+    }
+
+    #[test]
+    fn other_programs_only_reduce_the_available_memory() {
+        let files = Files::new();
+        files.write("meminfo", "MemTotal: 4000 kB\nMemAvailable: 380 kB\n");
+        files.write("self/status", "VmRSS: 20 kB\n");
+        assert_eq!(files.pressure(HALF), Some(10));
+        files.write("meminfo", "MemTotal: 4000 kB\nMemAvailable: 200 kB\n");
+        files.write("self/status", "VmRSS: 200 kB\n");
+        assert_eq!(files.pressure(HALF), Some(100));
+
+        files.write("self/cgroup", "0::/pods/app\n");
+        files.write(
+            "self/mountinfo",
+            "30 2 0:26 / @/v2 rw - cgroup2 cgroup2 rw\n",
+        );
+        files.write("v2/pods/memory.max", "1024000\n");
+        files.write("v2/pods/memory.current", "931840\n");
+        files.write("self/status", "VmRSS: 10 kB\n");
+        assert_eq!(files.pressure(HALF), Some(20), "in a parent cgroup");
     }
 }
