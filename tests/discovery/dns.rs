@@ -78,3 +78,23 @@ async fn truncated_reply_is_retried_over_tcp() {
     let list = first(&Dns::host("shop.test", 7000).name_server(at)).await;
     assert_eq!(list.unwrap(), Vec::from_iter((1..=250).map(address)));
 }
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn failing_srv_target_is_skipped_unless_it_is_the_only_one() {
+    // dnsmasq refuses to look up `b.example`.
+    let records = [
+        "shop.test,a.test",
+        "shop.test,b.example",
+        "bank.test,b.example",
+    ];
+    let flags = records.map(|record| format!("--srv-host=_akt._udp.{record},7000"));
+    let (_server, at) = start("127.0.0.1 a.test\n", &flags.join(" ")).await;
+    let dns = Dns::srv("_akt._udp.shop.test").name_server(at);
+    assert_eq!(first(&dns).await.unwrap(), [address(1)]);
+    assert_fails!(
+        Dns::srv("_akt._udp.bank.test").name_server(at),
+        Unavailable,
+        "b.example"
+    );
+}

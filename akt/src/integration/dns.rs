@@ -1,5 +1,6 @@
 //! Discovery through DNS A, AAAA and SRV records.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -72,20 +73,17 @@ impl Dns {
             .filter(|name| name.num_labels() > 0)
             .ok_or_else(|| DiscoveryError::config(format!("invalid DNS name {:?}", self.name)))?;
         let resolver = &self.resolver()?;
+        let mut known = Resolved::new();
         loop {
             let targets = match self.port {
-                Some(port) => vec![(name.clone(), port)],
+                Some(port) => vec![Target {
+                    host: name.clone(),
+                    port,
+                }],
                 None => srv_targets(resolver, &name).await?,
             };
-            let mut lookups = stream::iter(targets)
-                .map(|(host, port)| async move { (lookup(resolver, &host, kind).await, port) })
-                .buffer_unordered(CONCURRENT_LOOKUPS);
-            let mut list = Vec::new();
-            while let Some((records, port)) = lookups.next().await {
-                let ips = records?.into_iter().filter_map(|data| data.ip_addr());
-                list.extend(ips.map(|ip| SocketAddr::new(ip, port)));
-                provider::check_count(list.len())?;
-            }
+            known = resolve(resolver, targets, kind, known).await?;
+            let list: Vec<_> = known.values().flatten().copied().collect();
             output.publish(list).await?;
             time::sleep(self.interval).await;
         }
@@ -124,11 +122,62 @@ impl Discovery for Dns {
     }
 }
 
-async fn srv_targets(resolver: &TokioResolver, name: &Name) -> Result<Vec<(Name, u16)>> {
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Target {
+    host: Name,
+    port: u16,
+}
+
+type Resolved = BTreeMap<Target, Vec<SocketAddr>>;
+
+/// A target whose lookup fails keeps its `previous` addresses. The failure is returned only if no
+/// other target resolves, so that an outage is not mistaken for an empty cluster.
+async fn resolve(
+    resolver: &TokioResolver,
+    targets: Vec<Target>,
+    kind: RecordType,
+    mut previous: Resolved,
+) -> Result<Resolved> {
+    let mut lookups = stream::iter(targets)
+        .map(|target| async move {
+            let records = lookup(resolver, &target.host, kind).await;
+            (target, records)
+        })
+        .buffer_unordered(CONCURRENT_LOOKUPS);
+    let mut resolved = Resolved::new();
+    let mut found = 0;
+    let mut failure = None;
+    while let Some((target, records)) = lookups.next().await {
+        let addresses = match records {
+            Ok(records) => {
+                let ips = records.into_iter().filter_map(|data| data.ip_addr());
+                let addresses: Vec<_> = ips.map(|ip| SocketAddr::new(ip, target.port)).collect();
+                found += addresses.len();
+                provider::check_count(found)?;
+                addresses
+            }
+            Err(error) => {
+                tracing::debug!(%error, "a DNS target does not resolve");
+                failure = Some(error);
+                previous.remove(&target).unwrap_or_default()
+            }
+        };
+        resolved.entry(target).or_default().extend(addresses);
+    }
+    match failure {
+        Some(error) if found == 0 => Err(error),
+        _ => Ok(resolved),
+    }
+}
+
+async fn srv_targets(resolver: &TokioResolver, name: &Name) -> Result<Vec<Target>> {
     let records = lookup(resolver, name, RecordType::SRV).await?;
     let targets = records.into_iter().filter_map(|data| match data {
         // The target "." means that the service is not offered.
-        RData::SRV(srv) if !srv.target.is_root() => Some((srv.target, srv.port)),
+        RData::SRV(srv) if !srv.target.is_root() => Some(Target {
+            host: srv.target,
+            port: srv.port,
+        }),
         _ => None,
     });
     Ok(targets.collect())
