@@ -337,6 +337,29 @@ fn one_end_of_a_broken_link_withdraws_until_it_heals() {
 }
 
 #[test]
+fn starved_node_withdraws_until_it_recovers() {
+    let mut run = Run::new(seed(), 3);
+    run.sim.set_stall(1, SECOND / 2);
+    run.sim.run_for(LIMIT + 5 * SECOND);
+    assert_eq!(run.readiness(1), Some(Err(NotReady::Starved)));
+    assert_eq!(run.owners::<Stored>(0), BTreeSet::from([0, 2]));
+    run.check(2);
+    run.repair();
+    run.check(3);
+    assert!(is_linearizable(&run.history.lock().unwrap()));
+}
+
+#[test]
+fn no_node_withdraws_if_all_are_starved() {
+    let mut run = Run::new(seed(), 3);
+    (0..3).for_each(|node| run.sim.set_stall(node, SECOND / 2));
+    for node in (0..3).cycle().take(20) {
+        run.sim.run_for(SECOND);
+        assert_ne!(run.readiness(node), Some(Err(NotReady::Starved)));
+    }
+}
+
+#[test]
 fn failed_join_costs_the_cluster_nothing() {
     let mut run = Run::new(seed(), 3);
     run.inject(Fault::Link(3, 1));

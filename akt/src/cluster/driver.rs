@@ -16,6 +16,7 @@ use crate::base::{limits, time};
 use crate::cluster::contacts::Contacts;
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, Notice, Wire};
+use crate::cluster::lag::LagMeter;
 use crate::cluster::membership::Membership;
 use crate::cluster::proto::{Duplicate, Health, Join, Monitor, Phase, Verdict, View};
 
@@ -34,6 +35,7 @@ pub(super) struct Driver {
     pub(super) wire: Wire,
     pub(super) view: View,
     pub(super) monitor: Monitor,
+    pub(super) lag: LagMeter,
     pub(super) membership: Arc<Membership>,
     pub(super) commands: mpsc::Receiver<Command>,
     pub(super) notices: mpsc::Receiver<Notice>,
@@ -162,8 +164,12 @@ impl Driver {
     async fn check_health(&mut self, now: Duration) {
         let neighbors = self.view.neighbors(now);
         let heard = self.wire.take_heard();
-        self.monitor
-            .handle_tick(now, &neighbors, &heard, &self.membership.workload());
+        let mut workload = self.membership.workload();
+        workload.lag = self.lag.measure(now, self.tick);
+        self.monitor.handle_tick(now, &neighbors, &heard, &workload);
+        self.membership
+            .is_starved
+            .store(self.monitor.is_starved(), Ordering::Relaxed);
         self.monitor
             .quiet_links(now)
             .for_each(|addr| self.wire.ping(addr));
@@ -202,7 +208,11 @@ impl Driver {
             if let Some(stop_serving) = self.membership.on_withdrawal.get() {
                 stop_serving();
             }
-            warn!("this node withdraws from hosting until its links work again");
+            if self.monitor.is_starved() {
+                warn!("this node is starved of CPU, and withdraws from hosting until it recovers");
+            } else {
+                warn!("this node withdraws from hosting until its links work again");
+            }
         } else if after.without_store.is_some() && before.without_store.is_none() {
             warn!(
                 "this node cannot reach the store or its key store; other nodes take its durable grains and projections"

@@ -359,6 +359,11 @@ impl Cluster {
         self.shared.membership.workload().store_silence >= Some(crate::base::limits::STORE_SILENCE)
     }
 
+    /// Returns `true` if this node withdraws for lack of CPU time.
+    pub(crate) fn is_starved(&self) -> bool {
+        self.shared.membership.is_starved.load(Ordering::Relaxed)
+    }
+
     /// Returns the live members with which this node has no direct link.
     pub(crate) fn unreachable(&self) -> Vec<std::net::SocketAddr> {
         self.shared.membership.unreachable.lock().clone()

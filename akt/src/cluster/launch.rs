@@ -14,6 +14,7 @@ use crate::cluster::discovery::{Discovered, Provider, Registration};
 use crate::cluster::driver::{Command, Driver};
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, AgentConfig, Carrier, Wire};
+use crate::cluster::lag::LagMeter;
 use crate::cluster::member::Metadata;
 use crate::cluster::membership::Membership;
 use crate::cluster::proto::{Detection, Join, Monitor, View};
@@ -182,6 +183,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         wire,
         view,
         monitor: Monitor::new(me, &detection),
+        lag: LagMeter::default(),
         membership: Arc::clone(&membership),
         commands: commanded,
         notices: noticed,

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -54,6 +54,7 @@ pub(crate) struct Membership {
     pub(super) origins: Mutex<Arc<[u64]>>,
     /// The live members with which this node has no direct link, by either's report.
     pub(super) unreachable: Mutex<Vec<SocketAddr>>,
+    pub(super) is_starved: AtomicBool,
     /// Runs once the snapshot shows this node as withdrawn, before the other members are told.
     pub(super) on_withdrawal: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
@@ -81,6 +82,7 @@ impl Membership {
             store: OnceLock::new(),
             origins: Mutex::default(),
             unreachable: Mutex::default(),
+            is_starved: AtomicBool::new(false),
             on_withdrawal: OnceLock::new(),
         }
     }

@@ -34,6 +34,7 @@ mod event;
 mod gossip;
 mod handle;
 mod hosts;
+mod lag;
 mod launch;
 mod member;
 mod membership;

@@ -25,6 +25,9 @@ pub enum NotReady {
     /// The node hosts strict grains, but is cut off from the majority and has lost its lease.
     #[error("no quorum: this node sees only a minority of the cluster")]
     NoQuorum,
+    /// The node hosts nothing, because it gets too little CPU time.
+    #[error("withdrawn: this node is starved of CPU")]
+    Starved,
 }
 
 impl NotReady {
@@ -43,7 +46,7 @@ impl NotReady {
         match self {
             Self::Draining => "draining",
             Self::Rejoining => "rejoining",
-            Self::Withdrawn(_) => "withdrawn",
+            Self::Withdrawn(_) | Self::Starved => "withdrawn",
             Self::NoStore => "no store",
             Self::NoQuorum => "no quorum",
         }
@@ -67,6 +70,8 @@ impl Grains {
         Err(
             if cluster.system().is_shutting_down() || cluster.is_leaving() {
                 NotReady::Draining
+            } else if cluster.is_starved() {
+                NotReady::Starved
             } else if exclusion.is_withdrawn {
                 NotReady::Withdrawn(cluster.unreachable())
             } else if !coordinator.view().is_joined {

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | Two live members cannot reach each other | The fewest nodes *withdraw*: they host nothing |
 //! | A node cannot reach the store, but another can | It hosts no durable grains or projections |
+//! | A node is starved of CPU, but the others are not | It withdraws |
 //!
 //! An earlier release would not follow these, so nothing is concluded while one is a member.
 
@@ -20,6 +21,7 @@ use std::time::Duration;
 use super::debounce::Debounced;
 use super::detector::Detection;
 use super::origins::Origins;
+use super::starvation::{Lag, Starvation};
 use crate::base::limits::{DOWN_AFTER, STORE_SILENCE};
 use crate::cluster::member::Exclusion;
 use crate::remote::NodeId;
@@ -48,6 +50,8 @@ pub(crate) struct Health {
     /// No other node hosts one of them.
     pub(crate) is_sole_host: bool,
     pub(crate) reaches_store: bool,
+    /// Its tasks run late, so it cannot take over from a starved node.
+    pub(crate) is_lagging: bool,
     pub(crate) exclusion: Exclusion,
     pub(crate) origins: Origins,
     pub(crate) is_at_least_0_1_3: bool,
@@ -67,6 +71,9 @@ impl fmt::Display for Health {
         }
         if self.reaches_store {
             f.write_str(" store")?;
+        }
+        if self.is_lagging {
+            f.write_str(" lagging")?;
         }
         if self.exclusion.is_withdrawn {
             f.write_str(" withdrawn")?;
@@ -94,6 +101,7 @@ impl Health {
                 ("0.1.3", _) => health.is_at_least_0_1_3 = true,
                 ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
+                ("lagging", _) => health.is_lagging = true,
                 ("withdrawn", _) => health.exclusion.is_withdrawn = true,
                 ("without_store", kinds) => {
                     health.exclusion.without_store = Some(parse_ids(kinds).map(KindId).collect())
@@ -123,6 +131,7 @@ pub(crate) struct Workload {
     pub(crate) durable_kinds: Arc<[KindId]>,
     /// The time since the store last responded, or `None` if this node does not use one.
     pub(crate) store_silence: Option<Duration>,
+    pub(crate) lag: Lag,
 }
 
 /// Another live member.
@@ -159,6 +168,7 @@ pub(crate) struct Monitor {
     proof_began: Duration,
     is_withdrawn: Debounced,
     is_without_store: Debounced,
+    starvation: Starvation,
     health: Health,
 }
 
@@ -176,12 +186,17 @@ impl Monitor {
             proof_began: Duration::ZERO,
             is_withdrawn: Debounced::default(),
             is_without_store: Debounced::default(),
+            starvation: Starvation::default(),
             health: Health::default(),
         }
     }
 
     pub(crate) fn health(&self) -> &Health {
         &self.health
+    }
+
+    pub(crate) fn is_starved(&self) -> bool {
+        self.starvation.must_withdraw()
     }
 
     /// Updates the report. `heard` has the senders of the messages since the last call.
@@ -192,8 +207,9 @@ impl Monitor {
         heard: &BTreeSet<SocketAddr>,
         workload: &Workload,
     ) {
-        // A pause of this process is no evidence of anything.
-        let elapsed = now.saturating_sub(self.last_tick).min(self.pause_limit);
+        let gap = now.saturating_sub(self.last_tick);
+        // A pause of this process is no evidence about links or the store.
+        let elapsed = gap.min(self.pause_limit);
         self.last_tick = now;
         self.heard.extend(heard.iter().map(|addr| (*addr, now)));
         self.heard.retain(|_, time| now - *time < self.link_timeout);
@@ -218,6 +234,9 @@ impl Monitor {
         self.health.reaches_store = workload
             .store_silence
             .is_some_and(|time| time < STORE_SILENCE);
+        self.starvation
+            .handle_tick(gap, workload.lag, &self.health, neighbors);
+        self.health.is_lagging = self.starvation.is_lagging();
 
         if neighbors.iter().all(|neighbor| neighbor.health.is_some()) {
             self.conclude(neighbors, workload, elapsed);
@@ -227,7 +246,7 @@ impl Monitor {
         }
         let kinds = workload.durable_kinds.iter().copied().take(KINDS_MAX);
         self.health.exclusion = Exclusion {
-            is_withdrawn: self.is_withdrawn.get(),
+            is_withdrawn: self.is_withdrawn.get() || self.is_starved(),
             without_store: self.is_without_store.get().then(|| kinds.collect()),
         };
     }

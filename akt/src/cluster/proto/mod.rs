@@ -10,6 +10,7 @@ mod detector;
 mod health;
 mod join;
 mod origins;
+mod starvation;
 #[cfg(test)]
 mod tests;
 mod view;
@@ -17,4 +18,5 @@ mod view;
 pub(crate) use detector::Detection;
 pub(crate) use health::{Health, Monitor, Workload};
 pub(crate) use join::{Join, Verdict};
+pub(crate) use starvation::Lag;
 pub(crate) use view::{Duplicate, Founding, Heartbeat, Observation, Phase, View};

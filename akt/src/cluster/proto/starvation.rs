@@ -1,0 +1,151 @@
+//! Decides whether this node withdraws because it gets too little CPU time to serve.
+//!
+//! A withdrawal discards state and adds load to the other nodes. So the starvation must last, and at
+//! least half of the hosts must be running on time. A node that is late because of its own work
+//! stays, since that work would only move to the next node.
+
+use std::time::Duration;
+
+use super::debounce::Debounced;
+use super::health::{Health, Neighbor};
+
+/// The score of late ticks at which a node reports that it cannot take over from another.
+const LAGGING_AFTER: Duration = Duration::from_secs(1);
+
+/// The score of starved ticks at which a node counts as starved.
+const STARVED_AFTER: Duration = Duration::from_secs(6);
+
+const SCORE_MAX: Duration = Duration::from_secs(12);
+
+/// The most that one tick adds to a score, so that a single pause is not starvation.
+const GAP_MAX: Duration = Duration::from_secs(2);
+
+/// How long the conclusion must hold. If all nodes are starved, their reports arrive late.
+const SETTLE: Duration = Duration::from_secs(4);
+
+/// How long a node must run on time before it returns.
+const RECOVERY: Duration = Duration::from_secs(10);
+
+/// Whether a tick of the membership task was late, and why.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Lag {
+    #[default]
+    None,
+    /// The process was working, or its CPU time is unknown.
+    Busy,
+    /// The process hardly ran.
+    Starved,
+}
+
+/// A time that grows while a condition holds for more than two thirds of the time.
+#[derive(Debug, Default)]
+struct Score(Duration);
+
+impl Score {
+    fn update(&mut self, holds: bool, elapsed: Duration) {
+        self.0 = if holds {
+            (self.0 + elapsed).min(SCORE_MAX)
+        } else {
+            self.0.saturating_sub(2 * elapsed)
+        };
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Starvation {
+    late: Score,
+    starved: Score,
+    must_withdraw: Debounced,
+}
+
+impl Starvation {
+    pub(super) fn is_lagging(&self) -> bool {
+        self.late.0 >= LAGGING_AFTER
+    }
+
+    pub(super) fn must_withdraw(&self) -> bool {
+        self.must_withdraw.get()
+    }
+
+    /// `gap` is the time since the previous tick.
+    pub(super) fn handle_tick(
+        &mut self,
+        gap: Duration,
+        lag: Lag,
+        own: &Health,
+        neighbors: &[Neighbor<'_>],
+    ) {
+        let elapsed = gap.min(GAP_MAX);
+        self.late.update(lag != Lag::None, elapsed);
+        self.starved.update(lag == Lag::Starved, elapsed);
+
+        let reports = neighbors.iter().filter_map(|neighbor| neighbor.health);
+        let hosts = reports.filter(|health| health.kinds > 0);
+        // Slow service is better than none.
+        let is_needed =
+            own.is_sole_host || hosts.clone().all(|health| health.exclusion.is_withdrawn);
+        if is_needed || neighbors.iter().any(|neighbor| neighbor.health.is_none()) {
+            self.must_withdraw = Debounced::default();
+            return;
+        }
+        // An earlier release does not report its lag.
+        let substitutes = hosts.clone().filter(|health| {
+            health.is_at_least_0_1_3 && !health.is_lagging && health.exclusion.is_none()
+        });
+        let has_substitutes = 2 * substitutes.count() > hosts.count();
+        let should_withdraw = self.starved.0 >= STARVED_AFTER && has_substitutes;
+        self.must_withdraw
+            .update(should_withdraw, elapsed, SETTLE, RECOVERY);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::remote::NodeId;
+
+    fn host() -> Health {
+        Health {
+            kinds: 1,
+            is_at_least_0_1_3: true,
+            ..Health::default()
+        }
+    }
+
+    /// Repeats `lags` for a minute. Returns `true` if the node withdraws at any time.
+    fn withdraws(lags: &[Lag], own: &Health, others: &[Health]) -> bool {
+        let node = NodeId {
+            addr: ([127, 0, 0, 1], 1).into(),
+            incarnation: 1,
+        };
+        let neighbors = others.iter().map(|health| Neighbor {
+            node,
+            health: Some(health),
+            heartbeat_age: Duration::ZERO,
+        });
+        let neighbors: Vec<_> = neighbors.collect();
+        let mut starvation = Starvation::default();
+        lags.iter().cycle().take(60).any(|lag| {
+            starvation.handle_tick(Duration::from_secs(1), *lag, own, &neighbors);
+            starvation.must_withdraw()
+        })
+    }
+
+    #[test]
+    fn only_lasting_starvation_counts() {
+        assert!(withdraws(&[Lag::Starved], &host(), &[host()]));
+        assert!(!withdraws(&[Lag::Busy], &host(), &[host()]));
+        assert!(!withdraws(&[Lag::Starved, Lag::None], &host(), &[host()]));
+    }
+
+    #[test]
+    fn node_without_substitutes_stays() {
+        let lagging = Health::parse("kinds=1 0.1.3 lagging");
+        let earlier = Health::parse("kinds=1");
+        let sole_host = Health::parse("kinds=1 0.1.3 sole_host");
+        assert!(!withdraws(&[Lag::Starved], &host(), &[]));
+        assert!(!withdraws(&[Lag::Starved], &host(), &[host(), lagging]));
+        assert!(!withdraws(&[Lag::Starved], &host(), &[earlier]));
+        assert!(!withdraws(&[Lag::Starved], &sole_host, &[host()]));
+    }
+}
