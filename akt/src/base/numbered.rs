@@ -129,7 +129,7 @@ mod tests {
         *map.get_mut(8).expect("it is there") += 1;
         map.values_mut().for_each(|value| *value += 1);
         assert_eq!(map.values().sum::<u64>(), 4950 - 7 + 1 + 99);
-        assert_eq!(map.into_values().count(), 99);
+        assert_eq!(map.values().count(), 99);
     }
 
     #[test]
