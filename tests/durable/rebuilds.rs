@@ -98,3 +98,59 @@ async fn grain_with_a_child_and_start_work_keeps_the_work_of_other_handlers() {
         ["timer", "start timer", "pipe", "start pipe", "stash"]
     );
 }
+
+#[grain(key = u64, durable, states(Loading, Open, Frozen))]
+#[derive(Default)]
+struct Poller {
+    #[transient]
+    polls: u64,
+}
+
+#[handlers]
+impl Poller {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.this().open().tell();
+    }
+
+    #[handler]
+    pub fn open(&self, ctx: &mut Ctx<Self>) {
+        ctx.become_(PollerState::Open);
+        ctx.this().poll().tell();
+    }
+
+    #[handler]
+    pub fn poll(&mut self, ctx: &mut Ctx<Self>) {
+        self.polls += 1;
+        ctx.pipe(pass(10))
+            .then(|_: &mut Self, ctx, _| ctx.this().poll().tell());
+    }
+
+    #[handler(in = Open)]
+    pub fn freeze(&self, ctx: &mut Ctx<Self>) {
+        ctx.become_(PollerState::Frozen);
+    }
+
+    #[handler]
+    pub fn decline(&mut self) -> Result<(), ()> {
+        Err(())
+    }
+
+    #[handler(in = Frozen)]
+    pub fn polls(&self) -> u64 {
+        self.polls
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn loop_that_a_start_hook_begins_with_a_tell_runs_once() {
+    let node = builder(MemoryStore::new()).grain::<Poller>();
+    let node = node.start().await.unwrap();
+    let poller = node.grain::<Poller>(0);
+    poller.freeze().await.unwrap();
+    for _ in 0..3 {
+        node.transaction(poller.decline()).await.unwrap_err();
+        pass(25).await;
+        assert_eq!(poller.polls().timeout(secs(1)).await, Ok(3));
+    }
+}

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
-use super::ticket::{Ticket, uncertain};
+use super::ticket::{Tell, Ticket, uncertain};
 use crate::actor::call::deferred_send::{DeferredSend, WhenFull, refuse};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::current;
@@ -80,6 +80,10 @@ impl Ticket {
             fault: not_deferrable(),
             message,
         })?;
+        if let Some(tells) = &self.tells {
+            let to = target.path();
+            tells.lock().push(Tell { to, method });
+        }
         send.hold(self, method, when_full);
         Ok(())
     }

@@ -6,10 +6,12 @@ use std::future::poll_fn;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use super::output::{Output, Verdict};
 use super::{Gate, StepNumber};
+use crate::actor::ActorPath;
 use crate::actor::call::message_context;
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
@@ -28,6 +30,15 @@ pub struct Ticket {
     pub(crate) gate: Arc<dyn Gate>,
     pub(crate) step: StepNumber,
     pub(crate) undone: UndoFlag,
+    /// Set if the cell must know what the step sends.
+    pub(crate) tells: Option<TellLog>,
+}
+
+pub(crate) type TellLog = Arc<Mutex<Vec<Tell>>>;
+
+pub(crate) struct Tell {
+    pub(crate) to: ActorPath,
+    pub(crate) method: &'static str,
 }
 
 /// Completes when the outcome of a step is known.
@@ -59,6 +70,7 @@ impl Ticket {
             gate,
             step: step.previous(),
             undone: UndoFlag::default(),
+            tells: None,
         }
         .unless_released()
     }

@@ -312,6 +312,7 @@ impl Entity {
             gate: Arc::clone(self) as _,
             step,
             undone: UndoFlag::default(),
+            tells: None,
         }
     }
 

@@ -21,7 +21,7 @@ use super::pending::deferred::{Deferred, Origin};
 use super::turn::{Next, Turn};
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
-use crate::actor::durable::ticket::{Gated, Ticket};
+use crate::actor::durable::ticket::{Gated, TellLog, Ticket};
 use crate::actor::durable::{Access, Gate, Status, StepNumber, StoredState};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
@@ -53,6 +53,8 @@ pub(super) struct Session {
     rebuild: Option<Stage>,
     /// That of the running step.
     undone: UndoFlag,
+    /// Set while a start hook runs, or work that one has started.
+    tells: Option<TellLog>,
 }
 
 impl Session {
@@ -66,6 +68,7 @@ impl Session {
             savepoint: None,
             rebuild: None,
             undone: UndoFlag::default(),
+            tells: None,
         })
     }
 }
@@ -196,6 +199,7 @@ impl Turn {
         Some(Ticket {
             gate: Arc::clone(&session.gate),
             undone: session.undone.clone(),
+            tells: session.tells.clone(),
             step,
         })
     }
@@ -211,6 +215,9 @@ impl Turn {
         };
         session.was_idle = false;
         session.undone = UndoFlag::default();
+        if access == Access::Start {
+            session.tells = Some(TellLog::default());
+        }
         session.open = Some((session.gate.step(), access));
         if access != Access::Read {
             let gate = Arc::clone(&session.gate);
@@ -380,6 +387,9 @@ impl Turn {
         if !is_decoded {
             drop(self.end_step(Ok(())));
             return false;
+        }
+        if !is_gated {
+            self.enter_told(message);
         }
         let is_read_only = (durability.admit)(message, (!is_gated).then_some(&ticket));
         if message.signal().is_some() {

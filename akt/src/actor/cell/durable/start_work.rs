@@ -1,20 +1,26 @@
 //! Tells the work of the start hooks from that of handlers, so that a rebuild replaces only the former.
 //!
 //! The hooks' pipes and requests may fill transient fields, or hold channels that end in them. So they
-//! belong to the instance, and so do those that their callbacks start. Timers have keys, and are merged.
+//! belong to the instance, and so do those that their callbacks start, or the handlers that any of them
+//! tells. Timers have keys, and are merged.
 
 use std::collections::BTreeSet;
 
 use super::abort::Behavior;
 use crate::actor::cell::Work;
+use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::Access;
+use crate::actor::durable::ticket::TellLog;
 
-/// Exists only if the start hooks have left a timer, pipe or request.
+/// Exists only if the start hooks have left a timer, pipe or request, or a message to the actor itself.
 #[derive(Default)]
 pub(in crate::actor::cell) struct StartWork {
     /// Those timers and waits, and the messages that the waits' callbacks have queued.
     ids: BTreeSet<u64>,
+    /// The messages to the actor itself that have yet to run. Messages have no identity, so the
+    /// next call of the same handler stands for each.
+    told: Vec<Told>,
     /// Set while such a callback or message runs.
     running: Option<Callback>,
     /// Any other handler or callback has run.
@@ -25,6 +31,11 @@ pub(in crate::actor::cell) struct StartWork {
     ready: Option<Behavior>,
     /// Replaces `ready` when the callbacks of a rebuild switch to it.
     interrupted: Option<Behavior>,
+}
+
+struct Told {
+    method: &'static str,
+    is_from_hook: bool,
 }
 
 struct Callback {
@@ -53,18 +64,56 @@ impl Turn {
 
     /// Notes the wait or deferred message that is about to be handled.
     pub(in crate::actor::cell) fn enter_work(&mut self, id: u64) {
-        if !self
+        if self
             .start_work()
             .is_some_and(|start| start.ids.contains(&id))
         {
+            self.enter_callback(false);
+        }
+    }
+
+    /// Notes the message whose handler is about to run.
+    pub(super) fn enter_told(&mut self, message: &dyn AnyMessage) {
+        let Some(start) = self.start_work().filter(|start| start.running.is_none()) else {
             return;
+        };
+        let method = message.method();
+        if let Some(index) = start.told.iter().position(|told| told.method == method) {
+            let told = start.told.remove(index);
+            self.enter_callback(told.is_from_hook);
+        }
+    }
+
+    /// Ends the log of the running step, and keeps its messages to the actor itself.
+    fn note_tells(&mut self, is_from_hook: bool) {
+        let Some(tells) = self.session().and_then(|session| session.tells.take()) else {
+            return;
+        };
+        for tell in tells.lock().drain(..) {
+            if tell.to == self.base().path() {
+                let method = tell.method;
+                let work = self.extras().work.get_or_insert_default();
+                let start = work.start.get_or_insert_default();
+                start.told.push(Told {
+                    method,
+                    is_from_hook,
+                });
+            }
+        }
+    }
+
+    fn enter_callback(&mut self, follows_hook: bool) {
+        if let Some(session) = self.session() {
+            session.tells = Some(TellLog::default());
         }
         let last_id = self.extras().last_id;
         let behavior = self.behavior();
         let has_stashed = self.work_if_any().is_some_and(|work| work.stashed() > 0);
         if let Some(start) = self.start_work() {
             let is_awaited = !start.has_handled
-                || (has_stashed && start.ready.is_none() && behavior == start.initial);
+                || ((has_stashed || follows_hook)
+                    && start.ready.is_none()
+                    && behavior == start.initial);
             start.running = Some(Callback {
                 last_id,
                 is_awaited,
@@ -78,11 +127,13 @@ impl Turn {
             && let Some(start) = self.start_work()
         {
             start.running = None;
+            self.note_tells(false);
         }
     }
 
     /// Runs before each commit, while the step's pipes have yet to begin.
     pub(super) fn track_start_work(&mut self, access: Access) {
+        self.note_tells(access == Access::Start);
         if access == Access::Start {
             return self.start_hook_ended();
         }
@@ -117,7 +168,7 @@ impl Turn {
         let last_id = rebuilt_after.unwrap_or(0);
         let mut added = work.waits.numbers_after(last_id);
         added.extend(work.timers.numbers_after(last_id));
-        if added.is_empty() {
+        if added.is_empty() && work.start.is_none() {
             return;
         }
         let start = work.start.get_or_insert_default();
@@ -216,7 +267,7 @@ impl Turn {
         if let Some(start) = &mut work.start
             && start.ready.is_some()
             && *behavior != start.initial
-            && start.ids.iter().any(|id| work.waits.contains(*id))
+            && (!start.told.is_empty() || start.ids.iter().any(|id| work.waits.contains(*id)))
         {
             start.interrupted = Some(behavior.clone());
             let initial = start.initial.clone();
