@@ -8,6 +8,7 @@ mod connections;
 mod files;
 mod fixtures;
 mod nginx;
+mod requests;
 mod sagas;
 mod shutdown;
 mod streams;

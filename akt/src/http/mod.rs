@@ -36,6 +36,7 @@ mod grain;
 mod method;
 mod openapi;
 mod operation;
+mod path;
 mod problem;
 mod request;
 mod route;

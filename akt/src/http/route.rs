@@ -10,11 +10,11 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value, json};
 
 use super::capacity::{self, Budget, Upload};
 use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
+use super::path::RoutePath;
 use super::problem::{Class, Problem};
 use super::{Api, events, request};
 use crate::actor::{CallInfo, Caller};
@@ -106,11 +106,8 @@ impl Service {
 
     fn authorize<'a>(&self, kind: &'a Kind, parts: &Parts) -> Result<Target<'a>, Problem> {
         let caller = self.authenticate(parts)?;
-        // The path is `/kind/key/operation`, without the prefix of a nesting router.
-        let mut segments = parts.uri.path().splitn(4, '/').skip(2);
-        let mut next = || percent_decode_str(segments.next()?).decode_utf8().ok();
-        let key = next();
-        let found = next().and_then(|name| kind.operations.get_key_value(&*name));
+        let path = RoutePath::parse(kind, parts.uri.path()).ok_or(Class::NOT_FOUND)?;
+        let found = kind.operations.get_key_value(&*path.operation);
         let (name, operation) = found.ok_or(Class::NOT_FOUND)?;
         match (&parts.method, operation.verbs) {
             (&Method::GET, Verbs::Get | Verbs::Both)
@@ -119,8 +116,7 @@ impl Service {
             (_, Verbs::Post) => return Err(Problem::wrong_method("POST")),
             (_, Verbs::Both) => return Err(Problem::wrong_method("GET, POST")),
         }
-        let key = key.and_then(|key| (kind.canonical_key)(&key));
-        let key = key.ok_or_else(Problem::invalid_key)?;
+        let key = path.key?;
         if let Access::Checked { policy, .. } = &self.access
             && !policy(&CallInfo::new(
                 caller.clone(),

@@ -157,7 +157,7 @@ impl Writer<'_> {
             _ => self.unquoted(&kind.key),
         };
         let description = format!(
-            "The grain's key or the saga's ID, of at most {} bytes. Join the parts of a compound key with `%2F`.",
+            "The grain's key or the saga's ID, of at most {} bytes. Join the parts of a compound key with `/`.",
             GRAIN_KEY_BYTES - size_of::<u64>()
         );
         json!({ "name": "key", "in": "path", "required": true, "description": description, "schema": schema })
