@@ -20,6 +20,7 @@ mod lost_keys;
 mod mailboxes;
 mod model;
 mod overload;
+mod pages;
 mod postgres;
 #[cfg(unix)]
 mod postgres_failover;

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::durable::fixtures::*;
 
-const KEY: &str = "it's \"é\"\0😀; --";
+pub const KEY: &str = "it's \"é\"\0😀; --";
 
 /// Stores one value of each kind. The golden files were written by this function.
 pub async fn write_sample(url: &str) {

@@ -949,6 +949,10 @@ pub const STORE_BATCH_BYTES: usize = 8 << 20;
 /// Maximum number of events or due records in one read.
 pub const STORE_PAGE: usize = 256;
 
+/// The size at which a read of one entity's events or due records ends.
+#[cfg(feature = "persistence")]
+pub(crate) const STORE_PAGE_BYTES: usize = 1 << 20;
+
 /// The number of durable sends that a grain reads at once while it is behind its senders, and its
 /// handlers keep up with the store.
 pub const STORE_BACKLOG_PAGE: usize = 1024;

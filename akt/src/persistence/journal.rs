@@ -17,14 +17,14 @@ use super::entity::transaction::{Part, Resolution};
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
-    Activation, DueBy, EntityId, IndexedStore, InspectableStore, Loaded, Record, RecordId,
-    StoreFuture, Write, WriteOutcome,
+    Activation, DueBy, DuePage, EntityId, IndexedStore, InspectableStore, Loaded, PageLimit,
+    Record, RecordId, StoreFuture, Write, WriteOutcome,
 };
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::actor::ReplySink;
 use crate::actor::admission::Admission;
 use crate::base::limits::{
-    IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_PAGE, STORE_RECOVERIES, STORE_TIMEOUT,
+    IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES, STORE_TIMEOUT,
 };
 use crate::base::time::{self, Pulse};
 use crate::system::ActorSystem;
@@ -66,7 +66,7 @@ pub(crate) struct Connection {
     /// These need an indexed store.
     pub(super) loads: Arc<Batcher<EntityId, Option<Loaded>>>,
     lookups: Arc<Batcher<Vec<RecordId>, Vec<Record>>>,
-    due_reads: Arc<Batcher<DueBy, Vec<Record>>>,
+    due_reads: Arc<Batcher<DueBy, DuePage>>,
 }
 
 impl Connection {
@@ -82,12 +82,14 @@ impl Connection {
     }
 
     /// Reads a page of an entity's due records, if possible in a query that other entities share.
-    pub(super) async fn due(&self, query: DueBy, limit: usize) -> Result<Vec<Record>, StoreError> {
+    pub(super) async fn due(&self, query: DueBy, limit: PageLimit) -> Result<DuePage, StoreError> {
         let Some(indexed) = self.store.indexed() else {
-            return bounded(self.store.due(&query.entity, query.now, limit)).await;
+            let records = bounded(self.store.due(&query.entity, query.now, limit.count)).await?;
+            return Ok(DuePage::new(records, PageLimit::of_count(limit.count)));
         };
-        if limit != STORE_PAGE {
-            return bounded(indexed.due_in_order(vec![query], limit)).await;
+        if limit != PageLimit::DEFAULT {
+            let mut pages = bounded(indexed.due_pages(vec![query], limit)).await?;
+            return Ok(pages.pop().unwrap_or_default());
         }
         let entity = query.entity.clone();
         let share = STORE_BATCH_BYTES / DUE_READS;
@@ -106,24 +108,8 @@ fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_,
     })
 }
 
-fn read_due(store: &dyn Store, queries: Vec<DueBy>) -> StoreFuture<'_, Vec<Vec<Record>>> {
-    Box::pin(async move {
-        let owners = queries.iter().map(|query| query.entity.clone());
-        let owners = owners.collect();
-        let found = indexed(store)?.due_in_order(queries, STORE_PAGE);
-        Ok(by_owner(found.await?, owners))
-    })
-}
-
-/// Returns the records of each owner, in the order in which they were given.
-fn by_owner(records: Vec<Record>, owners: Vec<EntityId>) -> Vec<Vec<Record>> {
-    let mut found = BTreeMap::<_, Vec<_>>::new();
-    for record in records {
-        found.entry(record.entity.clone()).or_default().push(record);
-    }
-    let take = |owner: EntityId| found.remove(&owner);
-    let groups = owners.into_iter().map(take);
-    groups.map(Option::unwrap_or_default).collect()
+fn read_due(store: &dyn Store, queries: Vec<DueBy>) -> StoreFuture<'_, Vec<DuePage>> {
+    Box::pin(async move { indexed(store)?.due_pages(queries, PageLimit::DEFAULT).await })
 }
 
 pub(crate) fn indexed(store: &dyn Store) -> Result<&dyn IndexedStore, StoreError> {

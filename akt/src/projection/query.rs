@@ -11,12 +11,12 @@ use super::page::{self, position, set_position};
 use super::rewind::{self, Marks};
 use super::{Event, Feed};
 use crate::actor::StoreError;
-use crate::base::limits::{PROJECTION_BATCH, STORE_PAGE, STORE_RETRY};
 use crate::base::text::Sanitized;
+use crate::base::limits::{PROJECTION_BATCH, STORE_RETRY};
 use crate::base::time;
 use crate::persistence::Store;
 use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{self, EntityId, Positions};
+use crate::persistence::store::{self, EntityId, PageLimit, Positions};
 use crate::system::ActorSystem;
 use crate::wire::GrainKey;
 
@@ -195,7 +195,7 @@ impl Reader {
         // The cursor moves only after all checks, because a read that fails may be repeated.
         match &mut self.cursor {
             Cursor::Entity(id, after) => {
-                let events = bounded(store.events(id, *after, STORE_PAGE)).await?;
+                let events = bounded(store.event_page(id, *after, PageLimit::DEFAULT)).await?;
                 rewind::check_heads(store, self.kind, &marks.positions(), self.heads.as_ref())
                     .await?;
                 marks.advance(store, self.kind, &events).await?;

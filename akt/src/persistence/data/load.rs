@@ -11,11 +11,10 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{DataError, Instance, Page, StoredEntity, StoredKind, read};
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::limits::STORE_PAGE;
 use crate::base::panic::{catch, discard};
 use crate::persistence::entity::{Carried, Snapshots};
 use crate::persistence::format;
-use crate::persistence::store::{Activation, EntityId};
+use crate::persistence::store::{Activation, EntityId, PageLimit};
 
 /// How often a load is repeated because a write deleted the events that it needed.
 const ATTEMPTS: usize = 4;
@@ -124,7 +123,8 @@ impl StoredEntity {
         let mut page = Vec::new().into_iter();
         for number in after + 1..=last {
             if page.len() == 0 {
-                let events = read(store.events(&self.id, number - 1, STORE_PAGE)).await?;
+                let events =
+                    read(store.event_page(&self.id, number - 1, PageLimit::DEFAULT)).await?;
                 page = events.into_iter();
             }
             let event = page.next().filter(|event| event.number == number);

@@ -9,7 +9,7 @@ use super::store::{Encrypted, Reader, generation_of, key_of, or_reason};
 use crate::persistence::StoreError;
 use crate::persistence::journal::indexed;
 use crate::persistence::store::{
-    DueBy, EntityId, IndexedStore, Loaded, Record, RecordId, Store, StoreFuture,
+    DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, Store, StoreFuture,
 };
 
 impl Encrypted {
@@ -88,6 +88,23 @@ impl IndexedStore for Encrypted {
         Box::pin(async move {
             let found = indexed(&*self.inner)?.due_in_order(queries, limit).await?;
             self.decrypt_records(found).await
+        })
+    }
+
+    fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
+        Box::pin(async move {
+            let mut pages = indexed(&*self.inner)?.due_pages(queries, limit).await?;
+            // All pages share one read of the key store.
+            let sealed: Vec<_> = pages.iter().flat_map(|page| page.records.clone()).collect();
+            let plain = self.decrypt_records(sealed).await?;
+            for (record, plain) in pages
+                .iter_mut()
+                .flat_map(|page| &mut page.records)
+                .zip(plain)
+            {
+                *record = plain;
+            }
+            Ok(pages)
         })
     }
 

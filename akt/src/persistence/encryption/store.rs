@@ -25,8 +25,8 @@ use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::{unavailable, unix_millis};
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
-    SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
+    ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 use crate::persistence::{listing, retired_key};
@@ -406,6 +406,18 @@ impl Store for Encrypted {
     ) -> StoreFuture<'a, Vec<Event>> {
         Box::pin(async move {
             let events = self.inner.events(entity, after, limit).await?;
+            self.decrypt_events(events).await
+        })
+    }
+
+    fn event_page<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: PageLimit,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        Box::pin(async move {
+            let events = self.inner.event_page(entity, after, limit).await?;
             self.decrypt_events(events).await
         })
     }

@@ -5,12 +5,12 @@ use super::row::Row;
 use super::{Entity, State};
 use crate::actor::admission::Operation;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
-use crate::base::limits::{STORE_PAGE, STORE_RECOVERY_WAIT};
+use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::format;
 use crate::persistence::journal::{Connection, bounded, unavailable};
-use crate::persistence::store::{Activation, Store, Write};
+use crate::persistence::store::{Activation, PageLimit, Store, Write};
 
 fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
@@ -136,7 +136,7 @@ impl Entity {
         let mut page = Vec::new().into_iter();
         for after in stored.snapshot.event..stored.last_event {
             if page.len() == 0 {
-                page = bounded(store.events(&self.id, after, STORE_PAGE))
+                page = bounded(store.event_page(&self.id, after, PageLimit::DEFAULT))
                     .await?
                     .into_iter();
             }

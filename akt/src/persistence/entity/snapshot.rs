@@ -13,13 +13,13 @@ use parking_lot::Mutex;
 use super::Entity;
 use crate::actor::meter::Measure;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
-use crate::base::limits::{DURABLE_STATE_BYTES, STORE_PAGE};
+use crate::base::limits::DURABLE_STATE_BYTES;
 use crate::base::panic::{catch, discard};
 use crate::base::text::Sanitized;
 use crate::persistence::DurableOptions;
 use crate::persistence::format::{self, rejected};
 use crate::persistence::journal::bounded;
-use crate::persistence::store::{EntityId, Snapshot, Store};
+use crate::persistence::store::{EntityId, PageLimit, Snapshot, Store};
 use crate::wire::inspect::Composite;
 use crate::wire::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
 
@@ -352,7 +352,8 @@ impl<'a> Snapshots<'a> {
         let mut page = Vec::new().into_iter();
         for number in first..=last {
             if page.len() == 0 {
-                let events = bounded(store.events(self.id, number - 1, STORE_PAGE)).await;
+                let events =
+                    bounded(store.event_page(self.id, number - 1, PageLimit::DEFAULT)).await;
                 page = events.map_err(RebuildError::Store)?.into_iter();
             }
             let Some(event) = page.next().filter(|event| event.number == number) else {

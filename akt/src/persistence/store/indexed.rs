@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{Activation, EntityId, Record, StoreFuture};
+use super::{Activation, DuePage, EntityId, PageLimit, Record, StoreFuture};
 
 /// The operations that keep an entity's cost independent of its number of records.
 ///
@@ -34,6 +34,14 @@ pub trait IndexedStore: Send + Sync {
     /// Each group is ordered by due time, and then by when the record was inserted. The records of
     /// one write are inserted in the order of [`Write::put`](super::Write::put).
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>>;
+
+    /// Like [`due_in_order`](Self::due_in_order), but also limits each group by size, and returns one
+    /// page for each query. The default ignores the size.
+    fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
+        let found = self.due_in_order(queries.clone(), limit.count);
+        let limit = PageLimit::of_count(limit.count);
+        Box::pin(async move { Ok(DuePage::split(found.await?, &queries, limit)) })
+    }
 
     /// Deletes each record that still has the given data. It may skip one that is being written.
     /// This is not a write of the entity: it neither checks nor changes its epoch and sequence.

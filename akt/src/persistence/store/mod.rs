@@ -14,6 +14,7 @@ mod indexed;
 mod inspect;
 pub(crate) mod manifest;
 pub(super) mod memory;
+mod page;
 #[cfg(feature = "postgres")]
 pub(super) mod postgres;
 mod projections;
@@ -33,6 +34,7 @@ pub use self::indexed::{DueBy, IndexedStore, Loaded, RecordId};
 use self::inspect::FIRST_NAME;
 pub(crate) use self::inspect::epoch_floor;
 pub use self::inspect::{InspectableStore, KindUsage, ListedEntity};
+pub use self::page::{DuePage, PageLimit};
 pub(crate) use self::projections::{ERASURE_RECORD, positions};
 pub use self::projections::{
     EntityHistory, History, Positions, ProjectionChange, ProjectionStore, ProjectionWrite,
@@ -104,6 +106,17 @@ pub trait Store: Send + Sync + 'static {
         after: u64,
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>>;
+
+    /// Like [`events`](Self::events), but also limited by size. The default ignores the size. A store
+    /// that wraps another should pass this call on.
+    fn event_page<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: PageLimit,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        self.events(entity, after, limit.count)
+    }
 
     /// Returns the first `limit` events of `kind` in each range, including expired ones, in the order
     /// of the ranges and then by position. The slices are distinct.

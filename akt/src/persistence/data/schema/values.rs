@@ -2,10 +2,9 @@
 
 use super::record::PossibleRename;
 use crate::actor::{StoreErrorKind, StoredSchema};
-use crate::base::limits::STORE_PAGE;
 use crate::persistence::data::{DataError, StoredEntity, read};
 use crate::persistence::format;
-use crate::persistence::store::{Activation, Snapshot};
+use crate::persistence::store::{Activation, PageLimit, Snapshot};
 use crate::wire::{NamedError, NamedReader, UnknownFields, is_well_formed, read_noting_missing};
 
 /// Why a well-formed value does not fit its type.
@@ -84,7 +83,7 @@ impl ValueCheck {
             0
         };
         while after < row.last_event {
-            let page = read(store.events(&entity.id, after, STORE_PAGE)).await?;
+            let page = read(store.event_page(&entity.id, after, PageLimit::DEFAULT)).await?;
             after = page.last().map_or(u64::MAX, |event| event.number);
             for event in page {
                 match self.compare(&event.data, &mut decode) {

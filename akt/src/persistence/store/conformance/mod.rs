@@ -2,6 +2,7 @@
 
 mod indexed;
 mod inspect;
+mod pages;
 mod projections;
 mod transactions;
 
@@ -45,6 +46,7 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
     if let Some(other) = other.inspectable() {
         Box::pin(inspect::check(store, other)).await?;
     }
+    Box::pin(pages::check(store)).await?;
     arbitrary_bytes(store).await
 }
 

@@ -4,7 +4,8 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{MemoryStore, StoredRecord};
 use crate::persistence::store::{
-    Activation, DueBy, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture,
+    Activation, DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId,
+    StoreFuture,
 };
 
 impl IndexedStore for MemoryStore {
@@ -64,6 +65,11 @@ impl IndexedStore for MemoryStore {
     }
 
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
+        let pages = self.due_pages(queries, PageLimit::of_count(limit));
+        Box::pin(async move { pages.await.map(DuePage::join) })
+    }
+
+    fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
         self.run(move |data| {
             let mut found = Vec::new();
             for DueBy { entity, now } in &queries {
@@ -73,10 +79,12 @@ impl IndexedStore for MemoryStore {
                 due.sort_unstable_by_key(|stored| (stored.record.due, stored.ordinal));
                 let (untimed, timed) =
                     due.split_at(due.partition_point(|stored| stored.record.due == Some(0)));
-                let page = untimed.iter().take(limit).chain(timed.iter().take(limit));
-                found.extend(page.map(|stored| stored.record.clone()));
+                for group in [untimed, timed] {
+                    let records = group.iter().map(|stored| stored.record.clone());
+                    found.extend(limit.take(records, |record| record.data.len()));
+                }
             }
-            found
+            DuePage::split(found, &queries, limit)
         })
     }
 

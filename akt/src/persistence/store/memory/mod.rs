@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
-    SliceRange, Store, StoreFuture, StoredProjection, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
+    ProjectionStore, Record, SliceRange, Store, StoreFuture, StoredProjection, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::STORE_BATCH_BYTES;
@@ -372,11 +372,19 @@ impl Store for MemoryStore {
         after: u64,
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
+        self.event_page(entity, after, PageLimit::of_count(limit))
+    }
+
+    fn event_page<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: PageLimit,
+    ) -> StoreFuture<'a, Vec<Event>> {
         self.run(move |data| {
             let entity = data.entities.get(entity).into_iter();
-            entity
-                .flat_map(|entity| page(&entity.events, after, limit))
-                .collect()
+            let events = entity.flat_map(|entity| page(&entity.events, after, limit.count));
+            limit.take(events, |event| event.data.len())
         })
     }
 

@@ -6,7 +6,7 @@ use rusqlite::{Connection, OptionalExtension, Result};
 use super::SqliteStore;
 use super::queries::{activation, record};
 use crate::persistence::store::{
-    DueBy, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, int,
+    DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, StoreFuture, int,
 };
 
 impl IndexedStore for SqliteStore {
@@ -62,6 +62,11 @@ impl IndexedStore for SqliteStore {
     }
 
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
+        let pages = self.due_pages(queries, PageLimit::of_count(limit));
+        Box::pin(async move { pages.await.map(DuePage::join) })
+    }
+
+    fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
         self.read(move |db| {
             let db = db.unchecked_transaction()?;
             // SQLite would compile the statement again for each limit that is bound to it.
@@ -74,12 +79,13 @@ impl IndexedStore for SqliteStore {
                 for due in [0..=0, 1..=int(*now)] {
                     let parameters = (&*entity.kind, &*entity.key, due.start(), due.end());
                     let rows = select.query_map(parameters, |row| record(entity, row))?;
-                    for row in rows.take(limit) {
+                    let size = |row: &Result<Record>| row.as_ref().map_or(0, |row| row.data.len());
+                    for row in limit.take(rows, size) {
                         found.push(row?);
                     }
                 }
             }
-            Ok(found)
+            Ok(DuePage::split(found, &queries, limit))
         })
     }
 

@@ -22,8 +22,8 @@ use tokio::sync::Mutex;
 
 use super::schema::Schema;
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
-    SliceRange, Store, StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
+    ProjectionStore, Record, SliceRange, Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
@@ -247,6 +247,15 @@ impl Store for SqliteStore {
         entity: &'a EntityId,
         after: u64,
         limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        self.event_page(entity, after, PageLimit::of_count(limit))
+    }
+
+    fn event_page<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: PageLimit,
     ) -> StoreFuture<'a, Vec<Event>> {
         let entity = entity.clone();
         self.read(move |db| queries::events(db, &entity, after, limit))

@@ -8,7 +8,8 @@ use rusqlite::{Connection, OptionalExtension, Result, Row};
 
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, Event, Record, SliceRange, Snapshot, Write, WriteOutcome, int,
+    Activation, Claimed, EntityId, Event, PageLimit, Record, SliceRange, Snapshot, Write,
+    WriteOutcome, int,
 };
 
 pub(super) fn number(row: &Row<'_>, column: usize) -> Result<u64> {
@@ -251,16 +252,16 @@ pub(super) fn events(
     db: &Connection,
     entity: &EntityId,
     after: u64,
-    limit: usize,
+    limit: PageLimit,
 ) -> Result<Vec<Event>> {
     let mut select = db.prepare_cached(
         "SELECT key, number, position, time, data FROM akt_events
          WHERE kind = ? AND key = ? AND number > ? AND NOT is_expired ORDER BY number LIMIT ?",
     )?;
-    let parameters = (&*entity.kind, &*entity.key, int(after), int(limit));
-    select
-        .query_map(parameters, |row| event(&entity.kind, row))?
-        .collect()
+    let parameters = (&*entity.kind, &*entity.key, int(after), int(limit.count));
+    let rows = select.query_map(parameters, |row| event(&entity.kind, row))?;
+    let size = |row: &Result<Event>| row.as_ref().map_or(0, |row| row.data.len());
+    limit.take(rows, size).into_iter().collect()
 }
 
 pub(super) fn slice_events(
