@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::http::client::{JSON, problem, reply};
 use crate::http::fixtures::{Account, Server, api, authenticate, bare, runtime};
 
-const ECHO: &str = "/Echo/67e55044-10b1-426f-9247-bb680e5fe0c8";
+pub const ECHO: &str = "/Echo/67e55044-10b1-426f-9247-bb680e5fe0c8";
 
 fn sample() -> Value {
     json!({

@@ -188,6 +188,11 @@ impl Echo {
     }
 
     #[handler(http(get))]
+    pub fn tags(&self, tags: Vec<String>) -> Vec<String> {
+        tags
+    }
+
+    #[handler(http(get))]
     pub fn limit(&self) -> f64 {
         f64::INFINITY
     }

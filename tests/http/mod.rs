@@ -6,6 +6,7 @@ mod client;
 mod connections;
 #[cfg(target_os = "linux")]
 mod files;
+mod events;
 mod fixtures;
 mod nginx;
 mod requests;

@@ -12,6 +12,8 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct StoreError {
     kind: StoreErrorKind,
+    /// Refines [`StoreErrorKind::Rejected`].
+    is_too_large: bool,
     // One pointer keeps the result of every ask small.
     details: Arc<Details>,
 }
@@ -64,7 +66,25 @@ impl StoreError {
 
     fn from_parts(kind: StoreErrorKind, text: Arc<str>, cause: Option<Arc<Cause>>) -> Self {
         let details = Arc::new(Details { text, cause });
-        Self { kind, details }
+        Self {
+            kind,
+            is_too_large: false,
+            details,
+        }
+    }
+
+    /// Creates the error for a value that exceeds a size limit. HTTP callers see `detail`.
+    #[cfg(any(feature = "persistence", feature = "remote"))]
+    pub(crate) fn too_large(detail: impl fmt::Display) -> Self {
+        Self {
+            is_too_large: true,
+            ..Self::new(StoreErrorKind::Rejected, detail)
+        }
+    }
+
+    #[cfg(feature = "remote")]
+    pub(crate) fn is_too_large(&self) -> bool {
+        self.is_too_large
     }
 
     /// Sets the error's [`source`](Error::source).
@@ -89,11 +109,11 @@ impl StoreError {
         allow(dead_code, reason = "only stores add context")
     )]
     pub(crate) fn with_detail(&self, detail: impl fmt::Display) -> Self {
-        Self::from_parts(
-            self.kind,
-            detail.to_string().into(),
-            self.details.cause.clone(),
-        )
+        let cause = self.details.cause.clone();
+        Self {
+            is_too_large: self.is_too_large,
+            ..Self::from_parts(self.kind, detail.to_string().into(), cause)
+        }
     }
 
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]

@@ -72,8 +72,8 @@ impl Api {
     /// Serves the stored and live events of each grain of a kind at `/{kind}/{key}/events`, as
     /// server-sent events.
     ///
-    /// They are read from the store, so the grain's `#[on(call)]` hook does not see the request, and
-    /// the system must be a node's. The policy sees the method `events`.
+    /// They are read from the store, so the system must be a node's. The policy and the grain's
+    /// `#[on(call)]` hook see the method `events`. Readers get whole events, including `#[redact]` fields.
     pub fn events<G: Grain + EventSourced>(mut self) -> Self {
         let operation = events::operation::<G>(&mut self);
         self.add::<G::Key>(G::Protocol::name().text, "events", operation);

@@ -8,15 +8,17 @@ use std::sync::Arc;
 
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
+use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, Stream, StreamExt};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::Api;
+use super::grain::authorize_events;
 use super::operation::{
     Answer, Input, Invocation, Item, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs, encode,
 };
 use super::problem::{Class, Problem};
+use super::{Api, gap};
 use crate::actor::{AskFault, StoreError, StoreErrorKind, TypedRef};
 use crate::base::limits::{HTTP_KEEP_ALIVE, HTTP_RECONNECT_DELAY};
 use crate::grain::{Grain, GrainExt, Grains};
@@ -50,7 +52,20 @@ pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
         error: None,
         keys: KeyUse::Ignored,
         timeout: None,
-        invoke: Box::new(|invocation| ready(live::<G>(&invocation)).boxed()),
+        invoke: Box::new(|invocation| open::<G>(&invocation)),
+    }
+}
+
+fn open<G: Grain + EventSourced>(
+    invocation: &Invocation,
+) -> BoxFuture<'static, Result<Answer, Problem>> {
+    // The stream reads no event until it is polled.
+    match live::<G>(invocation) {
+        Ok(events) if G::HAS_CALL => {
+            let decision = authorize_events::<G>(invocation);
+            decision.map(|decision| decision.map(|_| events)).boxed()
+        }
+        other => ready(other).boxed(),
     }
 }
 
@@ -64,14 +79,16 @@ fn live<G: Grain + EventSourced>(invocation: &Invocation) -> Result<Answer, Prob
         return Err(Problem::new(Class::WRONG_STATE, detail));
     }
     let feed = Feed::<G::Key, G::Event>::events::<G>();
+    let entity = feed.entity(&key).map_err(query_failed)?;
     let events = feed.entity_live(&invocation.system, &key, after);
     let items = events.map(|event| {
         let event = event.map_err(query_failed)?;
-        Ok(Item {
+        Ok(Item::Value {
             id: Some(event.number),
             value: encode(&event.value)?,
         })
     });
+    let items = gap::insert_gaps(&invocation.system, entity, after, items.boxed());
     // A live query ends only at shutdown, which must not look like the end of the events.
     let interrupted = stream::once(async { Err(Class::INTERRUPTED.into()) });
     Ok(Answer::Stream(items.chain(interrupted).boxed()))
@@ -99,13 +116,16 @@ pub(super) fn respond(
     mut last_id: Option<u64>,
 ) -> Response {
     let values = items.map(move |item| {
-        let item = item?;
+        let (id, value) = match item? {
+            Item::Value { id, value } => (id, value),
+            Item::Gap { first, last } => return Ok(gap_event(first, last)),
+        };
         let mut event = Event::default();
         if let Some(last) = &mut last_id {
-            *last = item.id.unwrap_or(last.saturating_add(1));
+            *last = id.unwrap_or(last.saturating_add(1));
             event = event.id(last.to_string());
         }
-        Ok(event.data(render(item.value.as_slice())?.to_string()))
+        Ok(event.data(render(value.as_slice())?.to_string()))
     });
     // Nothing follows a failure, so a client that resumes skips no value.
     let events = stream::unfold(Some(values), |values| async {
@@ -123,6 +143,15 @@ pub(super) fn respond(
 /// error status.
 pub(super) fn respond_with_failure(problem: Problem) -> Response {
     event_stream(stream::once(ready(failure(problem))))
+}
+
+/// The event has an ID, so that a browser that reconnects is not told again.
+fn gap_event(first: u64, last: u64) -> Event {
+    let range = json!({ "first": first.to_string(), "last": last.to_string() });
+    Event::default()
+        .event("gap")
+        .id(last.to_string())
+        .data(range.to_string())
 }
 
 fn failure(problem: Problem) -> Event {

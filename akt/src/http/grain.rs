@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
 use super::Api;
@@ -13,12 +14,14 @@ use super::operation::{
 use super::problem::Problem;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::remoting::loopback::Loopback;
+use crate::actor::remoting::transport::READ_EVENTS;
 use crate::actor::{AskFault, Outbound, PendingReply, Protocol, ReplySink, TypedRef, WireProtocol};
 use crate::base::time;
 use crate::grain::{Grain, GrainExt};
 use crate::persistence::format::{Envelope, named_call};
+use crate::persistence::key_alias;
 use crate::wire::api::{Field, Fields};
-use crate::wire::{Encoding, Method};
+use crate::wire::{AlignedBuffer, Encoding, Method};
 
 pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operation {
     let method = handler.method;
@@ -44,7 +47,7 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
         timeout: timeout.map(|(_, millis)| Duration::from_millis((*millis).into())),
         invoke: Box::new(move |invocation| {
             let timeout = invocation.timeout;
-            wait(send::<G>(method, read, invocation), timeout).boxed()
+            wait(send::<G>(method, read, &invocation), timeout).boxed()
         }),
     }
 }
@@ -72,41 +75,53 @@ fn output(api: &mut Api, handler: &HttpMethod) -> Output {
 
 type Outcome = Result<Answer, Problem>;
 
-/// Sends the call. It does not wait for capacity, so that requests cannot pile up behind a full mailbox.
 fn send<G: Grain>(
     method: &'static Method,
     read: ReadReply,
-    invocation: Invocation,
+    invocation: &Invocation,
 ) -> Result<oneshot::Receiver<Outcome>, Problem> {
-    let grain = invocation.system.grain::<G>(invocation.key()?);
     let (sink, outcome) = reply_channel(read);
     // Decoding here refuses bad input before any activation, with or without a key.
     let decode = |sink| {
         let call = named_call(method.id, invocation.input.clone(), sink);
         G::Protocol::decode(call).map_err(|rejected| bad_input(method, rejected.into_fault()))
     };
-    let message = match invocation.idempotency_key {
+    let message = match &invocation.idempotency_key {
         None => decode(sink)?,
         Some(key) => {
             drop(decode(None)?);
             let envelope = Envelope::Keyed {
                 method: method.id,
-                key: key.into(),
-                body: invocation.input.clone(),
+                key: key.text.clone().into(),
+                body: key_alias::attach(&invocation.input, key.alias.as_deref()),
                 checks_arguments: true,
             };
             G::Protocol::from_inbound(Box::new(envelope.into_call(sink)))
         }
     };
+    deliver::<G>(message, invocation)?;
+    Ok(outcome)
+}
+
+/// Asks the grain's `#[on(call)]` hook whether the caller may read its events. Only a reply permits it.
+pub(super) fn authorize_events<G: Grain>(invocation: &Invocation) -> BoxFuture<'static, Outcome> {
+    let (sink, outcome) = reply_channel(|_| Ok(Answer::Value(AlignedBuffer::new())));
+    let call = Envelope::Load {
+        method: READ_EVENTS,
+    }
+    .into_call(sink);
+    let sent = deliver::<G>(G::Protocol::from_inbound(Box::new(call)), invocation);
+    wait(sent.map(|()| outcome), invocation.timeout).boxed()
+}
+
+/// Does not wait for capacity, so that requests cannot pile up behind a full mailbox.
+fn deliver<G: Grain>(message: G::Protocol, invocation: &Invocation) -> Result<(), Problem> {
+    let grain = invocation.system.grain::<G>(invocation.key()?);
     let budget = TimeBudget::until(time::later(time::now(), invocation.timeout));
     let deliver = || grain.as_actor_ref().deliver(message);
-    match invocation
-        .context
-        .enter(|| TimeBudget::scope(Some(budget), deliver))
-    {
-        Ok(()) => Ok(outcome),
-        Err(unsent) => Err(AskFault::from(unsent.fault).into()),
-    }
+    let context = invocation.context.clone();
+    let sent = context.enter(|| TimeBudget::scope(Some(budget), deliver));
+    sent.map_err(|unsent| AskFault::from(unsent.fault).into())
 }
 
 async fn wait(sent: Result<oneshot::Receiver<Outcome>, Problem>, timeout: Duration) -> Outcome {

@@ -172,7 +172,7 @@ fn decode<R: Wire>(reply: &[u8]) -> Result<R, Problem> {
 }
 
 fn item<T: Schema>(value: Result<T, StreamError>) -> Result<Item, Problem> {
-    Ok(Item {
+    Ok(Item::Value {
         id: None,
         value: encode(&value?)?,
     })

@@ -32,17 +32,20 @@
 mod api;
 mod capacity;
 mod events;
+mod gap;
 mod grain;
 mod method;
 mod openapi;
 mod operation;
 mod path;
 mod problem;
+mod query;
 mod request;
 mod route;
 #[cfg(feature = "saga")]
 mod saga;
 mod serve;
+mod unique_fields;
 
 pub use api::Api;
 pub use method::HttpHandlers;

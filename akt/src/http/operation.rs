@@ -142,6 +142,14 @@ pub(super) enum KeyUse {
     Refused,
 }
 
+/// An idempotency key, scoped to the caller.
+pub(super) struct StoredKey {
+    /// Derived from the header as it was sent.
+    pub(super) text: String,
+    /// Derived from the header without its quotes, if it has any.
+    pub(super) alias: Option<String>,
+}
+
 /// An authorized and validated request.
 pub(super) struct Invocation {
     pub(super) system: ActorSystem,
@@ -149,8 +157,7 @@ pub(super) struct Invocation {
     pub(super) key: String,
     /// In the named encoding.
     pub(super) input: Bytes,
-    /// Scoped to the caller.
-    pub(super) idempotency_key: Option<String>,
+    pub(super) idempotency_key: Option<StoredKey>,
     pub(super) last_event_id: u64,
     pub(super) context: MessageContext,
     pub(super) timeout: Duration,
@@ -173,11 +180,15 @@ pub(crate) enum Answer {
     Pending,
 }
 
-/// One value of a stream.
-pub(crate) struct Item {
-    /// Without it, the values of a resumable stream are numbered consecutively.
-    pub(super) id: Option<u64>,
-    pub(super) value: AlignedBuffer,
+/// One event of a stream.
+pub(crate) enum Item {
+    Value {
+        /// Without it, the values of a resumable stream are numbered consecutively.
+        id: Option<u64>,
+        value: AlignedBuffer,
+    },
+    /// The values with these IDs were deleted before the reader got them.
+    Gap { first: u64, last: u64 },
 }
 
 pub(super) fn encode(value: &impl Wire) -> Result<AlignedBuffer, Problem> {

@@ -45,6 +45,8 @@ classes! {
     WRONG_STATE CONFLICT "wrong-state" "The target's state does not allow the call"
     TOO_LARGE PAYLOAD_TOO_LARGE "too-large" "The request is too large"
     NOT_JSON UNSUPPORTED_MEDIA_TYPE "not-json" "The content type must be application/json"
+    UNSUPPORTED_ENCODING UNSUPPORTED_MEDIA_TYPE "unsupported-encoding" "The body must be sent without a Content-Encoding"
+    TOO_LARGE_TO_STORE PAYLOAD_TOO_LARGE "too-large-to-store" "The handler's changes exceed a size limit, and were discarded"
     HANDLER_ERROR UNPROCESSABLE_ENTITY "handler-error" "The handler returned an error"
     INTERNAL INTERNAL_SERVER_ERROR "internal" "The call failed, and the server has logged why"
     NOT_DELIVERED SERVICE_UNAVAILABLE "not-delivered" "The call had no effect, and is safe to retry"
@@ -211,6 +213,9 @@ impl From<AskFault> for Problem {
             // The kind's only host may be restarting.
             AskFault::NotSent(SendFault::NoSuchGrainKind | SendFault::NoGrains) => {
                 Class::NOT_DELIVERED
+            }
+            AskFault::Store(error) if error.is_too_large() => {
+                return Self::new(Class::TOO_LARGE_TO_STORE, error.detail().to_string());
             }
             AskFault::Store(error) => match error.kind() {
                 StoreErrorKind::KeyReused => Class::KEY_REUSED,

@@ -1,20 +1,21 @@
 //! Reads the body, the query and the headers of a request. All of them are untrusted.
 
-use axum::extract::Query;
-use axum::http::header::{CONTENT_TYPE, ORIGIN};
-use axum::http::{HeaderMap, Uri};
+use axum::http::HeaderMap;
+use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, ORIGIN};
 use ring::digest::{Context, SHA256};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
-use super::operation::{KeyUse, LAST_EVENT_ID};
+use super::operation::{KeyUse, LAST_EVENT_ID, StoredKey};
 use super::problem::{Class, Problem};
+use super::unique_fields::UniqueFields;
 use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::{HTTP_IDEMPOTENCY_KEY_BYTES, HTTP_JSON_DEPTH};
-use crate::wire::api::{Fields, Shape, Shapes};
+use crate::persistence::key_alias::HTTP_KEY_PREFIX;
 
 pub(super) const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
 pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";
+const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
 
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
@@ -33,10 +34,17 @@ pub(super) fn parse_body(headers: &HeaderMap, body: &[u8]) -> Result<Option<Valu
             return Err(Class::NOT_JSON.into());
         }
     }
-    (!body.is_empty()).then(|| parse_json("", body)).transpose()
+    let body = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
+    let parsed = (!body.is_empty()).then(|| parse_json("", body)).transpose();
+    // Some clients send plain JSON with a character set in this header, so it only explains a failure.
+    let encoding = header(headers, CONTENT_ENCODING.as_str());
+    if parsed.is_err() && encoding.is_some_and(|name| !name.eq_ignore_ascii_case("identity")) {
+        return Err(Class::UNSUPPORTED_ENCODING.into());
+    }
+    parsed
 }
 
-fn parse_json(field: &str, text: &[u8]) -> Result<Value, Problem> {
+pub(super) fn parse_json(field: &str, text: &[u8]) -> Result<Value, Problem> {
     // serde_json stops at 128 levels, which also bounds the recursion of the check below.
     let value = serde_json::from_slice(text);
     let value =
@@ -45,6 +53,7 @@ fn parse_json(field: &str, text: &[u8]) -> Result<Value, Problem> {
         let reason = format_args!("the JSON has more than {HTTP_JSON_DEPTH} levels");
         return Err(Problem::invalid(field, reason));
     }
+    serde_json::from_slice::<UniqueFields>(text).map_err(|error| Problem::invalid(field, error))?;
     Ok(value)
 }
 
@@ -55,44 +64,6 @@ fn is_deeper(value: &Value, levels: usize) -> bool {
         Value::Object(entries) => levels == 0 || entries.values().any(is_too_deep),
         _ => false,
     }
-}
-
-/// Returns the shape of a query parameter that is present. `None` is written by leaving it out.
-pub(super) fn parameter_shape<'a>(shapes: &Shapes, shape: &'a Shape) -> &'a Shape {
-    match shape {
-        Shape::Option(inner) if !shapes.is_nullable(inner) => inner,
-        shape => shape,
-    }
-}
-
-/// Reads the arguments of a `GET`. Strings are unquoted, and everything else is JSON. Other
-/// parameters are ignored, because they may be for a middleware.
-pub(super) fn parse_query(
-    shapes: &Shapes,
-    arguments: &Fields,
-    uri: &Uri,
-) -> Result<Value, Problem> {
-    let Query(pairs) = Query::<Vec<(String, String)>>::try_from_uri(uri)
-        .map_err(|_| Problem::invalid("", "the query is malformed"))?;
-    let mut given = Map::new();
-    for (name, text) in pairs {
-        let Some(argument) = arguments.0.iter().find(|argument| argument.name == name) else {
-            continue;
-        };
-        let shape = parameter_shape(shapes, &argument.shape);
-        let value = if shapes.is_string(shape) {
-            Value::String(text)
-        } else {
-            parse_json(&name, text.as_bytes())?
-        };
-        if given.insert(name, value).is_some() {
-            return Err(Problem::invalid(
-                &argument.name,
-                "the parameter is repeated",
-            ));
-        }
-    }
-    Ok(Value::Object(given))
 }
 
 /// Returns the ID after which a stream resumes, and makes it the argument of that name. The header
@@ -119,14 +90,12 @@ pub(super) fn resume_point(headers: &HeaderMap, arguments: &mut Value) -> Result
     Ok(id)
 }
 
-/// Returns the key to store. It is a hash with the user, so that nobody gets another's reply.
-///
-/// Stores hold these keys, so their derivation must never change.
+/// Returns the key to store, if the request has one.
 pub(super) fn idempotency_key(
     headers: &HeaderMap,
     keys: KeyUse,
     caller: &Caller,
-) -> Result<Option<String>, Problem> {
+) -> Result<Option<StoredKey>, Problem> {
     let Some(key) = headers
         .get(IDEMPOTENCY_KEY)
         .filter(|_| keys != KeyUse::Ignored)
@@ -145,6 +114,19 @@ pub(super) fn idempotency_key(
             format_args!("expected 1 to {HTTP_IDEMPOTENCY_KEY_BYTES} visible ASCII characters");
         return Err(Problem::invalid(IDEMPOTENCY_KEY, reason));
     }
+    let unquoted = key
+        .strip_prefix(b"\"")
+        .and_then(|rest| rest.strip_suffix(b"\""));
+    Ok(Some(StoredKey {
+        text: scoped_key(key, caller),
+        alias: unquoted.map(|key| scoped_key(key, caller)),
+    }))
+}
+
+/// Hashes a key with the user, so that nobody gets another's reply.
+///
+/// Stores hold these keys, so their derivation must never change.
+fn scoped_key(key: &[u8], caller: &Caller) -> String {
     let mut digest = Context::new(&SHA256);
     digest.update(key);
     // The key contains no control character, so two different pairs never give the same input.
@@ -161,10 +143,7 @@ pub(super) fn idempotency_key(
     }
     let digest = digest.finish();
     let first = digest.as_ref().first_chunk().copied().unwrap_or_default();
-    Ok(Some(format!(
-        "akt.http/{:032x}",
-        u128::from_be_bytes(first)
-    )))
+    format!("{HTTP_KEY_PREFIX}{:032x}", u128::from_be_bytes(first))
 }
 
 /// Returns the call's context. Baggage is not read, because handlers may rely on it.
@@ -197,6 +176,7 @@ mod tests {
             idempotency_key(&headers, KeyUse::Stored, &caller)
                 .unwrap()
                 .unwrap()
+                .text
         };
         assert_eq!(
             key(Caller::anonymous()),

@@ -16,7 +16,7 @@ use super::capacity::{self, Budget, Upload};
 use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
 use super::path::RoutePath;
 use super::problem::{Class, Problem};
-use super::{Api, events, request};
+use super::{Api, events, query, request};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
 use crate::wire::api::Shape;
@@ -88,8 +88,8 @@ impl Service {
 
     fn describe(&self, parts: &Parts) -> Result<Response, Problem> {
         self.authenticate(parts)?;
-        if parts.method != Method::GET {
-            return Err(Problem::wrong_method("GET"));
+        if parts.method != Method::GET && parts.method != Method::HEAD {
+            return Err(Problem::wrong_method("GET, HEAD"));
         }
         let prefix = parts
             .extensions
@@ -110,11 +110,11 @@ impl Service {
         let found = kind.operations.get_key_value(&*path.operation);
         let (name, operation) = found.ok_or(Class::NOT_FOUND)?;
         match (&parts.method, operation.verbs) {
-            (&Method::GET, Verbs::Get | Verbs::Both)
+            (&Method::GET | &Method::HEAD, Verbs::Get | Verbs::Both)
             | (&Method::POST, Verbs::Post | Verbs::Both) => {}
-            (_, Verbs::Get) => return Err(Problem::wrong_method("GET")),
+            (_, Verbs::Get) => return Err(Problem::wrong_method("GET, HEAD")),
             (_, Verbs::Post) => return Err(Problem::wrong_method("POST")),
-            (_, Verbs::Both) => return Err(Problem::wrong_method("GET, POST")),
+            (_, Verbs::Both) => return Err(Problem::wrong_method("GET, HEAD, POST")),
         }
         let key = path.key?;
         if let Access::Checked { policy, .. } = &self.access
@@ -176,9 +176,11 @@ impl Service {
         let input = match &operation.input {
             Input::Arguments(arguments) => {
                 let mut given = if is_post {
-                    body.unwrap_or_else(|| Value::Object(Map::new()))
+                    let body = body.unwrap_or_else(|| Value::Object(Map::new()));
+                    query::check_unused(arguments, &parts.uri, &body)?;
+                    body
                 } else {
-                    request::parse_query(shapes, arguments, &parts.uri)?
+                    query::parse(shapes, arguments, &parts.uri)?
                 };
                 if operation.output.is_resumable() {
                     last_event_id = request::resume_point(&parts.headers, &mut given)?;
@@ -188,6 +190,11 @@ impl Service {
             #[cfg(feature = "saga")]
             Input::Value(shape) => {
                 let body = body.ok_or_else(|| Problem::invalid("", "the body is missing"))?;
+                if let Shape::Message(index) = shapes.resolve(shape)
+                    && let crate::wire::api::Body::Struct(fields) = &shapes.message(*index).body
+                {
+                    query::check_unused(fields, &parts.uri, &body)?;
+                }
                 shapes.parse(shape, &body)?
             }
         };

@@ -148,7 +148,9 @@ async fn signal<S: Saga, T: SagaSignal>(
                 // All signals share one handler, so the name keeps their keys apart.
                 Some(key) => {
                     let name = stable_id(T::NAME);
-                    let call = call.idempotency_key(format!("{key}/{name:x}"));
+                    let scoped = |key: String| format!("{key}/{name:x}");
+                    let call = call.idempotency_key(scoped(key.text));
+                    let call = call.with_alias(key.alias.map(scoped));
                     call.check_arguments().timeout(timeout)
                 }
                 None => call.timeout(timeout).into_future(),

@@ -110,7 +110,7 @@ fn write(
     buffer.reserve(SMALL_VALUE_BYTES);
     match write(&mut buffer) {
         Ok(()) => Ok([&[VERSION], buffer.as_slice()].concat().into()),
-        Err(EncodeError::TooLarge { bytes, .. }) => Err(rejected(format!(
+        Err(EncodeError::TooLarge { bytes, .. }) => Err(StoreError::too_large(format!(
             "{what} too large ({bytes} bytes, limit {limit})"
         ))),
         Err(error) => Err(rejected(error)),
@@ -234,7 +234,7 @@ pub(super) fn rewrite(encoded: &[u8], write: impl FnOnce(&[u8], &mut Vec<u8>)) -
 /// Returns the event that records an encoded state, or its deletion.
 pub(super) fn encode_change(state: Option<&Bytes>) -> Result<Bytes, StoreError> {
     match state {
-        Some(state) if state.len() > DURABLE_RECORD_BYTES => Err(rejected(format!(
+        Some(state) if state.len() > DURABLE_RECORD_BYTES => Err(StoreError::too_large(format!(
             "state too large for `durable(changes)` ({} bytes, limit {DURABLE_RECORD_BYTES})",
             state.len()
         ))),
@@ -427,7 +427,7 @@ pub(crate) enum Envelope {
     Transaction(TransactionCall),
     /// Only activates a grain, whose handler `method` a transaction is about to call. It is encoded as
     /// the start of that call, so it is authorized in the same way, and version 0.1.2 refuses it
-    /// after the activation.
+    /// after the activation. With `READ_EVENTS` as the method, it asks for the call hook's decision.
     Load {
         method: MethodId,
     },

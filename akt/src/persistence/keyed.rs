@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::format::{Envelope, check_name};
+use super::key_alias;
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::target::{Activations, OptionsSource};
 use crate::actor::remoting::loopback::Loopback;
@@ -31,6 +32,7 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
         let target = Keyed {
             actor: actor.clone(),
             key: Bytes::copy_from_slice(key.as_ref()),
+            alias: None,
             checks_arguments: false,
         };
         KeyedCall {
@@ -56,6 +58,12 @@ impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, 
     /// `durable(check_arguments)` does this for all calls to a kind.
     pub fn check_arguments(mut self) -> Self {
         self.target.checks_arguments = true;
+        self
+    }
+
+    #[cfg(all(feature = "http", feature = "saga"))]
+    pub(crate) fn with_alias(mut self, alias: Option<String>) -> Self {
+        self.target.alias = alias;
         self
     }
 
@@ -99,6 +107,7 @@ impl<P: WireProtocol, T, E> fmt::Debug for KeyedCall<P, T, E> {
 struct Keyed<P> {
     actor: ActorRef<P>,
     key: Bytes,
+    alias: Option<String>,
     checks_arguments: bool,
 }
 
@@ -132,7 +141,7 @@ impl<P: WireProtocol> Keyed<P> {
         let envelope = Envelope::Keyed {
             method: call.method,
             key: self.key.clone(),
-            body: call.body.clone(),
+            body: key_alias::attach(&call.body, self.alias.as_deref()),
             checks_arguments: self.checks_arguments,
         };
         Ok(P::from_inbound(Box::new(

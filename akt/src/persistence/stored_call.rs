@@ -155,7 +155,7 @@ impl StoredCall {
             })?;
         let call = loopback.into_call();
         if call.body.len() > DURABLE_RECORD_BYTES {
-            return Err(rejected(format!(
+            return Err(StoreError::too_large(format!(
                 "the call of `{method}` is too large ({} bytes, limit {DURABLE_RECORD_BYTES})",
                 call.body.len()
             )));

@@ -181,7 +181,7 @@ impl<K: GrainKey, T> Feed<K, T> {
         }
     }
 
-    pub(super) fn entity(&self, key: &K) -> Result<EntityId, StoreError> {
+    pub(crate) fn entity(&self, key: &K) -> Result<EntityId, StoreError> {
         Ok(EntityId::new(self.kind, (self.encode_key)(key)?))
     }
 

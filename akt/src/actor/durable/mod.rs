@@ -257,6 +257,9 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// Reports that such a step stashes a message that cannot be serialized.
     fn note_unstored_stash(&self);
 
+    /// Notes that a stored call waits for a behavior state, so that later ones can overtake it.
+    fn note_deferred(self: Arc<Self>);
+
     /// Ends the step and queues its changes. After an error, the step must be rolled back.
     fn commit(
         self: Arc<Self>,

@@ -14,6 +14,10 @@ use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
 
 /// The method of calls that a durable actor unwraps, such as those with an idempotency key.
 pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
+/// Takes the place of a handler in the envelope that asks the call hook about reading a grain's events.
+/// Version 0.1.2 does not know it, and so refuses.
+#[cfg(feature = "persistence")]
+pub(crate) const READ_EVENTS: MethodId = MethodId::of("akt.events");
 /// The first byte of an envelope with an idempotency key. The call's method follows.
 pub(crate) const KEYED: u8 = 0;
 /// Replaces [`KEYED`] if the key must not be reused with other arguments.

@@ -8,7 +8,8 @@ use self::schema::{Direction, Schemas, described, integer_text};
 use super::Api;
 use super::operation::{Input, KeyUse, Kind, Operation, Output, path_segment};
 use super::problem::{Class, PROBLEM_JSON};
-use super::request::{IDEMPOTENCY_KEY, LAST_EVENT_ID_HEADER, parameter_shape};
+use super::query::parameter_shape;
+use super::request::{IDEMPOTENCY_KEY, LAST_EVENT_ID_HEADER};
 use crate::base::limits::{GRAIN_KEY_BYTES, HTTP_IDEMPOTENCY_KEY_BYTES};
 use crate::wire::api::{Field, Integer, Shape};
 
@@ -166,20 +167,44 @@ impl Writer<'_> {
     fn query(&mut self, argument: &Field) -> Value {
         let shapes = &self.api.shapes;
         let shape = parameter_shape(shapes, &argument.shape);
-        let is_plain = shapes.is_string(shape)
+        let mut is_required = !argument.is_optional();
+        let mut form = "schema";
+        let schema = if let Shape::List(item, length) = shapes.resolve(shape) {
+            is_required &= length.is_some();
+            self.repeated(item, *length)
+        } else if self.is_plain(shape) {
+            self.unquoted(shape)
+        } else {
+            form = "content";
+            content("application/json", self.schemas.of(shape, Direction::Input))
+        };
+        json!({ "name": argument.name, "in": "query", "required": is_required, form: schema })
+    }
+
+    /// Returns `true` if a client can write the value in a URL without encoding it as JSON.
+    fn is_plain(&self, shape: &Shape) -> bool {
+        let shapes = &self.api.shapes;
+        shapes.is_string(shape)
             || matches!(
                 shapes.resolve(shape),
                 Shape::Bool | Shape::Integer(_) | Shape::F32 | Shape::F64
-            );
-        let (form, schema) = if is_plain {
-            ("schema", self.unquoted(shape))
-        } else {
-            (
-                "content",
-                content("application/json", self.schemas.of(shape, Direction::Input)),
             )
+    }
+
+    /// Returns the schema of a parameter that is repeated for each element, as is OpenAPI's default.
+    fn repeated(&mut self, item: &Shape, length: Option<usize>) -> Value {
+        let items = if self.is_plain(item) {
+            self.unquoted(item)
+        } else {
+            let schema = self.schemas.of(item, Direction::Input);
+            json!({ "type": "string", "contentMediaType": "application/json", "contentSchema": schema })
         };
-        json!({ "name": argument.name, "in": "query", "required": !argument.is_optional(), form: schema })
+        match length {
+            Some(length) => {
+                json!({ "type": "array", "items": items, "minItems": length, "maxItems": length })
+            }
+            None => json!({ "type": "array", "items": items }),
+        }
     }
 
     /// Returns the schema of a value in a URL, where a string looks like a number.
@@ -196,7 +221,7 @@ impl Writer<'_> {
         let (status, success) = match &operation.output {
             Output::Stream { .. } => {
                 let description = "Server-sent events, whose data is JSON as in `x-item-schema`. The event \
-                    `end` follows the last value, and `failure` has a problem.";
+                    `end` follows the last value, `gap` has the IDs of deleted events, and `failure` has a problem.";
                 let events = json!({ "schema": { "type": "string" }, "x-item-schema": schema });
                 (
                     "200",

@@ -154,11 +154,11 @@ impl Gate for Entity {
             Envelope::Keyed {
                 method, key, body, ..
             } => self
-                .is_new_key(method, key)
+                .is_new_key(method, key, &body)
                 .then(|| named_call(method, body, None)),
             Envelope::Transaction(call) => call
                 .key
-                .is_none_or(|key| self.is_new_key(format::TRANSACTION_METHOD, key))
+                .is_none_or(|key| self.is_new_key(format::TRANSACTION_METHOD, key, &[]))
                 .then(|| named_call(call.method, call.body, None)),
             Envelope::Due { activation, token } => self.peek_due(activation, token),
             Envelope::Wake { .. } | Envelope::Probe | Envelope::Load { .. } => None,
@@ -202,6 +202,13 @@ impl Gate for Entity {
 
     fn stash(self: Arc<Self>, call: InboundCall) -> InboundCall {
         self.stash_stored(call)
+    }
+
+    fn note_deferred(self: Arc<Self>) {
+        let mut state = self.state.lock();
+        if state.inbox.wake_after_cut_page() {
+            self.drive(state);
+        }
     }
 
     fn note_unstored_stash(&self) {

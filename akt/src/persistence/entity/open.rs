@@ -8,7 +8,6 @@ use super::stash::ReplyUse;
 use super::transaction::Joined;
 use crate::actor::StoreError;
 use crate::base::limits::DURABLE_PENDING_BYTES;
-use crate::persistence::format::rejected;
 use crate::persistence::store::Record;
 
 /// The effects of the running step.
@@ -63,7 +62,7 @@ impl Open {
                 let detail = format!(
                     "one handler's events and messages exceed {DURABLE_PENDING_BYTES} bytes"
                 );
-                self.error = Some(rejected(detail));
+                self.error = Some(StoreError::too_large(detail));
             }
             Ok(value) => return Some(value),
             Err(error) => self.error = Some(error),

@@ -72,6 +72,9 @@ const REFINEMENTS: [Refinement; 2] = [
     },
 ];
 
+/// Refines [`StoreErrorKind::Rejected`] like the codes of [`REFINEMENTS`], but keeps the kind.
+const TOO_LARGE_TO_STORE: u32 = 3;
+
 /// Encodes an error as a frame addressed by `header`.
 pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
     let (fault, flag) = match fault {
@@ -108,6 +111,9 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         AskFault::ReplyNotSent(why) => with_text(&mut text, why, REPLY_NOT_SENT),
         AskFault::Store(error) => {
             set_store_kind(&mut header, error.kind());
+            if error.is_too_large() {
+                header.fingerprint = TOO_LARGE_TO_STORE;
+            }
             with_text(&mut text, error.detail(), STORE)
         }
         AskFault::NotSent(fault) => send_code(fault, &mut header, &mut text),
@@ -223,6 +229,9 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         REJECTED => AskFault::Rejected(text()),
         DEADLOCK => AskFault::Deadlock(text()),
         REPLY_NOT_SENT => AskFault::ReplyNotSent(text()),
+        STORE if fingerprint == TOO_LARGE_TO_STORE => {
+            AskFault::Store(StoreError::too_large(text()))
+        }
         STORE => {
             let kind = STORE_KINDS.get(method as usize).unwrap_or(&STORE_KINDS[0]);
             let refined = REFINEMENTS

@@ -436,6 +436,12 @@ impl Turn {
             self.keep_for_thread(kept);
             return;
         }
+        #[cfg(feature = "persistence")]
+        if kept.message.is_stored_call()
+            && let Some(gate) = self.gate()
+        {
+            gate.note_deferred();
+        }
         let reason = match options.otherwise {
             WrongStatePolicy::Stash => {
                 let limit = self.stash_limit();

@@ -24,7 +24,9 @@ impl Entity {
     fn key_in(&self, state: &mut State, envelope: &InboundCall) -> Option<Key> {
         match Envelope::decode(envelope)? {
             _ if envelope.is_late() || state.steps.failure().is_some() => None,
-            Envelope::Keyed { method, key, .. } => self.key(state, method, key),
+            Envelope::Keyed {
+                method, key, body, ..
+            } => Some(self.key(state, method, key)?.with_alias_from(&body)),
             Envelope::Transaction(call) => self.key(state, TRANSACTION_METHOD, call.key?),
             _ => None,
         }

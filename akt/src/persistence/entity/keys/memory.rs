@@ -29,6 +29,7 @@ pub(in crate::persistence::entity) struct Keys {
     rest: Rest,
     /// The key of the call that is about to be handled. It must stay known until then.
     pinned: Option<Bytes>,
+    pinned_alias: Option<Box<Key>>,
     /// The keys for the next lookup.
     wanted: Vec<Key>,
     pub(in crate::persistence::entity) is_looking_up: bool,
@@ -233,7 +234,8 @@ impl Keys {
     /// lookup with it.
     pub(super) fn pin(&mut self, key: Key) -> bool {
         self.pinned = Some(key.name.clone());
-        if self.get(&key).is_some() {
+        self.pinned_alias.clone_from(&key.alias);
+        if key.spellings().all(|key| self.get(key).is_some()) {
             return true;
         }
         // The results of the last lookup are dropped, which bounds the memory for calls that were
@@ -245,7 +247,10 @@ impl Keys {
     }
 
     /// Adds `key` to the next lookup, unless it is known.
-    pub(super) fn want(&mut self, key: Key) {
+    pub(super) fn want(&mut self, mut key: Key) {
+        if let Some(alias) = key.alias.take() {
+            self.want(*alias);
+        }
         if self.get(&key).is_none() {
             self.known.insert(key.name.clone(), Known::Wanted);
             self.wanted.push(key);
@@ -263,7 +268,11 @@ impl Keys {
 
     /// Drops the result of a lookup after its call was admitted, so that a retry asks again.
     pub(super) fn consume(&mut self, key: &Key) {
+        if let Some(alias) = &key.alias {
+            self.consume(alias);
+        }
         self.pinned = None;
+        self.pinned_alias = None;
         let is_own =
             matches!(self.known.get(&key.name), Some(Known::Handled(call)) if !call.is_stored);
         if !is_own && !self.is_complete() {
@@ -337,7 +346,13 @@ impl Keys {
         }
         self.known.retain(|name, known| match known {
             Known::Handled(call) if !call.is_stored => {
-                call.running.is_some() || is_unwritten(name) || self.pinned.as_ref() == Some(name)
+                call.running.is_some()
+                    || is_unwritten(name)
+                    || self.pinned.as_ref() == Some(name)
+                    || self
+                        .pinned_alias
+                        .as_ref()
+                        .is_some_and(|alias| alias.name == *name)
             }
             _ => true,
         });

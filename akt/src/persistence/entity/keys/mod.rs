@@ -24,11 +24,11 @@ use crate::actor::{AskFault, InboundCall, StoreError, StoreErrorKind};
 use crate::base::limits::{IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME};
 use crate::base::text::Sanitized;
 use crate::persistence::digest::Digest;
-use crate::persistence::expiry;
 use crate::persistence::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
 use crate::persistence::journal::{millis, unavailable};
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::store::Record;
+use crate::persistence::{expiry, key_alias};
 use crate::wire::MethodId;
 
 /// An idempotency key of one handler.
@@ -38,6 +38,8 @@ pub(super) struct Key {
     text: Bytes,
     /// The name of its record under the handler's current ID.
     pub(super) name: Bytes,
+    /// [Another spelling](key_alias), which has its own record.
+    alias: Option<Box<Self>>,
 }
 
 impl Key {
@@ -47,7 +49,18 @@ impl Key {
             handler,
             text,
             name,
+            alias: None,
         }
+    }
+
+    fn with_alias_from(mut self, arguments: &[u8]) -> Self {
+        let text = key_alias::read(&self.text, arguments);
+        self.alias = text.map(|text| Box::new(Self::new(Arc::clone(&self.handler), text)));
+        self
+    }
+
+    fn spellings(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(self.alias.as_deref())
     }
 
     fn is_of_transaction(&self) -> bool {
@@ -85,6 +98,12 @@ impl Entity {
 
     /// Returns the earlier call with this key, unless the key is new or has expired.
     fn earlier_call(&self, state: &State, key: &Key) -> Result<Option<Handled>, StoreError> {
+        key.spellings()
+            .find_map(|key| self.call_under(state, key).transpose())
+            .transpose()
+    }
+
+    fn call_under(&self, state: &State, key: &Key) -> Result<Option<Handled>, StoreError> {
         let count = state.keys.counter.map(|counter| counter.count);
         match (state.keys.get(key), count) {
             (Some(Known::Failed(error)), _) => Err(self.named(error).unwritten()),
@@ -98,9 +117,10 @@ impl Entity {
     }
 
     /// Returns `true` if a call with this key would run its handler.
-    pub(super) fn is_new_key(&self, method: MethodId, text: Bytes) -> bool {
+    pub(super) fn is_new_key(&self, method: MethodId, text: Bytes, arguments: &[u8]) -> bool {
         let state = &mut *self.state.lock();
         let key = self.key(state, method, text);
+        let key = key.map(|key| key.with_alias_from(arguments));
         key.is_none_or(|key| matches!(self.earlier_call(state, &key), Ok(None)))
     }
 
@@ -118,6 +138,7 @@ impl Entity {
             decode(call);
             return;
         };
+        let key = key.with_alias_from(&call.body);
         let earlier = self.earlier_call(&state, &key);
         state.keys.consume(&key);
         drop(state);
@@ -217,7 +238,11 @@ impl Entity {
     }
 
     /// Adds a key to the running step. Without a `reply`, the handler has yet to give one.
-    pub(super) fn add_key(&self, key: Key, arguments: Option<Digest>, reply: Option<Bytes>) {
+    pub(super) fn add_key(&self, mut key: Key, arguments: Option<Digest>, reply: Option<Bytes>) {
+        // The counter advances when the step ends, so both spellings take one place in the window.
+        if let Some(alias) = key.alias.take() {
+            self.add_key(*alias, arguments.clone(), reply.clone());
+        }
         let now = self.now();
         let retention = self.retention();
         let state = &mut *self.state.lock();

@@ -54,18 +54,21 @@ impl KeyedSink {
 
     fn store(&self, reply: Option<&Bytes>) {
         self.entity.write_with_reply(self.step, |state| {
-            let call = state.keys.handled_mut(&self.key);
-            let Some(call) = call.filter(|call| call.running == Some(self.step)) else {
-                return Vec::new();
-            };
-            call.running = None;
-            call.record.reply = reply
-                .filter(|reply| reply.len() <= IDEMPOTENCY_REPLY_BYTES)
-                .cloned();
-            if call.record.reply.is_none() {
-                return Vec::new();
+            let mut records = Vec::new();
+            for key in self.key.spellings() {
+                let call = state.keys.handled_mut(key);
+                let Some(call) = call.filter(|call| call.running == Some(self.step)) else {
+                    continue;
+                };
+                call.running = None;
+                call.record.reply = reply
+                    .filter(|reply| reply.len() <= IDEMPOTENCY_REPLY_BYTES)
+                    .cloned();
+                if call.record.reply.is_some() {
+                    records.extend(self.entity.key_records(key, &call.record));
+                }
             }
-            self.entity.key_records(&self.key, &call.record).collect()
+            records
         });
     }
 
