@@ -34,6 +34,7 @@ pub(crate) mod expiry;
 mod failed_call;
 pub(crate) mod format;
 pub(crate) mod journal;
+pub(crate) mod key_alias;
 mod key_record;
 mod keyed;
 pub(crate) mod listing;

@@ -18,11 +18,13 @@ use super::changes::Changes;
 use super::reminders::{CLOCK_SKEW_MILLIS, next_due};
 use super::{Entity, State};
 use crate::actor::{InboundCall, StoreError};
-use crate::base::limits::{DURABLE_PENDING_BYTES, STORE_BACKLOG_PAGE, STORE_PAGE};
+use crate::base::limits::{
+    DURABLE_PENDING_BYTES, STORE_BACKLOG_PAGE, STORE_PAGE, STORE_PAGE_BYTES,
+};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::format::{Envelope, OnDone, SEND_PREFIX, named_call};
-use crate::persistence::store::{DueBy, EntityId, Record};
+use crate::persistence::store::{DueBy, DuePage, EntityId, PageLimit, Record};
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
 use crate::wire::stable_id;
 
@@ -45,6 +47,8 @@ pub(super) struct Inbox {
     is_woken: bool,
     /// The last read left due records behind.
     has_more: bool,
+    /// The last read ended at its size limit.
+    is_cut: bool,
     /// The size of the last page, if it was full of small records.
     full_page: Option<usize>,
 }
@@ -92,6 +96,7 @@ impl Inbox {
             counter,
             is_woken: false,
             has_more: false,
+            is_cut: _,
             full_page: _,
         } = self
         else {
@@ -122,6 +127,23 @@ impl Inbox {
             // Stashed records are read again, and must not hide the call that unstashes them.
             _ => STORE_PAGE + self.count(Kept::Stashed),
         }
+    }
+
+    fn page_limit(&self) -> PageLimit {
+        // Deferred and stashed records are read again, and must leave capacity for new ones.
+        let kept = self.queued.values().map(|queued| queued.record.data.len());
+        PageLimit {
+            count: self.page_size(),
+            bytes: STORE_PAGE_BYTES.max(kept.sum::<usize>() + STORE_PAGE_BYTES / 2),
+        }
+    }
+
+    /// Requests the next read and returns `true`, if the actor has dequeued all of a page that was cut.
+    /// A write would do so, but deferred calls write nothing.
+    pub(super) fn wake_after_cut_page(&mut self) -> bool {
+        let is_needed = self.is_cut && self.waiting.is_empty();
+        self.is_woken |= is_needed;
+        is_needed
     }
 
     fn count(&self, kept: Kept) -> usize {
@@ -212,14 +234,15 @@ struct Page {
 
 impl Page {
     /// Merges the durable sends, which keep their order, with the records that have a due time.
-    fn merge(records: Vec<Record>, limit: usize) -> Self {
-        let (sends, mut timed): (Vec<_>, Vec<_>) = records
+    fn merge(read: DuePage, limit: usize) -> Self {
+        let (sends, mut timed): (Vec<_>, Vec<_>) = read
+            .records
             .into_iter()
             .partition(|record| record.due == Some(0));
         timed.sort_by_key(|record| record.due);
-        let has_more_sends = sends.len() >= limit;
-        let has_more_timed = timed.len() >= limit;
-        let has_more = sends.len() + timed.len() >= limit;
+        let has_more_sends = read.are_sends_cut || sends.len() >= limit;
+        let has_more_timed = read.are_timed_cut || timed.len() >= limit;
+        let has_more = has_more_sends || has_more_timed || sends.len() + timed.len() >= limit;
 
         let mut records = Vec::with_capacity(sends.len() + timed.len());
         let mut in_order = usize::MAX;
@@ -395,19 +418,21 @@ impl Entity {
             entity: self.id.clone(),
             now: self.now(),
         };
-        let limit = self.state.lock().inbox.page_size();
+        let limit = self.state.lock().inbox.page_limit();
         let read = async { self.journal.connect().await?.due(query, limit).await };
-        let Ok(records) = read.await else {
+        let Ok(read) = read.await else {
             self.state.lock().inbox.full_page = None;
             return Vec::new();
         };
-        let bytes: usize = records.iter().map(|record| record.data.len()).sum();
-        let page = Page::merge(records, limit);
+        let bytes: usize = read.records.iter().map(|record| record.data.len()).sum();
+        let is_cut = read.are_sends_cut || read.are_timed_cut;
+        let page = Page::merge(read, limit.count);
         let mut state = self.state.lock();
         // In a bounded mailbox, a larger page would take the place of other calls.
         let can_grow =
             page.has_more && 2 * bytes <= DURABLE_PENDING_BYTES && self.actor.has_default_mailbox();
-        state.inbox.full_page = can_grow.then_some(limit);
+        state.inbox.full_page = (can_grow && !is_cut).then_some(limit.count);
+        state.inbox.is_cut = is_cut;
         state.queue_due(page)
     }
 

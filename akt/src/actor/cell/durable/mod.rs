@@ -28,7 +28,7 @@ use crate::actor::options::HandlerOptions;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
 use crate::actor::remoting::codec::decode_into;
-use crate::actor::remoting::transport::InboundCall;
+use crate::actor::remoting::transport::{InboundCall, READ_EVENTS};
 use crate::actor::reply::refused;
 use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::undo::UndoFlag;
@@ -417,7 +417,11 @@ impl Turn {
         let name_of = |method| method_name?(method);
         let mut method = None;
         let authorization = if let Some(keyed) = envelope.keyed_method() {
-            method = name_of(keyed);
+            method = if keyed == READ_EVENTS {
+                Some("events")
+            } else {
+                name_of(keyed)
+            };
             if method.is_some_and(|method| self.ask_hook(method)) {
                 Authorization::Granted
             } else {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::migrate::Index;
 use super::{PostgresStore, activation, entity, record};
 use crate::persistence::store::{
-    DueBy, EntityId, IndexedStore, Loaded, Record, RecordId, StoreFuture, int,
+    DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, StoreFuture, int,
 };
 
 /// Serves [`IndexedStore::due_in_order`]. The name orders the rows that have no ordinal.
@@ -103,23 +103,34 @@ impl IndexedStore for PostgresStore {
     }
 
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
+        let pages = self.due_pages(queries, PageLimit::of_count(limit));
+        Box::pin(async move { pages.await.map(DuePage::join) })
+    }
+
+    fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
         // A sender's next write begins after its last has committed, so its ordinals increase.
         const SELECT: &str = "
             SELECT r.* FROM unnest($1::text[], $2::bytea[], $3::bigint[]) e (kind, key, now),
             LATERAL (VALUES (0, 0), (1, e.now)) w (first, last), LATERAL (
-                SELECT kind, key, name, data, due FROM akt_records
-                WHERE kind = e.kind AND key = e.key AND due BETWEEN w.first AND w.last
-                ORDER BY due, ordinal NULLS FIRST, name LIMIT $4
-            ) r";
+                SELECT r.*, sum(octet_length(data)) OVER (ROWS UNBOUNDED PRECEDING) AS bytes FROM (
+                    SELECT kind, key, name, data, due FROM akt_records
+                    WHERE kind = e.kind AND key = e.key AND due BETWEEN w.first AND w.last
+                    ORDER BY due, ordinal NULLS FIRST, name LIMIT $4
+                ) r
+            ) r WHERE bytes - octet_length(data) < $5";
         Box::pin(async move {
             let kinds: Vec<_> = queries.iter().map(|query| &*query.entity.kind).collect();
             let keys: Vec<_> = queries.iter().map(|query| &*query.entity.key).collect();
             let times: Vec<_> = queries.iter().map(|query| int(query.now)).collect();
-            self.readers
-                .query_map(SELECT, &[&kinds, &keys, &times, &int(limit)], |row| {
+            let count = int(limit.count);
+            let bytes = int(limit.bytes);
+            let found = self
+                .readers
+                .query_map(SELECT, &[&kinds, &keys, &times, &count, &bytes], |row| {
                     record(&row)
                 })
-                .await
+                .await?;
+            Ok(DuePage::split(found, &queries, limit))
         })
     }
 

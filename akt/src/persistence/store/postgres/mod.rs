@@ -43,8 +43,8 @@ use self::pool::{Database, OWN_STATEMENTS, Pool};
 use self::slices::LockedSlices;
 use super::schema::Schema;
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, ProjectionStore, Record,
-    SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome, int,
+    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
+    ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome, int,
 };
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
@@ -281,15 +281,30 @@ impl Store for PostgresStore {
         after: u64,
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
+        self.event_page(entity, after, PageLimit::of_count(limit))
+    }
+
+    fn event_page<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: PageLimit,
+    ) -> StoreFuture<'a, Vec<Event>> {
         const SELECT: &str = "
-            SELECT key, number, position, time, data FROM akt_events
-            WHERE kind = $1 AND key = $2 AND number > $3 AND NOT is_expired ORDER BY number LIMIT $4";
+            SELECT key, number, position, time, data FROM (
+                SELECT e.*, sum(octet_length(data)) OVER (ROWS UNBOUNDED PRECEDING) AS bytes FROM (
+                    SELECT key, number, position, time, data FROM akt_events
+                    WHERE kind = $1 AND key = $2 AND number > $3 AND NOT is_expired ORDER BY number LIMIT $4
+                ) e
+            ) e WHERE bytes - octet_length(data) < $5";
         Box::pin(async move {
             let kind = &*entity.kind;
             let key = &*entity.key;
+            let count = int(limit.count);
+            let bytes = int(limit.bytes);
             let rows = self
                 .readers
-                .query(SELECT, &[&kind, &key, &int(after), &int(limit)])
+                .query(SELECT, &[&kind, &key, &int(after), &count, &bytes])
                 .await?;
             Ok(rows.iter().map(|row| event(&entity.kind, row)).collect())
         })
