@@ -110,20 +110,20 @@ struct Poller {
 impl Poller {
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) {
-        ctx.this().open().tell();
+        ctx.this().open().tell().unwrap();
     }
 
     #[handler]
     pub fn open(&self, ctx: &mut Ctx<Self>) {
         ctx.become_(PollerState::Open);
-        ctx.this().poll().tell();
+        ctx.this().poll().tell().unwrap();
     }
 
     #[handler]
     pub fn poll(&mut self, ctx: &mut Ctx<Self>) {
         self.polls += 1;
         ctx.pipe(pass(10))
-            .then(|_: &mut Self, ctx, _| ctx.this().poll().tell());
+            .then(|_: &mut Self, ctx, _| ctx.this().poll().tell().unwrap());
     }
 
     #[handler(in = Open)]

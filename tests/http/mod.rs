@@ -4,9 +4,9 @@ mod authorization;
 mod calls;
 mod client;
 mod connections;
+mod events;
 #[cfg(target_os = "linux")]
 mod files;
-mod events;
 mod fixtures;
 mod nginx;
 mod requests;
