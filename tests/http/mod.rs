@@ -8,6 +8,7 @@ mod events;
 #[cfg(target_os = "linux")]
 mod files;
 mod fixtures;
+mod memory;
 mod nginx;
 mod requests;
 mod sagas;

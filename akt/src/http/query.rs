@@ -2,11 +2,11 @@
 
 use axum::extract::Query;
 use axum::http::Uri;
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 
 use super::problem::Problem;
 use super::request::parse_json;
-use crate::wire::api::{Field, Fields, Shape, Shapes};
+use crate::wire::api::{Field, Fields, Json, Shape, Shapes};
 
 /// Returns the shape of a query parameter that is present. `None` is written by leaving it out.
 pub(super) fn parameter_shape<'a>(shapes: &Shapes, shape: &'a Shape) -> &'a Shape {
@@ -22,18 +22,22 @@ fn parameters(uri: &Uri) -> Result<Vec<(String, String)>, Problem> {
     Ok(pairs)
 }
 
-/// Reads the arguments of a `GET`.
-pub(super) fn parse(shapes: &Shapes, arguments: &Fields, uri: &Uri) -> Result<Value, Problem> {
+fn values_of<'a>(parameters: &'a [(String, String)], name: &str) -> Vec<&'a str> {
+    let own = parameters.iter().filter(|(other, _)| other == name);
+    own.map(|(_, text)| text.as_str()).collect()
+}
+
+/// Reads the arguments of a `GET`, and returns them as a JSON object.
+pub(super) fn parse(shapes: &Shapes, arguments: &Fields, uri: &Uri) -> Result<String, Problem> {
     let parameters = parameters(uri)?;
-    let mut given = Map::new();
+    let mut given = Vec::new();
     for argument in &arguments.0 {
         let name = argument.name.as_str();
-        let own = parameters.iter().filter(|(other, _)| other == name);
-        let texts: Vec<_> = own.map(|(_, text)| text.as_str()).collect();
+        let texts = values_of(&parameters, name);
         let shape = shapes.resolve(parameter_shape(shapes, &argument.shape));
         let value = match (shape, texts.as_slice()) {
             // Generated clients send nothing for an empty list.
-            (Shape::List(_, None), []) if !argument.is_optional() => Value::Array(Vec::new()),
+            (Shape::List(_, None), []) if !argument.is_optional() => "[]".to_owned(),
             (_, []) => continue,
             (Shape::List(item, _), texts) => match whole_list(shapes, shape, texts) {
                 Some(list) => list,
@@ -41,49 +45,62 @@ pub(super) fn parse(shapes: &Shapes, arguments: &Fields, uri: &Uri) -> Result<Va
                     let items = texts
                         .iter()
                         .map(|text| parse_value(shapes, item, name, text));
-                    Value::Array(items.collect::<Result<_, _>>()?)
+                    format!("[{}]", items.collect::<Result<Vec<_>, _>>()?.join(","))
                 }
             },
             (_, [text]) => parse_value(shapes, shape, name, text)?,
             _ => return Err(Problem::invalid(name, "the parameter is repeated")),
         };
-        given.insert(name.to_owned(), value);
+        given.push(format!("{}:{value}", Value::from(name)));
     }
-    Ok(Value::Object(given))
+    Ok(format!("{{{}}}", given.join(",")))
 }
 
 /// Strings are unquoted, and everything else is JSON.
-fn parse_value(shapes: &Shapes, shape: &Shape, name: &str, text: &str) -> Result<Value, Problem> {
+fn parse_value(shapes: &Shapes, shape: &Shape, name: &str, text: &str) -> Result<String, Problem> {
     if shapes.is_string(shape) {
-        return Ok(text.into());
+        return Ok(Value::from(text).to_string());
     }
-    parse_json(name, text.as_bytes())
+    parse_json(name, text.as_bytes())?;
+    Ok(text.to_owned())
 }
 
 /// Reads a list that is written as one JSON array. The types must match too, because a single element
 /// can also look like an array.
-fn whole_list(shapes: &Shapes, shape: &Shape, texts: &[&str]) -> Option<Value> {
+fn whole_list(shapes: &Shapes, shape: &Shape, texts: &[&str]) -> Option<String> {
     let [text] = texts else { return None };
-    let list = parse_json("", text.as_bytes()).ok()?;
+    parse_json("", text.as_bytes()).ok()?;
     let fields = Fields(vec![Field::new("list", shape.clone())]);
+    let arguments = format!(r#"{{"list":{text}}}"#);
     shapes
-        .parse_arguments(&fields, &json!({ "list": list }))
+        .parse_arguments(&fields, Json::new(&arguments))
         .ok()?;
-    Some(list)
+    Some((*text).to_owned())
 }
 
 /// Refuses a `POST` whose query has an argument that would be dropped. It may repeat one of the body.
-pub(super) fn check_unused(arguments: &Fields, uri: &Uri, body: &Value) -> Result<(), Problem> {
-    for (name, text) in parameters(uri)? {
-        let is_same = |value: &Value| {
-            value.as_str() == Some(text.as_str())
-                || parse_json("", text.as_bytes()).is_ok_and(|parsed| parsed == *value)
-        };
-        let is_argument = arguments.0.iter().any(|argument| argument.name == name);
-        if is_argument && !body.get(&name).is_some_and(is_same) {
+pub(super) fn check_unused(arguments: &Fields, uri: &Uri, body: Json<'_>) -> Result<(), Problem> {
+    let parameters = parameters(uri)?;
+    for argument in &arguments.0 {
+        let name = argument.name.as_str();
+        let texts = values_of(&parameters, name);
+        if texts.is_empty() {
+            continue;
+        }
+        let value = body.object().and_then(|body| body.get(name));
+        if !value.is_some_and(|value| all_equal(&texts, value)) {
             let reason = "a POST takes its arguments in the JSON body, not in the query";
-            return Err(Problem::invalid(&name, reason));
+            return Err(Problem::invalid(name, reason));
         }
     }
     Ok(())
+}
+
+fn all_equal(texts: &[&str], value: Json<'_>) -> bool {
+    let unquoted = value.string();
+    let json = Some(value.to_string());
+    texts.iter().all(|&text| {
+        let parsed = parse_json("", text.as_bytes()).ok();
+        unquoted.as_deref() == Some(text) || parsed.map(|parsed| parsed.to_string()) == json
+    })
 }

@@ -12,6 +12,7 @@ use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::{HTTP_IDEMPOTENCY_KEY_BYTES, HTTP_JSON_DEPTH};
 use crate::persistence::key_alias::HTTP_KEY_PREFIX;
+use crate::wire::api::{Json, Object};
 
 pub(super) const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
 pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";
@@ -21,11 +22,14 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
 }
 
-/// Parses the body of a `POST`. Returns `None` if it is empty.
+/// Checks the body of a `POST`. Returns `None` if it is empty.
 ///
 /// A browser sends JSON to another origin only after a CORS preflight. Requiring that content type
 /// keeps other sites from making calls with the user's cookies.
-pub(super) fn parse_body(headers: &HeaderMap, body: &[u8]) -> Result<Option<Value>, Problem> {
+pub(super) fn parse_body<'a>(
+    headers: &HeaderMap,
+    body: &'a [u8],
+) -> Result<Option<Json<'a>>, Problem> {
     let media_type = header(headers, CONTENT_TYPE.as_str()).and_then(|text| text.split(';').next());
     if !media_type.is_some_and(|text| text.trim().eq_ignore_ascii_case("application/json")) {
         let is_cross_origin = headers.contains_key(ORIGIN)
@@ -44,37 +48,58 @@ pub(super) fn parse_body(headers: &HeaderMap, body: &[u8]) -> Result<Option<Valu
     parsed
 }
 
-pub(super) fn parse_json(field: &str, text: &[u8]) -> Result<Value, Problem> {
-    // serde_json stops at 128 levels, which also bounds the recursion of the check below.
-    let value = serde_json::from_slice(text);
-    let value =
-        value.map_err(|error| Problem::invalid(field, format_args!("invalid JSON: {error}")))?;
-    if is_deeper(&value, HTTP_JSON_DEPTH) {
+/// Validates `text` without building a tree.
+pub(super) fn parse_json<'a>(field: &str, text: &'a [u8]) -> Result<Json<'a>, Problem> {
+    // serde_json stops at 128 levels, which bounds the recursion.
+    serde_json::from_slice::<UniqueFields>(text).map_err(|error| {
+        let prefix = if error.is_data() {
+            ""
+        } else {
+            "invalid JSON: "
+        };
+        Problem::invalid(field, format_args!("{prefix}{error}"))
+    })?;
+    if is_too_deep(text) {
         let reason = format_args!("the JSON has more than {HTTP_JSON_DEPTH} levels");
         return Err(Problem::invalid(field, reason));
     }
-    serde_json::from_slice::<UniqueFields>(text).map_err(|error| Problem::invalid(field, error))?;
-    Ok(value)
+    let text = str::from_utf8(text).map_err(|error| Problem::invalid(field, error))?;
+    Ok(Json::new(text))
 }
 
-fn is_deeper(value: &Value, levels: usize) -> bool {
-    let is_too_deep = |inner| is_deeper(inner, levels - 1);
-    match value {
-        Value::Array(items) => levels == 0 || items.iter().any(is_too_deep),
-        Value::Object(entries) => levels == 0 || entries.values().any(is_too_deep),
-        _ => false,
-    }
+fn is_too_deep(json: &[u8]) -> bool {
+    let mut depth = 0_usize;
+    outside_strings(json).any(|byte| {
+        match byte {
+            b'[' | b'{' => depth += 1,
+            b']' | b'}' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+        depth > HTTP_JSON_DEPTH
+    })
 }
 
-/// Returns the ID after which a stream resumes, and makes it the argument of that name. The header
-/// wins, because a browser that reconnects repeats the first URL.
-pub(super) fn resume_point(headers: &HeaderMap, arguments: &mut Value) -> Result<u64, Problem> {
-    let Some(arguments) = arguments.as_object_mut() else {
-        return Ok(0);
-    };
+/// Returns the bytes of `json` that are not part of a string.
+pub(super) fn outside_strings(json: &[u8]) -> impl Iterator<Item = u8> {
+    let mut is_in_string = false;
+    let mut is_escaped = false;
+    json.iter().copied().filter(move |&byte| {
+        if is_in_string {
+            is_in_string = is_escaped || byte != b'"';
+            is_escaped = !is_escaped && byte == b'\\';
+            return false;
+        }
+        is_in_string = byte == b'"';
+        !is_in_string
+    })
+}
+
+/// Returns the ID after which a stream resumes. The header wins over the argument, because a browser
+/// that reconnects repeats the first URL.
+pub(super) fn resume_point(headers: &HeaderMap, arguments: &Object<'_>) -> Result<u64, Problem> {
     let (field, id) = match (
         headers.get(LAST_EVENT_ID_HEADER),
-        arguments.get(LAST_EVENT_ID),
+        arguments.get(LAST_EVENT_ID).map(Json::shallow),
     ) {
         (Some(id), _) => (
             LAST_EVENT_ID_HEADER,
@@ -84,10 +109,14 @@ pub(super) fn resume_point(headers: &HeaderMap, arguments: &mut Value) -> Result
         (None, Some(Value::String(id))) => (LAST_EVENT_ID, id.parse().ok()),
         (None, Some(id)) => (LAST_EVENT_ID, id.as_u64()),
     };
-    let id: u64 = id.ok_or_else(|| Problem::invalid(field, "expected the ID of an event"))?;
-    let value = u32::try_from(id).map_or_else(|_| id.to_string().into(), Value::from);
-    arguments.insert(LAST_EVENT_ID.to_owned(), value);
-    Ok(id)
+    id.ok_or_else(|| Problem::invalid(field, "expected the ID of an event"))
+}
+
+/// Returns the JSON of the arguments, with `id` as their [`LAST_EVENT_ID`].
+pub(super) fn with_resume_point(arguments: Object<'_>, id: u64) -> String {
+    let id = u32::try_from(id).map_or_else(|_| format!("\"{id}\""), |id| id.to_string());
+    let arguments = arguments.with(LAST_EVENT_ID, Json::new(&id));
+    arguments.to_string()
 }
 
 /// Returns the key to store, if the request has one.

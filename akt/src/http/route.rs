@@ -10,7 +10,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::capacity::{self, Budget, Upload};
 use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
@@ -19,7 +19,7 @@ use super::problem::{Class, Problem};
 use super::{Api, events, query, request};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
-use crate::wire::api::Shape;
+use crate::wire::api::{Json, Shape};
 
 type Authenticate = Box<dyn Fn(&Parts) -> Option<Caller> + Send + Sync>;
 
@@ -140,15 +140,16 @@ impl Service {
         let target = self.authorize(kind, &parts)?;
         let operation = target.operation;
         let mut upload = Upload::default();
-        let mut given = None;
-        if parts.method == Method::POST {
+        let invocation = if parts.method == Method::POST {
             let body = time::within(
                 self.api.timeout,
                 upload.read(&self.budget, body, self.api.body_limit),
             );
-            given = request::parse_body(&parts.headers, &body.await.ok_or(Class::SLOW_BODY)??)?;
-        }
-        let invocation = self.invocation(target, &parts, given)?;
+            let body = body.await.ok_or(Class::SLOW_BODY)??;
+            self.invocation(target, &parts, request::parse_body(&parts.headers, &body)?)?
+        } else {
+            self.invocation(target, &parts, None)?
+        };
         upload.finish_parsing();
         let last_id = operation
             .output
@@ -167,7 +168,7 @@ impl Service {
         &self,
         target: Target<'_>,
         parts: &Parts,
-        body: Option<Value>,
+        body: Option<Json<'_>>,
     ) -> Result<Invocation, Problem> {
         let shapes = &self.api.shapes;
         let operation = target.operation;
@@ -175,17 +176,24 @@ impl Service {
         let mut last_event_id = 0;
         let input = match &operation.input {
             Input::Arguments(arguments) => {
-                let mut given = if is_post {
-                    let body = body.unwrap_or_else(|| Value::Object(Map::new()));
-                    query::check_unused(arguments, &parts.uri, &body)?;
+                let from_query;
+                let given = if is_post {
+                    let body = body.unwrap_or_else(|| Json::new("{}"));
+                    query::check_unused(arguments, &parts.uri, body)?;
                     body
                 } else {
-                    query::parse(shapes, arguments, &parts.uri)?
+                    from_query = query::parse(shapes, arguments, &parts.uri)?;
+                    Json::new(&from_query)
                 };
-                if operation.output.is_resumable() {
-                    last_event_id = request::resume_point(&parts.headers, &mut given)?;
+                if operation.output.is_resumable()
+                    && let Some(given) = given.object()
+                {
+                    last_event_id = request::resume_point(&parts.headers, &given)?;
+                    let resumed = request::with_resume_point(given, last_event_id);
+                    shapes.parse_arguments(arguments, Json::new(&resumed))?
+                } else {
+                    shapes.parse_arguments(arguments, given)?
                 }
-                shapes.parse_arguments(arguments, &given)?
             }
             #[cfg(feature = "saga")]
             Input::Value(shape) => {
@@ -193,9 +201,9 @@ impl Service {
                 if let Shape::Message(index) = shapes.resolve(shape)
                     && let crate::wire::api::Body::Struct(fields) = &shapes.message(*index).body
                 {
-                    query::check_unused(fields, &parts.uri, &body)?;
+                    query::check_unused(fields, &parts.uri, body)?;
                 }
-                shapes.parse(shape, &body)?
+                shapes.parse(shape, body)?
             }
         };
         let mut idempotency_key = None;

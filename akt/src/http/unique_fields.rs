@@ -2,13 +2,20 @@
 //!
 //! `serde_json` keeps the last of them, while a proxy or middleware may have checked the first.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde::Deserialize;
+use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 /// Deserializes from any value in which no object has a field twice.
 pub(super) struct UniqueFields;
+
+/// Borrows from the input, which a plain `Cow` does not.
+#[derive(Deserialize)]
+#[serde(transparent)]
+struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
 impl<'de> Deserialize<'de> for UniqueFields {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -54,7 +61,7 @@ impl<'de> Visitor<'de> for UniqueFields {
 
     fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Self, A::Error> {
         let mut names = BTreeSet::new();
-        while let Some(name) = fields.next_key::<String>()? {
+        while let Some(Name(name)) = fields.next_key::<Name<'de>>()? {
             if let Some(name) = names.replace(name) {
                 return Err(A::Error::custom(format_args!("duplicate field `{name}`")));
             }

@@ -57,23 +57,27 @@ async fn excess_uploads_are_refused_but_small_requests_pass() {
 #[tokio::test(start_paused = true)]
 async fn parsed_json_counts() {
     let objects = format!("[{}0]", r#"{"a":0},"#.repeat(50_000));
-    let configured = budget(8 * MIB);
+    let configured = budget(4 * MIB);
     assert_eq!(upload(&configured, objects.clone().into()).await, 413);
     assert_eq!(
         upload(&configured, format!("{objects:?}").into()).await,
         200
     );
 
-    // By default, such bodies are parsed one at a time.
-    let default = Arc::<Budget>::default();
+    // The estimate is ten times the length, so only one of these bodies fits at a time.
+    let larger = budget(8 * MIB);
     let mut first = Upload::default();
     first
-        .read(&default, objects.clone().into(), MIB)
+        .read(&larger, objects.clone().into(), MIB)
         .await
         .unwrap();
-    assert_eq!(upload(&default, objects.clone().into()).await, 503);
+    assert_eq!(upload(&larger, objects.clone().into()).await, 503);
     first.finish_parsing();
-    assert_eq!(upload(&default, objects.into()).await, 200);
+    assert_eq!(upload(&larger, objects.into()).await, 200);
+
+    // By default, no estimate is too large.
+    let default = Arc::<Budget>::default();
+    assert!(default.reserve_parsed(100 * MIB).await.is_ok());
 }
 
 #[tokio::test(start_paused = true)]

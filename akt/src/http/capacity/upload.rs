@@ -8,6 +8,7 @@ use futures_util::StreamExt;
 use super::SMALL_BYTES;
 use super::budget::{Budget, Charge};
 use crate::http::problem::{Class, Problem};
+use crate::http::request::outside_strings;
 
 /// The memory that is reserved for a request's input. It is kept until the reply, because the call's
 /// arguments take the place of the body.
@@ -63,34 +64,17 @@ impl Upload {
     }
 }
 
-/// Estimates the memory of `json` as a `serde_json::Value`, and in the named encoding.
+/// Estimates the memory that it takes to convert `json` to the named encoding.
 fn parsed_size(json: &[u8]) -> usize {
-    /// A B-tree node has space for eleven entries.
-    const OBJECT: usize = 640;
-    /// A vector starts with space for four values.
-    const ARRAY: usize = 144;
-    /// A key or a value, in a collection that may be half empty.
-    const ENTRY: usize = 64;
-    /// The smallest allocation.
-    const STRING: usize = 32;
+    /// An entry in the index of an object, or in the set that finds duplicates.
+    const FIELD: usize = 48;
+    /// The tag and length of a value, in a buffer that may be half empty.
+    const VALUE: usize = 16;
 
-    let mut size = 2 * json.len();
-    let mut is_in_string = false;
-    let mut is_escaped = false;
-    for &byte in json {
-        if is_in_string {
-            is_in_string = is_escaped || byte != b'"';
-            is_escaped = !is_escaped && byte == b'\\';
-            continue;
-        }
-        is_in_string = byte == b'"';
-        size += match byte {
-            b'{' => OBJECT,
-            b'[' => ARRAY,
-            b',' | b':' => ENTRY,
-            b'"' => STRING,
-            _ => 0,
-        };
-    }
-    size
+    let overheads = outside_strings(json).map(|byte| match byte {
+        b':' => FIELD,
+        b',' | b'[' => VALUE,
+        _ => 0,
+    });
+    2 * json.len() + overheads.sum::<usize>()
 }

@@ -7,6 +7,8 @@
 mod parse;
 mod render;
 mod shape;
+mod text;
 
 pub(crate) use parse::{InputError, SAFE_INTEGER};
 pub(crate) use shape::{Body, Field, Fields, Integer, Shape, Shapes, Variant};
+pub(crate) use text::{Json, Object};

@@ -3,10 +3,11 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::render::END_OF_TIME;
 use super::shape::{Body, Field, Fields, Integer, Shape, Shapes, Variant};
+use super::text::{Entry, Items, Json, Object};
 use crate::wire::named::json::unhex;
 use crate::wire::named::value::write_count;
 use crate::wire::named::{DEPTH, Tag};
@@ -55,7 +56,7 @@ type Parsed = Result<(), InputError>;
 impl Shapes {
     /// Encodes a value.
     #[cfg(feature = "saga")]
-    pub(crate) fn parse(&self, shape: &Shape, value: &Value) -> Result<Vec<u8>, InputError> {
+    pub(crate) fn parse(&self, shape: &Shape, value: Json<'_>) -> Result<Vec<u8>, InputError> {
         let mut parser = Parser::new(self);
         parser.value(shape, value).map(|()| parser.out)
     }
@@ -64,7 +65,7 @@ impl Shapes {
     pub(crate) fn parse_arguments(
         &self,
         arguments: &Fields,
-        value: &Value,
+        value: Json<'_>,
     ) -> Result<Vec<u8>, InputError> {
         let mut parser = Parser::new(self);
         parser.head(Tag::Structure, ARGUMENTS);
@@ -87,7 +88,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn value(&mut self, shape: &Shape, value: &Value) -> Parsed {
+    fn value(&mut self, shape: &Shape, value: Json<'_>) -> Parsed {
         // A newtype consumes no JSON, so the limit on the JSON's nesting does not bound this.
         if self.depth > DEPTH {
             return Err(InputError::new("the value is nested too deeply"));
@@ -112,7 +113,8 @@ impl<'a> Parser<'a> {
                     Body::Enum(variants) => self.variant(message.version, variants, value)?,
                 }
             }
-            scalar => self.scalar(scalar, value)?,
+            Shape::Json => self.sized(Tag::Bytes, value.to_string().as_bytes()),
+            scalar => self.scalar(scalar, &value.shallow())?,
         }
         self.depth -= 1;
         Ok(())
@@ -166,7 +168,6 @@ impl<'a> Parser<'a> {
                 let bytes = text.and_then(|text| BASE64_STANDARD.decode(text).ok());
                 self.sized(Tag::Bytes, &bytes.ok_or_else(expected("a base64 string"))?);
             }
-            Shape::Json => self.sized(Tag::Bytes, value.to_string().as_bytes()),
             _ if value.is_null() => self.tag(Tag::Nothing),
             _ => return Err(InputError::expected("null")),
         }
@@ -204,35 +205,35 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn some(&mut self, inner: &Shape, value: &Value) -> Parsed {
+    fn some(&mut self, inner: &Shape, value: Json<'_>) -> Parsed {
         self.tag(Tag::Some);
         if !self.shapes.is_nullable(inner) {
             return self.value(inner, value);
         }
         match only_entry(value) {
-            Some(("Some", value)) => self
+            Some(Entry { name, value }) if name == "Some" => self
                 .value(inner, value)
                 .map_err(|error| error.in_field("Some")),
             _ => Err(InputError::expected(r#"null or {"Some": …}"#)),
         }
     }
 
-    fn list<'s>(&mut self, shapes: impl Iterator<Item = &'s Shape>, items: &[Value]) -> Parsed {
+    fn list<'s>(&mut self, shapes: impl Iterator<Item = &'s Shape>, items: Items<'_>) -> Parsed {
         self.tag(Tag::List);
-        write_count(items.len(), &mut self.out);
-        for (index, (item, shape)) in items.iter().zip(shapes).enumerate() {
+        write_count(items.clone().count(), &mut self.out);
+        for (index, (item, shape)) in items.zip(shapes).enumerate() {
             self.value(shape, item)
                 .map_err(|error| error.at_index(index))?;
         }
         Ok(())
     }
 
-    fn map(&mut self, key: &Shape, item: &Shape, value: &Value) -> Parsed {
+    fn map(&mut self, key: &Shape, item: &Shape, value: Json<'_>) -> Parsed {
         self.tag(Tag::Map);
         if !self.shapes.is_object_key(key) {
             let pairs = array(value, None)?;
-            write_count(pairs.len(), &mut self.out);
-            for (index, pair) in pairs.iter().enumerate() {
+            write_count(pairs.clone().count(), &mut self.out);
+            for (index, pair) in pairs.enumerate() {
                 let mut entry = || {
                     let mut parts = [key, item].into_iter().zip(array(pair, Some(2))?);
                     parts.try_for_each(|(shape, part)| self.value(shape, part))
@@ -241,30 +242,33 @@ impl<'a> Parser<'a> {
             }
             return Ok(());
         }
-        let entries = object(value)?;
+        let entries = object(value)?.entries;
         write_count(entries.len(), &mut self.out);
-        for (name, value) in entries {
+        for Entry { name, value } in entries {
             // A narrow integer is quoted only because it is a key.
-            let number = Whole::parse(name).filter(|_| !self.shapes.is_string(key));
+            let number = Whole::parse(&name).filter(|_| !self.shapes.is_string(key));
             let number = number.and_then(|_| name.parse::<i64>().ok());
-            let given = number.map_or_else(|| Value::from(name.as_str()), Value::from);
+            let given = number.map_or_else(|| Value::from(&*name), Value::from);
             let entry = self
-                .value(key, &given)
+                .value(key, Json::new(&given.to_string()))
                 .and_then(|()| self.value(item, value));
-            entry.map_err(|error| error.in_field(name))?;
+            entry.map_err(|error| error.in_field(&name))?;
         }
         Ok(())
     }
 
-    fn variant(&mut self, version: u32, variants: &[Variant], value: &Value) -> Parsed {
+    fn variant(&mut self, version: u32, variants: &[Variant], value: Json<'_>) -> Parsed {
+        let text = value.string();
+        let entry = only_entry(value);
         let found = variants.iter().find_map(|variant| {
             let content = if variant.fields.0.is_empty() {
-                (*value == variant.name).then_some(None)?
+                (text.as_deref()? == variant.name).then_some(None)?
             } else {
                 Some(
-                    only_entry(value)
-                        .filter(|(name, _)| *name == variant.name)?
-                        .1,
+                    entry
+                        .as_ref()
+                        .filter(|entry| entry.name == variant.name)?
+                        .value,
                 )
             };
             Some((variant, content))
@@ -290,14 +294,14 @@ impl<'a> Parser<'a> {
             .map_err(|error| error.in_field(&variant.name))
     }
 
-    fn fields(&mut self, fields: &Fields, value: &Value) -> Parsed {
+    fn fields(&mut self, fields: &Fields, value: Json<'_>) -> Parsed {
         if let Some(only) = fields.newtype() {
             write_count(1, &mut self.out);
             return self.field(only, value);
         }
         if fields.is_tuple() {
             let items = array(value, Some(fields.0.len()))?;
-            write_count(items.len(), &mut self.out);
+            write_count(fields.0.len(), &mut self.out);
             for (index, (field, item)) in fields.0.iter().zip(items).enumerate() {
                 self.field(field, item)
                     .map_err(|error| error.at_index(index))?;
@@ -305,17 +309,17 @@ impl<'a> Parser<'a> {
             return Ok(());
         }
         let given = object(value)?;
-        let is_known = |name: &String| fields.0.iter().any(|field| field.name == *name);
-        if let Some(unknown) = given.keys().find(|name| !is_known(name)) {
-            return Err(InputError::new("unknown field").in_field(unknown));
+        let is_known = |name: &str| fields.0.iter().any(|field| field.name == name);
+        if let Some(unknown) = given.entries.iter().find(|entry| !is_known(&entry.name)) {
+            return Err(InputError::new("unknown field").in_field(&unknown.name));
         }
         // The type's own reader supplies the defaults.
-        let is_written = |field: &&Field| !field.has_default || given.contains_key(&field.name);
+        let is_written = |field: &&Field| !field.has_default || given.get(&field.name).is_some();
         write_count(fields.0.iter().filter(is_written).count(), &mut self.out);
         for field in fields.0.iter().filter(is_written) {
             let written = match given.get(&field.name) {
                 Some(value) => self.field(field, value),
-                None if field.is_optional() => self.field(field, &Value::Null),
+                None if field.is_optional() => self.field(field, Json::NULL),
                 None => Err(InputError::new("the field is missing")),
             };
             written.map_err(|error| error.in_field(&field.name))?;
@@ -323,7 +327,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn field(&mut self, field: &Field, value: &Value) -> Parsed {
+    fn field(&mut self, field: &Field, value: Json<'_>) -> Parsed {
         self.name(&field.name);
         let place = self.out.len();
         write_count(0, &mut self.out);
@@ -415,26 +419,25 @@ impl Whole {
     }
 }
 
-fn array(value: &Value, length: Option<usize>) -> Result<&[Value], InputError> {
-    match (value.as_array(), length) {
-        (Some(items), _) if length.is_none_or(|length| items.len() == length) => Ok(items),
+fn array(value: Json<'_>, length: Option<usize>) -> Result<Items<'_>, InputError> {
+    match (value.array(), length) {
+        (Some(items), _) if length.is_none_or(|length| items.clone().count() == length) => {
+            Ok(items)
+        }
         (_, Some(length)) => Err(InputError::expected(&format!("an array of {length}"))),
         (_, None) => Err(InputError::expected("an array")),
     }
 }
 
-fn object(value: &Value) -> Result<&Map<String, Value>, InputError> {
+fn object(value: Json<'_>) -> Result<Object<'_>, InputError> {
     value
-        .as_object()
+        .object()
         .ok_or_else(|| InputError::expected("an object"))
 }
 
-fn only_entry(value: &Value) -> Option<(&str, &Value)> {
-    let object = value.as_object().filter(|object| object.len() == 1)?;
-    object
-        .iter()
-        .next()
-        .map(|(name, value)| (name.as_str(), value))
+fn only_entry(value: Json<'_>) -> Option<Entry<'_>> {
+    let mut entries = value.object()?.entries;
+    entries.pop().filter(|_| entries.is_empty())
 }
 
 fn uuid(text: &str) -> Option<Vec<u8>> {
