@@ -105,6 +105,12 @@ fn check(site: &str) {
             reply(get(&format!("/Probe/{key}/caller")).response());
         }
     }
+    for key in ["a%2Fb", "a%2F", "a%2F%2Fb", "b%2F..%2Fa"] {
+        let request = format!("POST /api/Account/-/-/deposit?akt-key={key}");
+        reply(begin(nginx.address, &request, &USER, r#"{"amount": 1}"#).response());
+        let direct = server.begin("GET", &format!("/Account/{key}/balance"), &USER, "");
+        assert_eq!(reply(direct.response()), "1");
+    }
     let errors = fs::read_to_string(nginx.folder.path().join("error.log")).unwrap();
     assert!(!errors.contains("upstream"), "{errors}");
 }

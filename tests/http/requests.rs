@@ -30,6 +30,42 @@ fn only_a_compound_key_spans_segments() {
 }
 
 #[test]
+fn key_with_a_slash_can_be_in_the_query() {
+    let server = Server::public();
+    reply(server.post("/Account/-/-/deposit?akt-key=a%2Fb", json!({ "amount": 5 })));
+    assert_eq!(reply(server.get("/Account/a%2Fb/balance")), "5");
+    assert_eq!(reply(server.get("/Account/-/balance?akt-key=a/b")), "0");
+    let start = |path: &str| reply(server.post(path, json!({ "pages": 1 })));
+    assert_eq!(start("/Review/-/-/start?akt-key=a/signals"), true);
+    assert_eq!(start("/Review/a%2Fsignals/start"), false);
+    for key in ["", "a", "a/%FF", "a/b&akt-key=a/c"] {
+        let response = server.get(&format!("/Account/-/-/balance?akt-key={key}"));
+        assert_eq!(problem(&response, 400, "invalid-input")["field"], "akt-key");
+    }
+}
+
+#[test]
+fn keys_in_query_are_required_authorized_and_documented() {
+    let server = Server::single(|api| {
+        api.keys_in_query()
+            .authorize(authenticate, |call| call.key() == "a")
+    });
+    let get = |path: &str| {
+        let pending = server.begin("GET", path, &["Authorization: Bearer ada"], "");
+        pending.response()
+    };
+    for path in ["/Account/a/balance", "/Account/-/-/balance"] {
+        problem(&get(path), 400, "invalid-input");
+    }
+    problem(&get("/Account/-/-/balance?akt-key=a/"), 403, "forbidden");
+    assert_eq!(reply(get("/Account/-/-/balance?akt-key=a")), "0");
+    let document = reply(get("/openapi.json"));
+    let key = &document["paths"]["/Account/-/-/balance"]["get"]["parameters"][0];
+    assert_eq!(key["name"], "akt-key");
+    assert_eq!(key["in"], "query");
+}
+
+#[test]
 fn empty_key_is_refused() {
     let server = Server::public();
     for path in [

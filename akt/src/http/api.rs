@@ -34,6 +34,7 @@ pub struct Api {
     pub(super) system: ActorSystem,
     pub(super) shapes: Shapes,
     pub(super) kinds: BTreeMap<&'static str, Kind>,
+    pub(super) has_query_keys: bool,
     pub(super) body_limit: usize,
     pub(super) timeout: Duration,
     pub(super) title: String,
@@ -50,6 +51,7 @@ impl Api {
             system: system.clone(),
             shapes: Shapes::default(),
             kinds: BTreeMap::new(),
+            has_query_keys: false,
             body_limit: HTTP_BODY_BYTES,
             timeout: HTTP_TIMEOUT,
             title: system.name().to_owned(),
@@ -77,6 +79,15 @@ impl Api {
     pub fn events<G: Grain + EventSourced>(mut self) -> Self {
         let operation = events::operation::<G>(&mut self);
         self.add::<G::Key>(G::Protocol::name().text, "events", operation);
+        self
+    }
+
+    /// Takes every key and saga ID from the query, as in `/{kind}/-/-/{handler}?akt-key={key}`, and
+    /// refuses those in the path. The OpenAPI document describes these routes.
+    ///
+    /// Use it if keys can contain `/` and a proxy normalizes paths, which turns `a/../b` into `b`.
+    pub fn keys_in_query(mut self) -> Self {
+        self.has_query_keys = true;
         self
     }
 

@@ -1,11 +1,18 @@
-//! Splits a request's path into a key and an operation.
+//! Finds the key and the operation in a request's URI.
 
 use std::borrow::Cow;
 
+use axum::http::Uri;
 use percent_encoding::percent_decode_str;
 
 use super::operation::Kind;
 use super::problem::Problem;
+use super::query;
+
+/// Has a hyphen, so that it is not the name of an argument.
+pub(super) const KEY_PARAMETER: &str = "akt-key";
+/// Replaces a key that is in the query. It has two segments, because 0.1.2 takes any single one for a key.
+pub(super) const KEY_PLACEHOLDER: &str = "-/-/";
 
 /// The path `/kind/key/operation`, without the prefix of a nesting router.
 pub(super) struct RoutePath<'a> {
@@ -15,8 +22,26 @@ pub(super) struct RoutePath<'a> {
 }
 
 impl<'a> RoutePath<'a> {
-    pub(super) fn parse(kind: &Kind, path: &'a str) -> Option<Self> {
-        let rest = path.splitn(3, '/').nth(2)?;
+    pub(super) fn parse(kind: &Kind, uri: &'a Uri, has_query_keys: bool) -> Option<Self> {
+        let rest = uri.path().splitn(3, '/').nth(2)?;
+        if let Some(operation) = rest.strip_prefix(KEY_PLACEHOLDER)
+            && let Some(key) = query_key(kind, uri, has_query_keys).transpose()
+        {
+            let operation = decode(operation)?;
+            return Some(Self { operation, key });
+        }
+        let mut path = Self::split(kind, rest)?;
+        if has_query_keys {
+            let reason = format!(
+                "write the route as `{KEY_PLACEHOLDER}{}?{KEY_PARAMETER}=KEY`",
+                path.operation
+            );
+            path.key = Err(Problem::invalid("key", reason));
+        }
+        Some(path)
+    }
+
+    fn split(kind: &Kind, rest: &'a str) -> Option<Self> {
         let first = Self::split_at(kind, rest, rest.find('/')?)?;
         // A proxy may decode the `%2F` in a compound key. No other key can span segments, so that a
         // mistyped route does not call another grain.
@@ -32,6 +57,27 @@ impl<'a> RoutePath<'a> {
             key: parse_key(kind, text.get(..slash)?),
         })
     }
+}
+
+/// Reads the key from the query, which proxies do not normalize.
+fn query_key(kind: &Kind, uri: &Uri, has_query_keys: bool) -> Result<Option<String>, Problem> {
+    let parameters = query::parameters(uri)?;
+    let texts = query::values_of(&parameters, KEY_PARAMETER);
+    let reason = match *texts.as_slice() {
+        [] if !has_query_keys => return Ok(None),
+        [] | [""] => "the key is missing",
+        // Decoding turns invalid UTF-8 into U+FFFD, which would name another grain.
+        [_] if uri.query().and_then(decode).is_none() => "the query is not UTF-8",
+        // Other keys have one spelling, because a proxy or middleware may restrict access by path.
+        [text] if has_query_keys || text.contains('/') => {
+            return (kind.canonical_key)(text)
+                .map(Some)
+                .ok_or_else(Problem::invalid_key);
+        }
+        [_] => "a key without `/` belongs in the path",
+        _ => "the parameter is repeated",
+    };
+    Err(Problem::invalid(KEY_PARAMETER, reason))
 }
 
 fn parse_key(kind: &Kind, text: &str) -> Result<String, Problem> {

@@ -16,13 +16,13 @@ pub(super) fn parameter_shape<'a>(shapes: &Shapes, shape: &'a Shape) -> &'a Shap
     }
 }
 
-fn parameters(uri: &Uri) -> Result<Vec<(String, String)>, Problem> {
+pub(super) fn parameters(uri: &Uri) -> Result<Vec<(String, String)>, Problem> {
     let Query(pairs) =
         Query::try_from_uri(uri).map_err(|_| Problem::invalid("", "the query is malformed"))?;
     Ok(pairs)
 }
 
-fn values_of<'a>(parameters: &'a [(String, String)], name: &str) -> Vec<&'a str> {
+pub(super) fn values_of<'a>(parameters: &'a [(String, String)], name: &str) -> Vec<&'a str> {
     let own = parameters.iter().filter(|(other, _)| other == name);
     own.map(|(_, text)| text.as_str()).collect()
 }

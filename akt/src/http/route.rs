@@ -106,7 +106,8 @@ impl Service {
 
     fn authorize<'a>(&self, kind: &'a Kind, parts: &Parts) -> Result<Target<'a>, Problem> {
         let caller = self.authenticate(parts)?;
-        let path = RoutePath::parse(kind, parts.uri.path()).ok_or(Class::NOT_FOUND)?;
+        let path =
+            RoutePath::parse(kind, &parts.uri, self.api.has_query_keys).ok_or(Class::NOT_FOUND)?;
         let found = kind.operations.get_key_value(&*path.operation);
         let (name, operation) = found.ok_or(Class::NOT_FOUND)?;
         match (&parts.method, operation.verbs) {

@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use self::schema::{Direction, Schemas, described, integer_text};
 use super::Api;
 use super::operation::{Input, KeyUse, Kind, Operation, Output, path_segment};
+use super::path::{KEY_PARAMETER, KEY_PLACEHOLDER};
 use super::problem::{Class, PROBLEM_JSON};
 use super::query::parameter_shape;
 use super::request::{IDEMPOTENCY_KEY, LAST_EVENT_ID_HEADER};
@@ -34,15 +35,16 @@ pub(super) fn document(api: &Api, needs_credentials: bool) -> Value {
         schemas: Schemas::new(&api.shapes),
         needs_credentials,
     };
+    let key = if api.has_query_keys {
+        KEY_PLACEHOLDER
+    } else {
+        "{key}/"
+    };
     let mut paths = Object::new();
     for kind in api.kinds.values() {
         for (name, operation) in &kind.operations {
             let segments: Vec<_> = name.split('/').map(path_segment).collect();
-            let path = format!(
-                "/{}/{{key}}/{}",
-                path_segment(kind.name),
-                segments.join("/")
-            );
+            let path = format!("/{}/{key}{}", path_segment(kind.name), segments.join("/"));
             paths.insert(path, writer.path(kind, name, operation));
         }
     }
@@ -161,6 +163,9 @@ impl Writer<'_> {
             "The grain's key or the saga's ID, of at most {} bytes. Join the parts of a compound key with `/`.",
             GRAIN_KEY_BYTES - size_of::<u64>()
         );
+        if self.api.has_query_keys {
+            return json!({ "name": KEY_PARAMETER, "in": "query", "required": true, "description": description, "schema": schema });
+        }
         json!({ "name": "key", "in": "path", "required": true, "description": description, "schema": schema })
     }
 
