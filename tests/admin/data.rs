@@ -268,6 +268,25 @@ fn pages_and_rejects_bad_requests() {
     }
 }
 
+#[test]
+fn page_of_large_events_ends_early() {
+    let shop = shop(with_tokens());
+    shop.runtime.block_on(async {
+        let order = shop.node.grain::<Order>("large".into());
+        for _ in 0..8 {
+            order.add("x".repeat(200_000), 1).await.unwrap();
+        }
+    });
+    let first = shop.read("events?kind=shop.Order&key=large").json();
+    assert_eq!(column(&first["rows"], "number"), json!([1, 2, 3, 4, 5, 6]));
+    assert_eq!(first["next"], "6");
+    let second = shop
+        .read("events?kind=shop.Order&key=large&cursor=6")
+        .json();
+    assert_eq!(column(&second["rows"], "number"), json!([7, 8]));
+    assert_eq!(second["next"], Value::Null);
+}
+
 #[tokio::test]
 async fn logs_each_change_with_its_outcome() {
     let warnings = Warnings::capture();

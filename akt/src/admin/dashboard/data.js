@@ -229,6 +229,13 @@ function history(body, grain) {
     const after = Math.max(0, to - EVENT_ROWS);
     /** @type {Page} */
     const events = await get("data/events", { kind, key_hex, cursor: after, limit: EVENT_ROWS });
+    // Large events take several requests.
+    for (let cursor = events.next; cursor && Number(cursor) < to; ) {
+      /** @type {Page} */
+      const more = await get("data/events", { kind, key_hex, cursor, limit: to - Number(cursor) });
+      events.rows.push(...more.rows);
+      cursor = more.next;
+    }
     const rows = events.rows.filter((row) => row.number <= to).reverse();
     const columns = events.columns.filter(({ key }) => key !== "error");
     const hasOlder = after > 0 && rows.at(-1)?.number === after + 1;

@@ -11,7 +11,7 @@ use super::{DataError, DataStream, Page, Problem, Repaired, StoredEntity, Versio
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::entity::first_replayable_event;
 use crate::persistence::format;
-use crate::persistence::store::{Activation, EntityId, Event};
+use crate::persistence::store::{Activation, EntityId, Event, PageLimit};
 use crate::wire::inspect::has_redacted_field;
 use crate::wire::json;
 
@@ -135,14 +135,39 @@ impl StoredEntity {
         let entity = self.clone();
         paged(after, move |after| {
             let entity = entity.clone();
-            async move { entity.kind.run_user_code(entity.event_page(after)).await }
+            async move { entity.event_page(after, STORE_PAGE).await }
         })
     }
 
-    async fn event_page(&self, after: u64) -> Result<Page<EventView, u64>, DataError> {
+    /// Returns up to `count` events, or fewer if they are large.
+    pub(crate) async fn event_page(
+        &self,
+        after: u64,
+        count: usize,
+    ) -> Result<Page<EventView, u64>, DataError> {
+        let limit = PageLimit {
+            count,
+            ..PageLimit::DEFAULT
+        };
+        self.kind
+            .run_user_code(self.read_event_page(after, limit))
+            .await
+    }
+
+    async fn read_event_page(
+        &self,
+        after: u64,
+        limit: PageLimit,
+    ) -> Result<Page<EventView, u64>, DataError> {
         let store = self.kind.store().await?;
-        let events = read(store.events(&self.id, after, STORE_PAGE)).await?;
-        let last = events.last().filter(|_| events.len() >= STORE_PAGE);
+        let events = read(store.event_page(&self.id, after, limit)).await?;
+        // The page's size does not show whether it was cut, because decryption shrinks the events.
+        let mut next = events.last().map(|last| last.number);
+        if let Some(last) = next
+            && read(store.events(&self.id, last, 1)).await?.is_empty()
+        {
+            next = None;
+        }
         let reencode_event = self.kind.types.schema().reencode_event;
         let reencode = |stored: &[u8]| {
             if let Some(reencode_event) = reencode_event {
@@ -168,7 +193,7 @@ impl StoredEntity {
         };
         Ok(Page {
             items: events.iter().map(view).collect(),
-            next: last.map(|last| last.number),
+            next,
         })
     }
 

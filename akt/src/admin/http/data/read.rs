@@ -238,12 +238,9 @@ pub(super) async fn entity(state: Shared, query: Params<EntityQuery>) -> Reply {
 pub(super) async fn events(state: Shared, query: Params<EntityQuery>) -> Reply {
     let query = query?.0;
     let limit = page_rows(query.limit);
-    let events = query.find(&state)?.events(query.cursor.unwrap_or(0));
-    let mut events: Vec<_> = events.take(limit + 1).try_collect().await?;
-    let has_more = events.len() > limit;
-    events.truncate(limit);
-    let next = events.last().filter(|_| has_more);
-    let rows = events.iter().map(|event| {
+    let entity = query.find(&state)?;
+    let page = entity.event_page(query.cursor.unwrap_or(0), limit).await?;
+    let rows = page.items.iter().map(|event| {
         json!({
             "number": event.number,
             "time": unix_millis(event.time),
@@ -260,7 +257,7 @@ pub(super) async fn events(state: Shared, query: Params<EntityQuery>) -> Reply {
     Ok(Json(json!({
         "columns": columns,
         "rows": Vec::from_iter(rows),
-        "next": next.map(|last| last.number.to_string()),
+        "next": page.next.map(|last| last.to_string()),
     })))
 }
 
