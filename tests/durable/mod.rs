@@ -23,6 +23,8 @@ mod overload;
 mod pages;
 mod postgres;
 #[cfg(unix)]
+mod postgres_budget;
+#[cfg(unix)]
 mod postgres_failover;
 #[cfg(unix)]
 mod postgres_pooler;

@@ -456,7 +456,8 @@ async fn pools_are_limited_and_shrink_when_idle() {
         open("application_name=limited&pool_writers=1&pool_readers=2&pool_idle_timeout=0").await;
     assert_eq!(limited.concurrent_commits(), 1);
     let open = OPEN.replace("shrinking", "limited");
-    soon(async { while count(&client, &open).await != 3 {} }).await;
+    soon(async { while count(&client, &open).await > 2 {} }).await;
+    assert!(count(&client, &open).await > 0);
 }
 
 /// The certificates of "Creating Certificates" in PostgreSQL's manual, and some that must fail.

@@ -934,7 +934,7 @@ pub const CONTEST_CHECK_RATE: usize = 2000;
 /// it returns or restarts.
 pub const CONTEST_INTERVAL: Duration = Duration::from_secs(15);
 
-/// Default size of each pool of connections to PostgreSQL.
+/// Default number of connections to PostgreSQL that each job may use at once.
 pub const POSTGRES_POOL_SIZE: usize = 4;
 
 /// Default time after which an unused connection to PostgreSQL is closed.

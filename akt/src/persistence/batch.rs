@@ -36,6 +36,12 @@ pub(super) fn is_in_batch() -> bool {
     IN_BATCH.try_with(|()| ()).is_ok()
 }
 
+/// Makes `operation` fail with [`locked`] as it would in a batch, instead of waiting on.
+#[cfg(feature = "postgres")]
+pub(super) fn without_lock_retries<F: Future>(operation: F) -> impl Future<Output = F::Output> {
+    IN_BATCH.scope((), operation)
+}
+
 /// The error of an operation that has stopped waiting for a lock, and can be repeated.
 pub(super) fn locked() -> StoreError {
     unavailable(LOCKED)

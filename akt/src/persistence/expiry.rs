@@ -14,7 +14,7 @@ use super::format::{self, FAILURE_PREFIX, KEY_PREFIX};
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
 use super::key_record::{KeyPages, KeyRecord, Retention, latest_key};
 use super::store::{DueBy, EntityId, IndexedStore, Record, RecordId};
-use super::{FailedCall, StoreError, StoreErrorKind};
+use super::{FailedCall, StoreError, StoreErrorKind, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
 use crate::base::time;
 use crate::dispatch::task;
@@ -166,9 +166,8 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
         return Ok(());
     };
     let until = now + millis(EXPIRY_CLAIM);
-    let mut kinds = bounded(store.claim(KIND, now, until, STORE_PAGE))
-        .await?
-        .keys;
+    let claim = bounded(store.claim(KIND, now, until, STORE_PAGE));
+    let mut kinds = polling::merged(journal.poll_slack(), claim).await?.keys;
     kinds.sort_unstable();
     kinds.dedup();
     for kind in kinds {

@@ -281,6 +281,22 @@ impl Journal {
         None
     }
 
+    pub(super) fn is_postgres(&self) -> bool {
+        self.source.is_postgres()
+    }
+
+    /// Describes the conditions of the database server that need an operator.
+    #[cfg_attr(not(all(feature = "admin", feature = "cluster")), allow(dead_code))]
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        #[cfg(feature = "postgres")]
+        if let Some(connection) = self.connection.get()
+            && let Some(store) = connection.store.as_postgres()
+        {
+            return store.warnings();
+        }
+        Vec::new()
+    }
+
     pub(crate) fn is_open(&self) -> bool {
         self.connection.initialized()
     }

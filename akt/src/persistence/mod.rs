@@ -39,6 +39,7 @@ mod key_record;
 mod keyed;
 pub(crate) mod listing;
 mod measures;
+pub(crate) mod polling;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 mod rename;
 pub(crate) mod renamed_keys;
@@ -46,6 +47,7 @@ mod restore;
 mod retired_key;
 mod sharing;
 mod source;
+pub(crate) mod startup;
 pub mod store;
 pub(crate) mod stored_call;
 mod traits;

@@ -51,6 +51,18 @@ impl StoreSource {
         }
     }
 
+    pub(super) fn is_postgres(&self) -> bool {
+        match &self.0 {
+            Source::Url(url) => matches!(
+                url.trim().split_once(':'),
+                Some(("postgres" | "postgresql", _))
+            ),
+            #[cfg(feature = "postgres")]
+            Source::Open(store) => store.as_postgres().is_some(),
+            _ => false,
+        }
+    }
+
     /// Connects to the store, and creates or migrates its schema.
     ///
     /// # Errors
@@ -83,7 +95,7 @@ impl StoreSource {
                 #[cfg(feature = "postgres")]
                 Some(("postgres" | "postgresql", _)) => {
                     return Ok(Arc::new(
-                        Box::pin(super::PostgresStore::connect(url)).await?,
+                        Box::pin(super::PostgresStore::connect_once(url)).await?,
                     ));
                 }
                 #[cfg(not(feature = "postgres"))]

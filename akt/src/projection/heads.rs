@@ -9,6 +9,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use crate::actor::StoreError;
 use crate::base::limits::{
     EVENT_POLL_ACTIVE_INTERVAL, EVENT_POLL_IDLE_AFTER, EVENT_POLL_IDLE_INTERVAL,
     EVENT_POLL_MIN_INTERVAL,
@@ -16,6 +17,7 @@ use crate::base::limits::{
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::polling;
 use crate::persistence::store::Positions;
 use crate::system::ActorSystem;
 
@@ -65,13 +67,26 @@ impl Heads {
     }
 }
 
+async fn read(journal: &Journal, kind: &str) -> Result<Positions, StoreError> {
+    bounded(journal.connect().await?.store.projections().heads(kind)).await
+}
+
 async fn poll(journal: Arc<Journal>, kind: &'static str, sender: watch::Sender<Positions>) {
     let local_writes = journal.watch_writes(kind);
     let mut changed_at = time::now();
+    let slack = journal.poll_slack();
+    let mut is_merged = false;
     loop {
-        let read =
-            async { bounded(journal.connect().await?.store.projections().heads(kind)).await };
-        match read.await {
+        let result = if is_merged {
+            tokio::select! {
+                biased;
+                () = local_writes.notified() => read(&journal, kind).await,
+                result = polling::merged(slack, read(&journal, kind)) => result,
+            }
+        } else {
+            read(&journal, kind).await
+        };
+        match result {
             Ok(heads) if heads != *sender.borrow() => {
                 sender.send_replace(heads);
                 changed_at = time::now();
@@ -85,6 +100,10 @@ async fn poll(journal: Arc<Journal>, kind: &'static str, sender: watch::Sender<P
             EVENT_POLL_IDLE_INTERVAL
         };
         time::sleep(EVENT_POLL_MIN_INTERVAL).await;
-        time::within(interval - EVENT_POLL_MIN_INTERVAL, local_writes.notified()).await;
+        // A merged read waits out the interval in the store.
+        is_merged = interval <= slack;
+        if !is_merged {
+            time::within(interval - EVENT_POLL_MIN_INTERVAL, local_writes.notified()).await;
+        }
     }
 }

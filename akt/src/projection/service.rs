@@ -26,9 +26,9 @@ use crate::base::rng::Rng;
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
-use crate::persistence::Store;
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::{Positions, ProjectionChange, SLICES, Statement};
+use crate::persistence::{Store, polling, startup};
 use crate::system::{ActorSystem, Phase};
 
 /// The projections that a system runs.
@@ -139,13 +139,11 @@ impl Definition {
             if !is_valid_name(name) {
                 return Err(ProjectionError::InvalidName(name.to_owned()));
             }
-            let store = Arc::clone(&Journal::of(cluster.system()).connect().await?.store);
-            if self.options.uses_sql {
-                bounded(store.projections().query(Statement::new("SELECT 1", ()))).await?;
-            }
-            let now = cluster.system().wall_time();
-            let record = import::load_checked(&*store, &self.options, now).await?;
-            build::mark_started(&*store, name).await?;
+            let system = cluster.system();
+            let should_retry = |error: &ProjectionError| matches!(error, ProjectionError::Store(error) if startup::should_retry(system, error));
+            let options = &self.options;
+            let record = startup::retry(should_retry, || prepare(system, options)).await?;
+            let store = Arc::clone(&Journal::of(system).connect().await?.store);
             Ok(Registered {
                 record,
                 definition: self,
@@ -154,6 +152,17 @@ impl Definition {
             })
         })
     }
+}
+
+/// Opens the store, and records that the projection has started. This is safe to repeat.
+async fn prepare(system: &ActorSystem, options: &Options) -> Result<Record, ProjectionError> {
+    let store = Arc::clone(&Journal::of(system).connect().await?.store);
+    if options.uses_sql {
+        bounded(store.projections().query(Statement::new("SELECT 1", ()))).await?;
+    }
+    let record = import::load_checked(&*store, options, system.wall_time()).await?;
+    build::mark_started(&*store, options.name).await?;
+    Ok(record)
 }
 
 pub(super) fn is_valid_name(name: &str) -> bool {
@@ -265,7 +274,7 @@ impl Registered {
 async fn keep_purging(store: &dyn Store, kind: &str) {
     loop {
         time::sleep(PROJECTION_PURGE_INTERVAL).await;
-        if let Err(error) = purge(store, kind).await {
+        if let Err(error) = polling::merged(polling::TICK, purge(store, kind)).await {
             tracing::debug!(%error, kind, "failed to delete expired events");
         }
     }

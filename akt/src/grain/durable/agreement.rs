@@ -17,6 +17,7 @@ use crate::grain::handoff;
 use crate::grain::proto::{Request, Response};
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
+use crate::persistence::startup;
 use crate::remote::{ControlError, NodeId};
 use crate::wire::KindId;
 
@@ -108,7 +109,7 @@ pub(in crate::grain) async fn check_before_start(
     if kinds.is_empty() {
         return Ok(());
     }
-    let id = Journal::of(cluster.system()).connect().await?.store.id();
+    let id = startup::open(cluster.system()).await?;
     let check = Check {
         cluster,
         kinds,

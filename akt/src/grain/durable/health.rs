@@ -13,6 +13,7 @@ use crate::base::time::{self, Pulse};
 use crate::grain::proto::Contest;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
+use crate::persistence::polling;
 use crate::system::ActorSystem;
 
 /// Tells the cluster whether the store and the key store respond.
@@ -37,11 +38,24 @@ pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) 
 
 /// The probe of the store writes no entity, and so does not reach the key store.
 async fn probe_keys(journal: &Journal, pulse: &Pulse) {
+    let mut slack = Duration::ZERO;
     while let Some(probe) = journal.probe_keys() {
-        if matches!(time::within(STORE_PROBE_TIMEOUT, probe).await, Some(Ok(()))) {
+        // In a database of its own, each probe is a statement, so it runs less often there.
+        let delay = if slack.is_zero() {
+            Duration::ZERO
+        } else {
+            STORE_PROBE_INTERVAL * 2
+        };
+        let began = time::now();
+        let probe = polling::merged_after(delay, slack, probe);
+        let result = time::within(STORE_PROBE_TIMEOUT + delay, probe).await;
+        slack = Duration::ZERO;
+        if matches!(result, Some(Ok(()))) {
             pulse.beat();
+            slack = journal.poll_slack();
         }
-        time::sleep(STORE_PROBE_INTERVAL).await;
+        let waited = delay.min(time::now() - began);
+        time::sleep(STORE_PROBE_INTERVAL.saturating_sub(waited)).await;
     }
 }
 
@@ -51,7 +65,15 @@ async fn probe_writes(journal: &Journal) {
         if journal.pulse.silence() >= STORE_PROBE_INTERVAL {
             // Opening the store may take long, for example to migrate it.
             if journal.connect().await.is_ok() {
-                time::within(STORE_PROBE_TIMEOUT, journal.probe()).await;
+                // After a failure, the probe must not depend on other reads.
+                let is_healthy = journal.pulse.silence() < STORE_PROBE_INTERVAL * 2;
+                let slack = if is_healthy {
+                    journal.poll_slack()
+                } else {
+                    Duration::ZERO
+                };
+                let probe = polling::merged(slack, Box::pin(journal.probe()));
+                time::within(STORE_PROBE_TIMEOUT + slack, probe).await;
             }
         }
         time::sleep(STORE_PROBE_INTERVAL).await;
@@ -80,8 +102,13 @@ pub(super) async fn check_contested(service: Arc<Service>) {
 
 pub(super) async fn watch_for_restores(system: ActorSystem) {
     let journal = Journal::of(&system);
+    // An encrypted store reads a row, and then the generation of its key.
+    let slack = journal.poll_slack() * 2;
+    let mut waited = Duration::ZERO;
     loop {
-        time::sleep(RESTORE_CHECK_INTERVAL).await;
-        journal.check_for_restore(&system).await;
+        time::sleep(RESTORE_CHECK_INTERVAL - waited).await;
+        let began = time::now();
+        polling::merged(slack, Box::pin(journal.check_for_restore(&system))).await;
+        waited = slack.min(time::now() - began);
     }
 }

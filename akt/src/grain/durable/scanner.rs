@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures_util::future::{join_all, select};
 use tokio::sync::mpsc;
 
 use super::{DurableService, now, wake};
@@ -16,6 +17,7 @@ use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::format::OnDone;
 use crate::persistence::journal::{DurableGrains, Journal, bounded, millis};
+use crate::persistence::polling;
 
 /// Bounds the query rate, for example while another node has the due records locked.
 const MIN_INTERVAL: Duration = Duration::from_millis(5);
@@ -33,6 +35,11 @@ pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
                 Err(error) => tracing::debug!(%error, "failed to scan for due reminders"),
             }
         }
+        if !journal.poll_slack().is_zero() {
+            let due = Box::pin(until_due(&service, &durable));
+            select(due, Box::pin(poll_wake_times(&journal, &durable))).await;
+            continue;
+        }
         let due = async {
             loop {
                 let left = durable
@@ -49,6 +56,51 @@ pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
             }
         };
         time::within(REMINDER_POLL_INTERVAL, due).await;
+    }
+}
+
+/// Waits for the time of the next scan. The wall clock may jump, so this reads it periodically.
+async fn until_due(service: &Service, durable: &DurableService) {
+    let left = || {
+        let next = durable.next_scan.load(Ordering::Acquire);
+        Duration::from_millis(next.saturating_sub(now(service)))
+    };
+    time::sleep(MIN_INTERVAL).await;
+    while !left().is_zero() {
+        time::within(
+            left().min(REMINDER_POLL_INTERVAL),
+            durable.rescheduled.notified(),
+        )
+        .await;
+    }
+}
+
+/// Schedules scans for the records that other nodes write, with reads that the store can merge.
+async fn poll_wake_times(journal: &Journal, durable: &DurableService) {
+    let slack = journal.poll_slack();
+    while durable.verified().await.is_ok() {
+        time::sleep(REMINDER_POLL_INTERVAL - slack).await;
+        let mut reads = Vec::new();
+        for kind in &durable.kinds {
+            reads.push(next_wake_time(journal, kind));
+        }
+        let times = polling::merged(slack, join_all(reads)).await;
+        if let Some(next) = times.into_iter().flatten().min() {
+            durable.next_scan.fetch_min(next, Ordering::AcqRel);
+            durable.rescheduled.notify_one();
+        }
+    }
+}
+
+async fn next_wake_time(journal: &Journal, kind: &str) -> Option<u64> {
+    // With a limit of 0, this claims nothing.
+    let read = async { bounded(journal.connect().await?.store.claim(kind, 0, 0, 0)).await };
+    match read.await {
+        Ok(claimed) => claimed.next,
+        Err(error) => {
+            tracing::debug!(%error, "failed to poll for due reminders");
+            None
+        }
     }
 }
 

@@ -24,6 +24,11 @@ pub trait KeyStore: Send + Sync + 'static {
 
     /// Returns the first `limit` keys whose entity is greater than `after`, in order.
     fn list(&self, after: EntityId, limit: usize) -> StoreFuture<'_, Vec<StoredKey>>;
+
+    /// Uses the connections of `store` from now on, if possible. Not a public API.
+    #[cfg(feature = "postgres")]
+    #[doc(hidden)]
+    fn share_connections(&self, _store: &crate::persistence::PostgresStore) {}
 }
 
 /// A row of a [`KeyStore`].

@@ -100,6 +100,10 @@ impl Encryption {
         store: Arc<dyn Store>,
         clock: Arc<WallClock>,
     ) -> Result<Arc<dyn Store>, StoreError> {
+        #[cfg(feature = "postgres")]
+        if let Some(postgres) = store.as_postgres() {
+            self.keys.share_connections(postgres);
+        }
         let store = store::Encrypted::new(store, self.clone(), clock);
         store.check_keys().await.map_err(StoreError::unwritten)?;
         Ok(Arc::new(store))

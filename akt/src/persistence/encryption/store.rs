@@ -340,6 +340,11 @@ impl Store for Encrypted {
         self.inner.id() ^ stable_id(ENCRYPTION_KIND)
     }
 
+    #[cfg(feature = "postgres")]
+    fn as_postgres(&self) -> Option<&crate::persistence::PostgresStore> {
+        self.inner.as_postgres()
+    }
+
     fn concurrent_commits(&self) -> usize {
         self.inner.concurrent_commits()
     }

@@ -73,6 +73,13 @@ pub trait Store: Send + Sync + 'static {
         Box::pin(async { Ok(None) })
     }
 
+    /// Returns the PostgreSQL store that runs this store's operations. Not a public API.
+    #[cfg(feature = "postgres")]
+    #[doc(hidden)]
+    fn as_postgres(&self) -> Option<&super::PostgresStore> {
+        None
+    }
+
     /// Durably increments the epoch of each entity, creating it if necessary, and then reads it.
     /// The entities are distinct, and the results are in the same order.
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>>;

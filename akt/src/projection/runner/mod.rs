@@ -11,6 +11,7 @@
 mod batch;
 mod commit;
 mod deferred;
+mod idle;
 mod ownership;
 mod retry;
 mod versions;
@@ -206,6 +207,9 @@ impl Runner {
     }
 
     async fn wait(&mut self) {
+        if self.can_merge_reload() {
+            return self.wait_merged().await;
+        }
         let now = time::now();
         let heads = *self.heads.receiver.borrow();
         let retries = self.retries.iter();

@@ -16,17 +16,22 @@ use crate::projection::service::load_or_create;
 use crate::projection::{BoxError, import};
 
 impl Runner {
+    pub(super) fn needs_import_check(&self) -> bool {
+        let control = &self.record.control;
+        // A node of an earlier release drops the store's ID whenever it writes the record.
+        let lacks_id =
+            self.definition.options.uses_sql && control.is_set_up && control.store_id().is_none();
+        control.mode != Mode::Running || lacks_id
+    }
+
     pub(super) async fn reload(&mut self) -> Result<(), BoxError> {
         self.signal.mark_unchanged();
         let options = &self.definition.options;
-        let control = &self.record.control;
-        // A node of an earlier release drops the store's ID whenever it writes the record.
-        let lacks_id = options.uses_sql && control.is_set_up && control.store_id().is_none();
-        self.record = if control.mode == Mode::Running && !lacks_id {
-            load_or_create(&*self.store, options).await?
-        } else {
+        self.record = if self.needs_import_check() {
             let now = self.cluster.system().wall_time();
             Box::pin(import::load_checked(&*self.store, options, now)).await?
+        } else {
+            load_or_create(&*self.store, options).await?
         };
         self.reload_at = time::now() + PROJECTION_POLL_INTERVAL;
         // A pause completes only after each owner has read it here. A node without slices can miss it.

@@ -14,6 +14,7 @@ use crate::base::limits::STORE_RETRY;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::journal::{Journal, bounded, indexed};
+use crate::persistence::polling;
 use crate::persistence::store::{Record, Store};
 use crate::wire::KindId;
 
@@ -107,7 +108,7 @@ impl Monitor {
                     other.expires = time::now() + EXPIRY;
                 }
             }
-            time::sleep(READ_INTERVAL).await;
+            time::sleep(READ_INTERVAL - journal.poll_slack()).await;
         }
     }
 
@@ -117,7 +118,12 @@ impl Monitor {
         let has_new_origins = self.own.heartbeat > 0 && origins != self.own.origins;
         self.own.origins = origins;
         let mut began = time::now();
-        let mut records = list::read(store).await?;
+        // The node's start waits for the first round.
+        let slack = match self.own.heartbeat {
+            0 => Duration::ZERO,
+            _ => self.journal.poll_slack(),
+        };
+        let mut records = polling::merged(slack, list::read(store)).await?;
         if !records.iter().any(|record| record.name == self.name) {
             self.journal.sharing.set_unlisted();
             self.write_heartbeat(store).await?;

@@ -2,7 +2,7 @@
 //!
 //! | | Session mode | Transaction mode |
 //! |---|---|---|
-//! | Settings | `SET`, once | `SET LOCAL`, in each transaction |
+//! | Settings | `SET`, when the profile changes | `SET LOCAL`, in each transaction |
 //! | Statements | Prepared once | Unnamed, and planned each time |
 //!
 //! In both, a single statement takes one round trip.
@@ -19,9 +19,22 @@ use super::liveness;
 use super::settings::PoolMode;
 use crate::dispatch::task::TaskHandle;
 
+/// The settings with which a job runs its statements.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Profile {
+    /// Fixed plans and short lock waits, for akt's lookups by key.
+    Own,
+    /// The server's planner settings, for users' SQL and full scans.
+    Server,
+}
+
+/// Also undoes what a user's SQL has set. Behind a pooler, the default encoding is not the client's.
+const RESET: &str = "RESET ROLE; RESET ALL; SET client_encoding = 'UTF8';";
+
 pub(super) struct Connection {
     pub(super) client: Client,
     pub(super) mode: PoolMode,
+    pub(super) profile: Option<Profile>,
     /// The statements that follow `BEGIN`.
     local_settings: String,
     /// Holds only akt's statements, of which there is a fixed number.
@@ -34,14 +47,20 @@ impl Connection {
         Self {
             client,
             mode,
+            profile: None,
             local_settings: String::new(),
             prepared: Mutex::default(),
             _io: io,
         }
     }
 
-    /// Applies settings of the form `name = value` to all later statements.
-    pub(super) async fn configure(&mut self, settings: &[String]) -> Result<(), Error> {
+    /// Applies settings of the form `name = value` to all later statements, in place of earlier ones.
+    pub(super) async fn configure(
+        &mut self,
+        profile: Profile,
+        settings: &[&str],
+    ) -> Result<(), Error> {
+        let reset = self.profile.replace(profile).map_or("", |_| RESET);
         let is_local = self.mode == PoolMode::Transaction;
         let set = if is_local { "SET LOCAL" } else { "SET" };
         let statements: Vec<_> = settings
@@ -58,8 +77,9 @@ impl Connection {
             return Ok(());
         }
         let keepalives = liveness::SERVER_DEFAULTS;
-        let script =
-            format!("SET default_transaction_isolation = 'read committed'; {script}; {keepalives}");
+        let script = format!(
+            "{reset} SET default_transaction_isolation = 'read committed'; {script}; {keepalives}"
+        );
         self.client.batch_execute(&script).await
     }
 

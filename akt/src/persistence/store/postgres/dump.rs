@@ -11,6 +11,7 @@ use tokio_postgres::binary_copy::{BinaryCopyOutRow, BinaryCopyOutStream};
 use tokio_postgres::types;
 use tokio_postgres::{Client, Error};
 
+use super::connection::Profile;
 use super::error::classify;
 use super::migrate::Revisions;
 use super::pool::{Database, Pool};
@@ -50,9 +51,8 @@ pub(super) fn failed(error: Error) -> BackupError {
 
 /// Connects without creating or migrating any table.
 async fn connect(url: &str) -> Result<Pool, StoreError> {
-    Box::pin(Database::open(url, None, SCHEMA.meta))
-        .await?
-        .pool(1, &[])
+    let database = Box::pin(Database::open(url, None, SCHEMA.meta)).await?;
+    Ok(database.pool(1, Profile::Server))
 }
 
 fn column_types(table: &Table) -> Vec<types::Type> {

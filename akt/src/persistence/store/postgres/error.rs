@@ -12,6 +12,16 @@ pub(super) fn invalid(detail: impl Display) -> StoreError {
     StoreError::new(StoreErrorKind::Config, detail)
 }
 
+/// Returns `true` if the server, the database or the role has reached its connection limit.
+pub(super) fn is_full(error: &StoreError) -> bool {
+    error.sqlstate() == Some("53300")
+}
+
+/// Returns `true` if the server reports that it is full, starting or shutting down.
+pub(super) fn is_not_ready(error: &StoreError) -> bool {
+    is_full(error) || matches!(error.sqlstate(), Some("57P01" | "57P02" | "57P03"))
+}
+
 pub(super) fn classify(error: Error) -> StoreError {
     let Some(reported) = error.as_db_error() else {
         return caused_by(

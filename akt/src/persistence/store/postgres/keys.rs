@@ -2,15 +2,20 @@
 
 use std::error::Error;
 use std::fmt;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio_postgres::Row;
 
+use super::connection::Profile;
 use super::migrate::migrate;
 use super::password::Password;
-use super::pool::{Database, OWN_STATEMENTS, Pool};
-use super::{bytes, entity, number};
+use super::pool::{Database, Pool};
+use super::{PostgresStore, bytes, entity, number, polls};
 use crate::actor::StoreError;
 use crate::persistence::encryption::{KeyStore, StoredKey};
+use crate::persistence::startup;
 use crate::persistence::store::schema::Schema;
 use crate::persistence::store::{EntityId, StoreFuture, int};
 
@@ -32,18 +37,25 @@ const VERSION_1: &str = r#"
     )"#;
 
 /// A [`KeyStore`] in a PostgreSQL database, with up to `pool_writers` connections.
+/// It uses those of the store that it encrypts, if their URLs differ at most in `schema`.
 ///
 /// A replaced key remains in the server's files until the table is vacuumed and the write-ahead log
 /// is recycled.
 #[derive(Clone)]
-pub struct PostgresKeyStore(Pool);
+pub struct PostgresKeyStore {
+    own: Pool,
+    /// The database of the store whose connections it shares.
+    shared: Arc<Mutex<Weak<Database>>>,
+    /// Includes the schema, because the store's search path may be another.
+    table: String,
+}
 
 impl PostgresKeyStore {
     /// Connects like [`PostgresStore::connect`](super::PostgresStore::connect), and creates or
     /// migrates the tables `akt_keys` and `akt_keys_meta`.
     ///
     /// # Errors
-    /// Fails if the URL is invalid, the server cannot be reached, or the schema is newer.
+    /// Fails if the URL is invalid, the server cannot be reached within 30 s, or the schema is newer.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
         Box::pin(Self::open(url, None)).await
     }
@@ -64,12 +76,33 @@ impl PostgresKeyStore {
     }
 
     async fn open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
+        // A key store is opened before its node, whose retries therefore do not cover it.
+        startup::retry(StoreError::is_transient, || {
+            Self::try_open(url, password.clone())
+        })
+        .await
+    }
+
+    async fn try_open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
         let database = Database::open(url, password, SCHEMA.meta).await?;
-        let store = Self(database.pool(database.pool_settings().writers, OWN_STATEMENTS)?);
-        migrate(&store.0, &SCHEMA, "version")
+        let own = database.pool(database.pool_settings().writers, Profile::Own);
+        migrate(&own, &SCHEMA, "version")
             .await
             .map_err(StoreError::unwritten)?;
-        Ok(store)
+        // On a full server, this connection would keep the store from opening its first.
+        database.budget.close_idle_for(Duration::ZERO);
+        let table = format!("{}.akt_keys", database.namespace.quoted);
+        database.polls.key_table.get_or_init(|| table.clone());
+        Ok(Self {
+            own,
+            shared: Arc::default(),
+            table,
+        })
+    }
+
+    fn pool(&self) -> Pool {
+        let shared = self.shared.lock().upgrade();
+        shared.map_or_else(|| self.own.clone(), |database| self.own.on(database))
     }
 }
 
@@ -82,25 +115,45 @@ fn stored_key(row: &Row) -> StoredKey {
 }
 
 impl KeyStore for PostgresKeyStore {
+    fn share_connections(&self, store: &PostgresStore) {
+        let own = &self.own.database;
+        let other = &store.writers.database;
+        if own.connector.settings.identity == other.connector.settings.identity
+            && *other.polls.key_table.get_or_init(|| self.table.clone()) == self.table
+        {
+            *self.shared.lock() = Arc::downgrade(other);
+            own.budget.close_idle_for(Duration::ZERO);
+        }
+    }
+
     fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<StoredKey>> {
-        const SELECT: &str = "
-            SELECT kind, key, revision, wrapped FROM unnest($1::text[], $2::bytea[]) w (kind, key)
-            JOIN akt_keys USING (kind, key)";
+        let sql = format!(
+            "SELECT kind, key, revision, wrapped
+            FROM unnest($1::text[], $2::bytea[]) w (kind, key)
+            JOIN {} USING (kind, key)",
+            self.table
+        );
         Box::pin(async move {
+            let pool = self.pool();
+            if let Some(found) = polls::keys(&pool, &entities).await {
+                return Ok(found);
+            }
             let (kinds, keys): (Vec<_>, Vec<_>) =
                 entities.iter().map(|id| (&*id.kind, &*id.key)).unzip();
-            let rows = self.0.query(SELECT, &[&kinds, &keys]).await?;
+            let rows = pool.query(&sql, &[&kinds, &keys]).await?;
             Ok(rows.iter().map(stored_key).collect())
         })
     }
 
     fn save(&self, keys: Vec<StoredKey>) -> StoreFuture<'_, ()> {
-        const UPSERT: &str = "
-            INSERT INTO akt_keys AS k
+        let sql = format!(
+            "INSERT INTO {} AS k
             SELECT * FROM unnest($1::text[], $2::bytea[], $3::bigint[], $4::bytea[])
             ON CONFLICT (kind, key) DO UPDATE
             SET revision = excluded.revision, wrapped = excluded.wrapped
-            WHERE k.revision < excluded.revision";
+            WHERE k.revision < excluded.revision",
+            self.table
+        );
         Box::pin(async move {
             let mut columns: (Vec<_>, Vec<_>, Vec<_>, Vec<_>) = Default::default();
             for key in &keys {
@@ -109,21 +162,23 @@ impl KeyStore for PostgresKeyStore {
             }
             let (kinds, keys, revisions, wrapped) = &columns;
             let saved = self
-                .0
-                .query(UPSERT, &[kinds, keys, revisions, wrapped])
+                .pool()
+                .query(&sql, &[kinds, keys, revisions, wrapped])
                 .await;
             saved.map(drop)
         })
     }
 
     fn list(&self, after: EntityId, limit: usize) -> StoreFuture<'_, Vec<StoredKey>> {
-        const SELECT: &str = "
-            SELECT kind, key, revision, wrapped FROM akt_keys
-            WHERE (kind, key) > ($1, $2) ORDER BY kind, key LIMIT $3";
+        let sql = format!(
+            "SELECT kind, key, revision, wrapped FROM {}
+            WHERE (kind, key) > ($1, $2) ORDER BY kind, key LIMIT $3",
+            self.table
+        );
         Box::pin(async move {
             let kind = &*after.kind;
             let key = &*after.key;
-            let rows = self.0.query(SELECT, &[&kind, &key, &int(limit)]).await?;
+            let rows = self.pool().query(&sql, &[&kind, &key, &int(limit)]).await?;
             Ok(rows.iter().map(stored_key).collect())
         })
     }

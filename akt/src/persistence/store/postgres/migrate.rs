@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio_postgres::types::{ToSql, Type};
 
-use super::error::classify;
+use super::error::{classify, is_full};
 use super::pool::{Database, Pool};
 use super::settings::PoolMode;
 use crate::actor::{StoreError, StoreErrorKind};
@@ -13,6 +13,7 @@ use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
+use crate::persistence::startup;
 use crate::persistence::store::schema::{Installed, Migration, Schema};
 
 /// How long a revision keeps trying to get its locks, and the pauses in between.
@@ -128,7 +129,7 @@ pub(super) async fn ensure_index(pool: &Pool, index: Index) -> Result<(), StoreE
     }
     let database = Arc::clone(&pool.database);
     let build = task::spawn(async move {
-        if let Err(error) = build_index(&database, index).await {
+        if let Err(error) = startup::retry(is_full, || build_index(&database, index)).await {
             tracing::warn!(%error, index = index.name, "failed to build an index; the next node that starts tries again");
         }
     });
@@ -140,6 +141,8 @@ const IS_VALID: &str =
     "SELECT FROM pg_index WHERE indexrelid = to_regclass($1::text) AND indisvalid";
 
 /// Uses connections of its own, which have no search path. Closing them frees the lock.
+///
+/// They are outside the budget, so the build never holds one while it waits for the other.
 async fn build_index(database: &Database, index: Index) -> Result<(), StoreError> {
     const IS_LOCKED: &str = "SELECT WHERE pg_try_advisory_xact_lock(hashtext($1))";
     let schema = &database.namespace.quoted;

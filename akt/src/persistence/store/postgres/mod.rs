@@ -3,6 +3,7 @@
 //! Every change to entities is a single statement. It takes one round trip, and a paused client
 //! holds no locks.
 
+mod budget;
 mod certificate;
 mod commit;
 mod connection;
@@ -20,6 +21,7 @@ mod namespace;
 mod outputs;
 mod parameters;
 mod password;
+mod polls;
 mod pool;
 mod pooler;
 mod projections;
@@ -28,6 +30,8 @@ mod settings;
 mod slices;
 mod tls;
 mod transaction;
+mod vacuum;
+mod warning;
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -37,10 +41,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio_postgres::Row;
 
+use self::connection::Profile;
+use self::error::is_not_ready;
 use self::migrate::{Revisions, ensure_index, migrate};
 use self::password::Password;
-use self::pool::{Database, OWN_STATEMENTS, Pool};
+use self::pool::{Database, Pool};
 use self::slices::LockedSlices;
+use self::vacuum::VacuumCheck;
 use super::schema::Schema;
 use super::{
     Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
@@ -49,6 +56,7 @@ use super::{
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::persistence::journal::unavailable;
+use crate::persistence::startup;
 
 const SCHEMA: Schema = Schema {
     meta: "akt_meta",
@@ -59,17 +67,18 @@ const SCHEMA: Schema = Schema {
 /// A store in a PostgreSQL database, version 13 or later.
 ///
 /// Its tables start with `akt_`, and are in the URL's `schema`, or else in the first schema of the
-/// search path. By default, it has up to eight connections, and four more for projections.
+/// search path. It has one connection under a light load, and by default up to 12.
 #[derive(Clone)]
 pub struct PostgresStore {
     id: u64,
     revisions: Revisions,
-    /// Commits have their own connections, so that mass recovery does not delay them.
+    /// Commits have their own limit, so that mass recovery does not delay them.
     writers: Pool,
     readers: Pool,
-    /// These connections run users' SQL, with the server's own planner settings.
+    /// Runs users' SQL, with the server's own planner settings.
     tables: Pool,
     locked_slices: Arc<LockedSlices>,
+    vacuum: Arc<VacuumCheck>,
 }
 
 impl PostgresStore {
@@ -83,6 +92,7 @@ impl PostgresStore {
     /// | `schema` | The schema of the tables | The first on the search path |
     /// | `password_file` | A file with only the password, read for each connection | |
     /// | `pool_writers`, `pool_readers`, `pool_projections` | The most connections for each job | 4 |
+    /// | `pool_max` | The most connections in all | The sum of those three |
     /// | `pool_idle_timeout` | Seconds until an unused connection is closed, or 0 | 10 |
     /// | `pool_mode` | `session`, `transaction`, or `auto` to detect a pooler | `auto` |
     ///
@@ -90,6 +100,7 @@ impl PostgresStore {
     ///
     /// # Errors
     /// Fails if the URL is invalid, the server cannot be reached, or the tables are newer.
+    /// It waits up to 30 s for a server that reports that it is full or starting.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
         Box::pin(Self::open(url, None)).await
     }
@@ -111,16 +122,34 @@ impl PostgresStore {
     }
 
     async fn open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
+        startup::retry(is_not_ready, || Self::try_open(url, password.clone())).await
+    }
+
+    /// Like [`connect`](Self::connect), but leaves retries to the caller.
+    pub(in crate::persistence) async fn connect_once(url: &str) -> Result<Self, StoreError> {
+        Box::pin(Self::try_open(url, None)).await
+    }
+
+    /// Describes the conditions of the server that need an operator.
+    pub(in crate::persistence) fn warnings(&self) -> Vec<String> {
+        let starvation = self.writers.database.budget.starvation.current();
+        starvation
+            .into_iter()
+            .chain(self.vacuum.warning.current())
+            .collect()
+    }
+
+    async fn try_open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
         let database = Database::open(url, password, SCHEMA.meta).await?;
         let sizes = database.pool_settings();
-        let writing = [OWN_STATEMENTS, database.compression.as_slice()].concat();
         let mut store = Self {
             id: 0,
             revisions: Revisions::Missing,
-            writers: database.pool(sizes.writers, &writing)?,
-            readers: database.pool(sizes.readers, OWN_STATEMENTS)?,
-            tables: database.pool(sizes.projections, &[])?,
+            writers: database.pool(sizes.writers, Profile::Own),
+            readers: database.pool(sizes.readers, Profile::Own),
+            tables: database.pool(sizes.projections, Profile::Server),
             locked_slices: Arc::default(),
+            vacuum: Arc::default(),
         };
         store.prepare().await.map_err(StoreError::unwritten)?;
         Ok(store)
@@ -198,6 +227,10 @@ impl Store for PostgresStore {
         self.id
     }
 
+    fn as_postgres(&self) -> Option<&Self> {
+        Some(self)
+    }
+
     fn concurrent_commits(&self) -> usize {
         self.writers.database.pool_settings().writers
     }
@@ -259,20 +292,20 @@ impl Store for PostgresStore {
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(
-            async move { commit::commit(&self.writers, &self.locked_slices, &writes, &[]).await },
-        )
+        Box::pin(async move {
+            self.vacuum.note_commit(&self.readers);
+            commit::commit(&self.writers, &self.locked_slices, &writes, &[]).await
+        })
     }
 
     fn commit_transactions(
         &self,
         transactions: Vec<Vec<Write>>,
     ) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(commit::commit_transactions(
-            &self.writers,
-            &self.locked_slices,
-            transactions,
-        ))
+        Box::pin(async move {
+            self.vacuum.note_commit(&self.readers);
+            commit::commit_transactions(&self.writers, &self.locked_slices, transactions).await
+        })
     }
 
     fn events<'a>(
@@ -384,6 +417,9 @@ impl Store for PostgresStore {
         const NEXT: &str = "
             SELECT wake FROM akt_records WHERE kind = $1 AND wake IS NOT NULL ORDER BY wake LIMIT 1";
         Box::pin(async move {
+            if let Some(claimed) = polls::empty_claim(&self.readers, kind, now).await {
+                return Ok(claimed);
+            }
             let claimed = self
                 .readers
                 .query(CLAIM, &[&kind, &int(now), &int(until), &int(limit)])

@@ -11,7 +11,7 @@ use super::error::invalid;
 use crate::actor::StoreError;
 
 /// Connection parameters by name. An empty value is the same as none.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub(super) struct Parameters(BTreeMap<String, Vec<u8>>);
 
 impl Parameters {

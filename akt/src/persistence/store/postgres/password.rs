@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::{fs, io};
 
 use futures_core::future::BoxFuture;
@@ -16,8 +17,9 @@ use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
 
 type BoxError = Box<dyn Error + Send + Sync>;
-type Callback = Box<dyn Fn() -> BoxFuture<'static, Result<String, BoxError>> + Send + Sync>;
+type Callback = Arc<dyn Fn() -> BoxFuture<'static, Result<String, BoxError>> + Send + Sync>;
 
+#[derive(Clone)]
 pub(super) enum Password {
     Fixed(Vec<u8>),
     /// A file that contains only the password.
@@ -47,7 +49,7 @@ impl Password {
         F: Future<Output = Result<String, E>> + Send + 'static,
         E: Into<BoxError> + 'static,
     {
-        Self::Callback(Box::new(move || callback().map_err(Into::into).boxed()))
+        Self::Callback(Arc::new(move || callback().map_err(Into::into).boxed()))
     }
 
     pub(super) fn can_change(&self) -> bool {

@@ -1,20 +1,21 @@
-//! Keeps pools of connections, and runs statements on them.
+//! Opens the connections of a [`Budget`], and runs statements on them.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use deadpool::managed::{self, Metrics, Object, PoolError, QueueMode, RecycleError, RecycleResult};
-use parking_lot::Mutex;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::ToSql;
 use tokio_postgres::{Error, Row};
 
-use super::connection::Connection;
+use super::budget::{Budget, Lease};
+use super::connection::{Connection, Profile};
 use super::connector::Connector;
-use super::error::{caused_by, classify};
+use super::error::{caused_by, classify, is_full};
 use super::namespace::Namespace;
 use super::password::Password;
-use super::settings::{PoolSettings, Settings};
+use super::polls::Polls;
+use super::settings::{PoolMode, PoolSettings, Settings};
 use super::transaction::Transaction;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::time::{self, Instant};
@@ -36,7 +37,7 @@ const STATEMENT_TIMEOUT: Duration = Duration::from_secs(8);
 ///
 /// They look rows up by key, and fixed plans keep it that way while a table outgrows its statistics.
 /// They stop waiting for a lock early, so that one locked row does not delay a batch for long.
-pub(super) const OWN_STATEMENTS: &[&str] = &[
+const OWN_STATEMENTS: &[&str] = &[
     "plan_cache_mode = force_generic_plan",
     "jit = off",
     "enable_seqscan = off",
@@ -56,94 +57,70 @@ const USE_LZ4: &str = "default_toast_compression = lz4";
 /// A connection that is given up after this long may be dead, even if its socket is open.
 const SUSPECT_AFTER: Duration = Duration::from_secs(2);
 
-/// A database, and the pools that connect to it.
+/// Returns a row if less than a tenth of the server's connections are free, and fewer than 10.
+const IS_NEARLY_FULL: &str = "
+    SELECT FROM CAST(current_setting('max_connections') AS int) total
+    WHERE total - current_setting('superuser_reserved_connections')::int
+        - coalesce(current_setting('reserved_connections', true)::int, 0)
+        - (SELECT sum(numbackends) FROM pg_catalog.pg_stat_database) < least(total / 10, 10)";
+
+/// A database, and a node's connections to it.
 pub(super) struct Database {
-    connector: Arc<Connector>,
+    pub(super) connector: Connector,
     pub(super) namespace: Namespace,
     /// The setting for the connections that write states and events.
-    pub(super) compression: Option<&'static str>,
-    pools: Mutex<Vec<managed::Pool<Manager>>>,
+    compression: Option<&'static str>,
+    pub(super) budget: Budget,
+    pub(super) polls: Polls,
 }
 
+/// One job's access to the connections. Its limit keeps the job from occupying all of them.
 #[derive(Clone)]
 pub(super) struct Pool {
-    connections: managed::Pool<Manager>,
+    permits: Arc<Semaphore>,
+    profile: Profile,
     pub(super) database: Arc<Database>,
-}
-
-struct Manager {
-    connector: Arc<Connector>,
-    settings: Vec<String>,
-}
-
-impl managed::Manager for Manager {
-    type Type = Connection;
-    type Error = StoreError;
-
-    async fn create(&self) -> Result<Connection, StoreError> {
-        let mut connection = Box::pin(self.connector.connect()).await.map_err(|error| {
-            // These settings have worked before. While a password or a certificate is being
-            // replaced, the server and the files may disagree, or a file may be missing.
-            let may_heal = match error.sqlstate() {
-                Some("28P01") => self.connector.settings.password.can_change(),
-                Some(code) => code == "28000",
-                None => true,
-            };
-            if may_heal {
-                error.with_kind(StoreErrorKind::Unavailable)
-            } else {
-                error
-            }
-        })?;
-        let configured = connection.configure(&self.settings).await;
-        configured.map_err(|error| classify(error).unwritten())?;
-        Ok(connection)
-    }
-
-    async fn recycle(&self, connection: &mut Connection, _: &Metrics) -> RecycleResult<StoreError> {
-        if connection.client.is_closed() {
-            return Err(RecycleError::message("the connection is closed"));
-        }
-        Ok(())
-    }
 }
 
 /// Closes a connection whose statement was abandoned, since it may never respond.
 pub(super) struct InUse<'a> {
-    connection: Option<Object<Manager>>,
+    lease: Lease<'a>,
+    _permit: SemaphorePermit<'a>,
     database: &'a Database,
-    since: Instant,
     is_in_transaction: bool,
+    is_reusable: bool,
 }
 
-fn held(connection: Option<&Object<Manager>>) -> &Connection {
-    connection.expect("invariant: only `release` and `drop` take the connection")
+fn held<'a>(lease: &'a Lease<'_>) -> &'a Connection {
+    let connection = lease.connection.as_ref();
+    connection.expect("invariant: only `drop` takes the connection")
 }
 
 impl InUse<'_> {
     /// Starts a transaction. `modes` are those of `BEGIN`, such as `READ ONLY`.
     pub(super) async fn begin(&mut self, modes: &str) -> Result<Transaction<'_>, Error> {
-        let connection = held(self.connection.as_ref());
+        let connection = held(&self.lease);
         let namespace = &self.database.namespace;
         Transaction::begin(connection, namespace, &mut self.is_in_transaction, modes).await
     }
 
     /// Returns the connection to its pool, unless a transaction is still open.
     pub(super) fn release(mut self) {
-        if !self.is_in_transaction {
-            self.connection = None;
-        }
+        self.is_reusable = !self.is_in_transaction;
     }
 }
 
 impl Drop for InUse<'_> {
     fn drop(&mut self) {
-        let Some(connection) = self.connection.take().map(Object::take) else {
+        if self.is_reusable {
+            return;
+        }
+        let Some(connection) = self.lease.connection.take() else {
             return;
         };
         // After a failover, the others are dead too, and each would cost a statement its timeout.
-        if connection.client.is_closed() || time::now() >= self.since + SUSPECT_AFTER {
-            self.database.close_connections_idle_for(Duration::ZERO);
+        if connection.client.is_closed() || time::now() >= self.lease.since + SUSPECT_AFTER {
+            self.database.budget.close_idle_for(Duration::ZERO);
         }
     }
 }
@@ -155,16 +132,17 @@ impl Database {
         password: Option<Password>,
         meta: &str,
     ) -> Result<Arc<Self>, StoreError> {
-        let connector = Arc::new(Connector::new(Settings::load(url, password).await?));
+        let connector = Connector::new(Settings::load(url, password).await?);
         let connection = Box::pin(connector.connect()).await?;
         let namespace = Namespace::choose(&connection.client, &connector.settings, meta).await;
         let lz4 = connection.client.query_typed(CAN_USE_LZ4, &[]).await;
         connector.put_back(connection);
         let database = Arc::new(Self {
+            budget: Budget::new(connector.settings.pools.max),
             connector,
             namespace: namespace.map_err(StoreError::unwritten)?,
             compression: lz4.is_ok_and(|rows| !rows.is_empty()).then_some(USE_LZ4),
-            pools: Mutex::default(),
+            polls: Polls::new(),
         });
         if let Some(timeout) = database.pool_settings().idle_timeout {
             task::spawn(close_idle_connections(Arc::downgrade(&database), timeout));
@@ -176,73 +154,141 @@ impl Database {
         &self.connector.settings.pools
     }
 
-    /// Opens a connection that is in no pool, and has none of their settings.
+    /// Opens a connection that is outside the budget, and has no settings.
     pub(super) async fn connect(&self) -> Result<Connection, StoreError> {
         Box::pin(self.connector.connect()).await
     }
 
-    pub(super) fn pool(
-        self: &Arc<Self>,
-        size: usize,
-        settings: &[&str],
-    ) -> Result<Pool, StoreError> {
-        let search_path = format!("search_path = {}", self.namespace.quoted);
-        let settings = TIMEOUTS
-            .iter()
-            .chain(settings)
-            .map(|&setting| setting.to_owned());
-        let manager = Manager {
-            connector: Arc::clone(&self.connector),
-            settings: settings.chain([search_path]).collect(),
-        };
-        // Reusing the latest connection lets the others become idle.
-        let connections = managed::Pool::builder(manager)
-            .max_size(size)
-            .queue_mode(QueueMode::Lifo)
-            .build()
-            .map_err(unavailable)?;
-        self.pools.lock().push(connections.clone());
-        Ok(Pool {
-            connections,
+    pub(super) fn pool(self: &Arc<Self>, size: usize, profile: Profile) -> Pool {
+        Pool {
+            permits: Arc::new(Semaphore::new(size)),
+            profile,
             database: Arc::clone(self),
-        })
+        }
     }
 
-    fn close_connections_idle_for(&self, duration: Duration) {
-        for pool in self.pools.lock().iter() {
-            drop(pool.retain(|_, metrics| metrics.last_used() < duration));
+    async fn configure(
+        &self,
+        connection: &mut Connection,
+        profile: Profile,
+    ) -> Result<(), StoreError> {
+        let search_path = format!("search_path = {}", self.namespace.quoted);
+        let mut settings = vec![search_path.as_str()];
+        settings.extend(TIMEOUTS);
+        if profile == Profile::Own {
+            settings.extend_from_slice(OWN_STATEMENTS);
+            settings.extend(self.compression);
+        }
+        let configured = connection.configure(profile, &settings).await;
+        configured.map_err(|error| classify(error).unwritten())
+    }
+
+    /// Returns a lease that has a connection.
+    async fn lease(&self, profile: Profile, asked: Instant) -> Result<Lease<'_>, StoreError> {
+        loop {
+            let mut lease = self.budget.lease(profile, asked).await;
+            if lease.connection.is_some() {
+                return Ok(lease);
+            }
+            if let Some(connection) = Box::pin(self.grow(profile, lease.is_optional)).await? {
+                lease.fill(connection);
+                return Ok(lease);
+            }
+        }
+    }
+
+    /// Opens a connection. Returns `None` if the caller should wait for an existing one instead.
+    async fn grow(
+        &self,
+        profile: Profile,
+        is_optional: bool,
+    ) -> Result<Option<Connection>, StoreError> {
+        let mut connection = match self.connect().await {
+            Ok(connection) => connection,
+            Err(error) if is_full(&error) && self.budget.shrink() => return Ok(None),
+            Err(error) => return Err(self.reconnect_error(error)),
+        };
+        // A node without a connection cannot make others close theirs, so they leave it some.
+        if is_optional && connection.mode == PoolMode::Session {
+            let rows = connection.client.query_typed(IS_NEARLY_FULL, &[]).await;
+            if rows.is_ok_and(|rows| !rows.is_empty()) {
+                self.budget.note_nearly_full();
+                return Ok(None);
+            }
+        }
+        self.configure(&mut connection, profile).await?;
+        Ok(Some(connection))
+    }
+
+    fn reconnect_error(&self, error: StoreError) -> StoreError {
+        // These settings have worked before. While a password or a certificate is being
+        // replaced, the server and the files may disagree, or a file may be missing.
+        let may_heal = match error.sqlstate() {
+            Some("28P01") => self.connector.settings.password.can_change(),
+            Some(code) => code == "28000",
+            None => true,
+        };
+        if may_heal {
+            error.with_kind(StoreErrorKind::Unavailable)
+        } else {
+            error
         }
     }
 }
 
 async fn close_idle_connections(database: Weak<Database>, timeout: Duration) {
-    loop {
-        time::sleep(timeout / 4).await;
-        match database.upgrade() {
-            Some(database) => database.close_connections_idle_for(timeout),
-            None => return,
+    const CHECKS: u32 = 4;
+    for check in (1..=CHECKS).cycle() {
+        time::sleep(timeout / CHECKS).await;
+        let Some(database) = database.upgrade() else {
+            return;
+        };
+        database.budget.close_idle_for(timeout);
+        if check == CHECKS {
+            database.budget.trim(timeout);
         }
     }
 }
 
 impl Pool {
+    /// Waits for a connection. Release it before acquiring another, or the two may deadlock.
     pub(super) async fn acquire(&self) -> Result<InUse<'_>, StoreError> {
-        let connection = self.connections.get().await.map_err(|error| match error {
-            PoolError::Backend(error) => error,
-            error => unavailable(error),
-        })?;
-        Ok(InUse {
-            connection: Some(connection),
-            database: &self.database,
-            since: time::now(),
+        let database = &*self.database;
+        let asked = time::now();
+        let permit = self.permits.acquire().await.map_err(unavailable)?;
+        let lease = database.lease(self.profile, asked).await?;
+        let mut in_use = InUse {
+            lease,
+            _permit: permit,
+            database,
             is_in_transaction: false,
-        })
+            is_reusable: false,
+        };
+        let since = in_use.lease.since;
+        if let Some(connection) = &mut in_use.lease.connection
+            && connection.profile != Some(self.profile)
+        {
+            Box::pin(database.configure(connection, self.profile)).await?;
+            // Under load, each profile thus gets connections of its own.
+            database.budget.note_wait(since);
+        }
+        Ok(in_use)
+    }
+
+    /// Returns this job's access to the connections of `database`.
+    #[cfg(feature = "encryption")]
+    pub(super) fn on(&self, database: Arc<Database>) -> Self {
+        Self {
+            permits: Arc::clone(&self.permits),
+            profile: self.profile,
+            database,
+        }
     }
 
     /// Runs statements as one transaction, in one round trip.
     pub(super) async fn script(&self, sql: &str) -> Result<(), StoreError> {
         let in_use = self.acquire().await?;
-        let connection = held(in_use.connection.as_ref());
+        let connection = held(&in_use.lease);
         let script = format!("{}; {sql}\n; COMMIT", connection.begin(""));
         // After an error, the transaction ends with the connection.
         connection
@@ -271,8 +317,8 @@ impl Pool {
         convert: impl Fn(Row) -> T,
     ) -> Result<Vec<T>, StoreError> {
         let in_use = self.acquire().await?;
-        let deadline = in_use.since + STATEMENT_TIMEOUT;
-        let connection = held(in_use.connection.as_ref());
+        let deadline = in_use.lease.since + STATEMENT_TIMEOUT;
+        let connection = held(&in_use.lease);
         let result = loop {
             let mut is_sent = false;
             let read = async {

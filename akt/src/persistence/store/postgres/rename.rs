@@ -2,6 +2,7 @@
 
 use tokio_postgres::{Client, Error};
 
+use super::connection::Profile;
 use super::error::classify;
 use super::pool::Database;
 use super::projections::{untyped, values};
@@ -39,7 +40,7 @@ pub(in crate::persistence) async fn run(
     // This migrates older tables, and refuses newer ones.
     Box::pin(PostgresStore::connect(url)).await?;
     let database = Box::pin(Database::open(url, None, SCHEMA.meta)).await?;
-    let pool = database.pool(1, &[])?;
+    let pool = database.pool(1, Profile::Server);
     let mut connection = pool.acquire().await?;
     let transaction = connection.begin("READ WRITE").await.map_err(failed)?;
     let client = transaction.client();

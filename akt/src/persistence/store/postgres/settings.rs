@@ -60,6 +60,9 @@ pub(super) struct Settings {
     /// See [`Completed`](environment::Completed).
     pub(super) environment_may_change_schema: bool,
     pub(super) pools: PoolSettings,
+    /// All parameters but `schema`. A store and a key store share connections if theirs are equal.
+    #[cfg_attr(not(feature = "encryption"), allow(dead_code))]
+    pub(super) identity: Parameters,
 }
 
 pub(super) struct Host {
@@ -99,6 +102,7 @@ pub(super) enum PoolMode {
 pub(super) struct PoolSettings {
     /// `None` to detect it for each connection.
     pub(super) mode: Option<PoolMode>,
+    pub(super) max: usize,
     pub(super) writers: usize,
     pub(super) readers: usize,
     pub(super) projections: usize,
@@ -117,6 +121,8 @@ impl Settings {
         let url_has_roots = given.get("sslrootcert").is_some();
         let completed = environment::complete(given)?;
         let mut parameters = completed.parameters;
+        let schema = parameters.take("schema");
+        let identity = parameters.clone();
         for name in IGNORED_PARAMETERS {
             parameters.take(name);
         }
@@ -139,7 +145,8 @@ impl Settings {
             tls: Arc::new(Tls::new(&mut parameters, url_has_roots)?),
             connect_timeout,
             driver,
-            schema: parameters.take("schema"),
+            schema,
+            identity,
             environment_may_change_schema: completed.may_change_schema,
             pools: pool_settings(&mut parameters)?,
         };
@@ -232,15 +239,19 @@ fn pool_settings(parameters: &mut Parameters) -> Result<PoolSettings, StoreError
     let idle_timeout = seconds.map_or(POSTGRES_IDLE_TIMEOUT, |seconds| {
         Duration::from_secs(seconds.into())
     });
-    let mut size = |name| {
+    let mut size = |name, default: usize| {
         let size = parameters.take_parsed::<NonZeroU16>(name, "a number from 1 to 65535")?;
-        Ok::<_, StoreError>(size.map_or(POSTGRES_POOL_SIZE, |size| size.get().into()))
+        Ok::<_, StoreError>(size.map_or(default, |size| size.get().into()))
     };
+    let writers = size("pool_writers", POSTGRES_POOL_SIZE)?;
+    let readers = size("pool_readers", POSTGRES_POOL_SIZE)?;
+    let projections = size("pool_projections", POSTGRES_POOL_SIZE)?;
     Ok(PoolSettings {
         mode,
-        writers: size("pool_writers")?,
-        readers: size("pool_readers")?,
-        projections: size("pool_projections")?,
+        max: size("pool_max", writers + readers + projections)?,
+        writers,
+        readers,
+        projections,
         idle_timeout: (!idle_timeout.is_zero()).then_some(idle_timeout),
     })
 }
