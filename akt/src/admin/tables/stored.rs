@@ -18,7 +18,7 @@ use crate::cluster::Cluster;
 use crate::grain::durable::{clock, hosts};
 use crate::persistence::StoreErrorKind;
 use crate::persistence::data::DataError;
-use crate::persistence::journal::unix_millis;
+use crate::persistence::journal::{Journal, unix_millis};
 use crate::projection::{self, Projections};
 use crate::telemetry::backlog::{self, Backlog};
 
@@ -142,6 +142,11 @@ async fn problems(state: &State) -> ApiResult<Vec<Value>> {
         if member.exclusion.without_store.is_some() {
             let text = format!("It does not accept the writes of {}", member.name);
             rows.push(problem("store", "failing", "The store", &text));
+        }
+    }
+    if let Some(journal) = state.system.extension::<Journal>() {
+        for warning in journal.warnings() {
+            rows.push(problem("store", "failing", "The store", &warning));
         }
     }
     for conflict in hosts::conflicts(&state.system) {

@@ -22,6 +22,7 @@ use crate::base::time;
 use crate::persistence::format::{self, SWEEP_KIND as KIND};
 use crate::persistence::journal::{bounded, millis};
 use crate::persistence::key_record::KeyRecord;
+use crate::persistence::polling;
 use crate::persistence::store::{EntityId, ListedEntity, Record, RecordId, Snapshot, Write};
 use crate::persistence::unchanged::Unchanged;
 
@@ -72,8 +73,16 @@ impl StoredKind {
     /// Sweeps the kind until the future is dropped.
     pub(crate) async fn expire(self, lifetime: Duration) {
         let interval = (lifetime / EXPIRY_SWEEPS).max(MIN_INTERVAL);
+        let mut slack = Duration::ZERO;
         loop {
-            match self.sweep_page(millis(lifetime), millis(interval)).await {
+            match self
+                .sweep_page(
+                    millis(lifetime),
+                    millis(interval),
+                    std::mem::take(&mut slack),
+                )
+                .await
+            {
                 Ok(true) => continue,
                 Ok(false) => {}
                 Err(DataError::Store(error)) if error.is_transient() => {}
@@ -88,17 +97,25 @@ impl StoredKind {
                     tracing::warn!(kind = self.types.name(), error = %Sanitized(&error), "failed to expire entities");
                 }
             }
-            time::sleep((interval / 4).min(EXPIRY_POLL_INTERVAL)).await;
+            let pause = (interval / 4).min(EXPIRY_POLL_INTERVAL);
+            // An encrypted store reads a row in three steps.
+            slack = (self.journal.poll_slack() * 3).min(pause / 2);
+            time::sleep(pause - slack).await;
         }
     }
 
     /// Handles the next page if a sweep is due. Returns `true` if this node should go on at once.
-    async fn sweep_page(&self, lifetime: u64, interval: u64) -> Result<bool, DataError> {
+    async fn sweep_page(
+        &self,
+        lifetime: u64,
+        interval: u64,
+        slack: Duration,
+    ) -> Result<bool, DataError> {
         let sweep = StoredEntity {
             kind: self.clone(),
             id: EntityId::new(KIND, self.types.name()),
         };
-        let mut row = sweep.row().await?;
+        let mut row = polling::merged(slack, sweep.row()).await?;
         if row.epoch == 0 {
             row = sweep.fence().await?;
         }
