@@ -10,7 +10,7 @@ use crate::persistence::store::{
 
 impl IndexedStore for MemoryStore {
     fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>> {
-        self.run(move |data| {
+        let raised = self.run(move |data| {
             let load = |id| {
                 let stored = data.entities.get_mut(id)?;
                 // Other entities may have put records here.
@@ -31,6 +31,13 @@ impl IndexedStore for MemoryStore {
                 })
             };
             entities.iter().map(load).collect()
+        });
+        Box::pin(async move {
+            let loaded: Vec<Option<Loaded>> = raised.await?;
+            if loaded.iter().any(Option::is_some) {
+                self.wait_for_commit().await;
+            }
+            Ok(loaded)
         })
     }
 

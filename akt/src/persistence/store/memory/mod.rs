@@ -49,6 +49,8 @@ pub enum Fault {
     Unreachable,
     /// Every operation takes this long.
     Slow(Duration),
+    /// Commits take this long, as does raising an epoch. Reads take no time.
+    SlowCommits(Duration),
 }
 
 #[derive(Default, Clone)]
@@ -177,6 +179,13 @@ impl MemoryStore {
         })
     }
 
+    async fn wait_for_commit(&self) {
+        let fault = *self.fault.borrow();
+        if let Some(Fault::SlowCommits(delay)) = fault {
+            time::sleep(delay).await;
+        }
+    }
+
     /// Like [`run`](Self::run), with the faults of commits.
     fn write<'a, T: Send + 'a>(
         &'a self,
@@ -191,6 +200,7 @@ impl MemoryStore {
             if fault == Some(Fault::Full) {
                 return Err(unavailable("injected full disk"));
             }
+            self.wait_for_commit().await;
             let outcome = self.run(change).await?;
             if fault == Some(Fault::LostAck) {
                 return Err(StoreError::new(
@@ -318,7 +328,7 @@ impl Store for MemoryStore {
     }
 
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        self.run(move |data| {
+        let raised = self.run(move |data| {
             let activate = |id: &EntityId| {
                 let sweep =
                     EntityId::new(crate::persistence::format::SWEEP_KIND, id.kind.to_string());
@@ -342,6 +352,10 @@ impl Store for MemoryStore {
                 }
             };
             entities.iter().map(activate).collect()
+        });
+        Box::pin(async move {
+            self.wait_for_commit().await;
+            raised.await
         })
     }
 
