@@ -101,7 +101,7 @@ async fn poll(journal: Arc<Journal>, kind: &'static str, sender: watch::Sender<P
         };
         time::sleep(EVENT_POLL_MIN_INTERVAL).await;
         // A merged read waits out the interval in the store.
-        is_merged = interval <= slack;
+        is_merged = !slack.is_zero() && interval >= slack;
         if !is_merged {
             time::within(interval - EVENT_POLL_MIN_INTERVAL, local_writes.notified()).await;
         }
