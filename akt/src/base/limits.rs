@@ -1182,7 +1182,7 @@ pub const HTTP_KEEP_ALIVE: Duration = Duration::from_secs(15);
 /// How long a browser waits before it reopens an event stream.
 pub const HTTP_RECONNECT_DELAY: Duration = Duration::from_millis(500);
 
-/// Maximum number of connections of `http::serve`. More wait in the listener's backlog.
+/// Maximum number of connections of `http::serve`. Another one replaces an idle one, or gets 503.
 pub const HTTP_CONNECTIONS: usize = 16_384;
 
 /// How long `http::serve` waits for the head of a connection's next request. This exceeds the usual

@@ -13,6 +13,7 @@ use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, Stream, StreamExt};
 use serde_json::{Value, json};
 
+use super::capacity::{self, Budget, Query};
 use super::grain::authorize_events;
 use super::operation::{
     Answer, Input, Invocation, Item, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs, encode,
@@ -80,18 +81,40 @@ fn live<G: Grain + EventSourced>(invocation: &Invocation) -> Result<Answer, Prob
     }
     let feed = Feed::<G::Key, G::Event>::events::<G>();
     let entity = feed.entity(&key).map_err(query_failed)?;
-    let events = feed.entity_live(&invocation.system, &key, after);
-    let items = events.map(|event| {
-        let event = event.map_err(query_failed)?;
-        Ok(Item::Value {
-            id: Some(event.number),
-            value: encode(&event.value)?,
-        })
+    let system = invocation.system.clone();
+    let budget = Budget::of(&system);
+    let items = capacity::paged(budget, after, move |query, after| {
+        read::<G>(&system, &key, query, after)
     });
-    let items = gap::insert_gaps(&invocation.system, entity, after, items.boxed());
+    let items = gap::insert_gaps(&invocation.system, entity, after, items);
     // A live query ends only at shutdown, which must not look like the end of the events.
     let interrupted = stream::once(async { Err(Class::INTERRUPTED.into()) });
     Ok(Answer::Stream(items.chain(interrupted).boxed()))
+}
+
+fn read<G: Grain + EventSourced>(
+    system: &ActorSystem,
+    key: &G::Key,
+    query: Query,
+    after: u64,
+) -> BoxStream<'static, Result<Item, Problem>> {
+    let feed = Feed::<G::Key, G::Event>::events::<G>();
+    let events = match query {
+        Query::History => feed.entity_history(system, key, after),
+        Query::Live => feed.entity_live(system, key, after),
+    };
+    let items = events.filter_map(|event| {
+        ready(match event {
+            Ok(event) => {
+                let id = Some(event.number);
+                Some(encode(&event.value).map(|value| Item::Value { id, value }))
+            }
+            // This ends the history, and the live query that follows retries.
+            Err(error) if error.is_transient() => None,
+            Err(error) => Some(Err(query_failed(error))),
+        })
+    });
+    items.boxed()
 }
 
 fn query_failed(error: StoreError) -> Problem {

@@ -3,7 +3,8 @@
 use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -21,7 +22,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
-use super::capacity::{self, CONNECTIONS, Socket};
+use super::capacity::{self, Activity, CONNECTIONS, OpenConnections, Socket};
 use crate::base::limits::{HTTP_CONNECTIONS, HTTP_DRAIN, HTTP_IDLE_GRACE, HTTP_IDLE_TIMEOUT};
 use crate::base::time;
 use crate::server::files;
@@ -34,6 +35,8 @@ const RETRY: Duration = Duration::from_millis(100);
 const BUFFER_BYTES: usize = 64 << 10;
 /// How long a connection beyond the limit stays open to receive its 503.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a new connection waits for an idle one to close, which may still have data to send.
+const EVICTION_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Serves `app` over HTTP/1.1 until `system` has shut down, and returns the report of the shutdown.
 ///
@@ -41,8 +44,8 @@ const REFUSAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// [9 seconds](HTTP_DRAIN) for the requests in progress, before it hands off any grain. This also covers
 /// your own routes, which can extract `ConnectInfo<SocketAddr>`.
 ///
-/// On Linux, this raises the process's soft limit on open files, and responds with 503 to connections
-/// that would leave too few for the rest of the node.
+/// On Linux, this raises the process's soft limit on open files. A connection that would leave too few
+/// for the rest of the node, or exceed [`HTTP_CONNECTIONS`], replaces an idle one or gets 503.
 ///
 /// # Errors
 /// Fails if the system is already shutting down.
@@ -72,7 +75,8 @@ pub async fn serve(
                 .and_then(|()| TcpStream::from_std(stream))
             {
                 let socket = Socket::new(stream, None);
-                connections.spawn(connection(system.clone(), app.clone(), socket, peer));
+                let served = connection(system.clone(), app.clone(), socket, peer, Activity::new());
+                connections.spawn(served);
             }
         }
     }
@@ -102,19 +106,17 @@ async fn accept_until_shutdown(
 ) -> JoinSet<()> {
     let refuse_all = capacity::refuse_all();
     let mut connections = JoinSet::new();
+    let mut open = OpenConnections::default();
     let mut refusals = JoinSet::<Option<()>>::new();
     let mut shutting_down = pin!(system.shutting_down());
     loop {
-        while connections.try_join_next().is_some() {}
         while refusals.try_join_next().is_some() {}
-        let can_serve = connections.len() < HTTP_CONNECTIONS;
         let can_refuse = refusals.len() < files::reserved_connections();
         let accepted = tokio::select! {
             biased;
             () = &mut shutting_down => return connections,
-            _ = connections.join_next(), if !can_serve => continue,
             _ = refusals.join_next(), if !can_refuse => continue,
-            accepted = listener.accept(), if can_serve && can_refuse => accepted,
+            accepted = listener.accept(), if can_refuse => accepted,
         };
         let (stream, peer) = match accepted {
             Ok(accepted) => accepted,
@@ -124,21 +126,43 @@ async fn accept_until_shutdown(
                 continue;
             }
         };
-        if let Some(permit) = CONNECTIONS.try_acquire() {
+        while connections.try_join_next().is_some() {}
+        let is_full = connections.len() >= HTTP_CONNECTIONS || CONNECTIONS.is_full();
+        if is_full && open.evict_oldest_idle() {
+            time::within(EVICTION_TIMEOUT, connections.join_next()).await;
+        }
+        if connections.len() < HTTP_CONNECTIONS
+            && let Some(permit) = CONNECTIONS.try_acquire()
+        {
             let socket = Socket::new(stream, Some(permit));
-            connections.spawn(connection(system.clone(), app.clone(), socket, peer));
+            let served = connection(system.clone(), app.clone(), socket, peer, open.add());
+            connections.spawn(served);
         } else {
             let socket = Socket::new(stream, None);
-            let refusal = connection(system.clone(), refuse_all.clone(), socket, peer);
+            let refusal = connection(
+                system.clone(),
+                refuse_all.clone(),
+                socket,
+                peer,
+                Activity::new(),
+            );
             refusals.spawn(time::within(REFUSAL_TIMEOUT, refusal));
         }
     }
 }
 
-async fn connection(system: ActorSystem, app: Router, socket: Socket, peer: SocketAddr) {
+async fn connection(
+    system: ActorSystem,
+    app: Router,
+    socket: Socket,
+    peer: SocketAddr,
+    activity: Arc<Activity>,
+) {
     let shutting_down = system.shutting_down();
     let app = TowerToHyperService::new(app);
+    let requests = Arc::clone(&activity);
     let service = service_fn(move |request: hyper::Request<Incoming>| {
+        let guard = requests.begin_request();
         let mut request = request.map(Body::new);
         let unread = UnreadBody::watch(&mut request);
         request.extensions_mut().insert(ConnectInfo(peer));
@@ -153,7 +177,7 @@ async fn connection(system: ActorSystem, app: Router, socket: Socket, peer: Sock
                     .headers_mut()
                     .insert(CONNECTION, HeaderValue::from_static("close"));
             }
-            Ok::<_, Infallible>(response)
+            Ok::<_, Infallible>(response.map(|body| guard.attach(body)))
         }
     });
     let mut connection = http1::Builder::new()
@@ -166,16 +190,27 @@ async fn connection(system: ActorSystem, app: Router, socket: Socket, peer: Sock
         shutting_down.await;
         time::sleep(HTTP_IDLE_GRACE).await;
     };
-    let mut should_linger = true;
-    let result = tokio::select! {
+    let finished = tokio::select! {
         biased;
-        result = &mut connection => result,
-        () = grace => {
-            // An idle client may not close its side, which would delay the shutdown.
-            should_linger = false;
-            Pin::new(&mut connection).graceful_shutdown();
-            (&mut connection).await
+        result = &mut connection => Some(result),
+        () = grace => None,
+        () = activity.evicted() => {
+            // A graceful shutdown would wait for the rest of an incomplete first request.
+            if activity.is_unused() {
+                return;
+            }
+            None
         }
+    };
+    // A connection that lingers must not be evicted.
+    drop(activity);
+    // An idle client may not close its side, which would delay the shutdown or the next client.
+    let should_linger = finished.is_some();
+    let result = if let Some(result) = finished {
+        result
+    } else {
+        Pin::new(&mut connection).graceful_shutdown();
+        (&mut connection).await
     };
     if let Err(error) = result {
         tracing::debug!(%error, %peer, "HTTP connection failed");

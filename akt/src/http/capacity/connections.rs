@@ -6,6 +6,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
+use crate::base::limits::HTTP_CONNECTIONS;
 use crate::base::time::{self, Instant};
 use crate::server::files;
 
@@ -16,7 +17,11 @@ pub(in crate::http) static CONNECTIONS: LazyLock<Quota> =
 
 /// Streams stay open indefinitely, so they must leave some connections for calls.
 pub(super) static STREAMS: LazyLock<Quota> =
-    LazyLock::new(|| Quota::new("event streams", files::api_connections() / 8 * 7));
+    LazyLock::new(|| Quota::new("event streams", stream_limit(files::api_connections())));
+
+pub(super) fn stream_limit(files: usize) -> usize {
+    files.min(HTTP_CONNECTIONS) / 8 * 7
+}
 
 pub(in crate::http) struct Quota {
     name: &'static str,
@@ -35,6 +40,10 @@ impl Quota {
         }
     }
 
+    pub(in crate::http) fn is_full(&self) -> bool {
+        self.permits.available_permits() == 0
+    }
+
     pub(in crate::http) fn try_acquire(&self) -> Option<SemaphorePermit<'_>> {
         if let Ok(permit) = self.permits.try_acquire() {
             return Some(permit);
@@ -45,7 +54,7 @@ impl Quota {
             *last_warning = Some(now);
             tracing::warn!(
                 limit = self.limit,
-                "HTTP server is refusing {}; raise the limit on open files",
+                "HTTP server is refusing {}; raise the limit on open files, or add nodes",
                 self.name
             );
         }

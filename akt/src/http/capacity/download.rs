@@ -77,8 +77,11 @@ impl Writer {
         let mut frames = body.into_data_stream();
         while let Some(frame) = frames.next().await {
             let frame = frame.ok()?;
-            self.write(frame).await?;
-            if self.is_stream {
+            let is_large = frame.len() > SMALL_BYTES;
+            let written = pin!(self.write(frame));
+            self.budget.unless_slow(written).await.flatten()?;
+            // After a small event, the source may hold a page that it has not reserved yet.
+            if self.is_stream && is_large {
                 self.budget.ready().await;
             }
         }

@@ -5,6 +5,8 @@
 mod budget;
 mod connections;
 mod download;
+mod idle;
+mod pages;
 mod socket;
 #[cfg(test)]
 mod tests;
@@ -23,6 +25,8 @@ use axum::response::{IntoResponse, Response};
 pub(super) use self::budget::Budget;
 pub(super) use self::connections::CONNECTIONS;
 use self::connections::STREAMS;
+pub(super) use self::idle::{Activity, OpenConnections};
+pub(super) use self::pages::{Query, paged};
 pub(super) use self::socket::Socket;
 pub(super) use self::upload::Upload;
 use super::events;

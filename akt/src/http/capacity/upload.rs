@@ -52,7 +52,8 @@ impl Upload {
             bytes.extend_from_slice(&chunk);
         }
         // Parsing does not yield, so there is at most one small body per thread in parsed form.
-        if self.body.is_some() {
+        if let Some(charge) = &mut self.body {
+            charge.shrink_to(bytes.len());
             self.parsed = Some(budget.reserve_parsed(parsed_size(&bytes)).await?);
         }
         Ok(bytes)
