@@ -208,6 +208,18 @@ async fn one_connection_serves_all_jobs() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
+async fn failed_query_keeps_its_connection() {
+    let setup = Setup::new().await;
+    let store = setup.store("pool_max=1&pool_idle_timeout=0").await;
+    let query = |sql: &'static str| store.projections().query(Statement::new(sql, ()));
+    let session = query("SELECT pg_backend_pid()").await.unwrap();
+    query("SELECT 1 FROM missing").await.unwrap_err();
+    query("SELECT 1 / 0").await.unwrap_err();
+    assert_eq!(query("SELECT pg_backend_pid()").await.unwrap(), session);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn settings_do_not_pass_between_jobs() {
     let setup = Setup::new().await;
     let store = setup.store("pool_max=1").await;

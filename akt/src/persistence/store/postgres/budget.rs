@@ -3,6 +3,8 @@
 //! All jobs take connections in the order in which they ask. A connection is added only after
 //! callers have waited, so statements that merely overlap share one.
 //!
+//! Statements with [`Profile::Server`] can run for seconds, so they leave one connection to the others.
+//!
 //! The holder of a [`Lease`] must not ask for another, because the budget may be one connection.
 
 use std::time::Duration;
@@ -38,6 +40,9 @@ pub(super) struct Budget {
     /// Held by the first of the waiting callers. This lock is fair.
     queue: tokio::sync::Mutex<()>,
     changed: Notify,
+    /// Callers with [`Profile::Server`] wait here first, so that they do not block `queue`.
+    server_queue: tokio::sync::Mutex<()>,
+    server_released: Notify,
     state: Mutex<State>,
     pub(super) starvation: Warning,
 }
@@ -47,6 +52,8 @@ struct State {
     idle: Vec<Idle>,
     /// Includes the `logins`.
     leases: usize,
+    /// The `leases` with [`Profile::Server`].
+    server_leases: usize,
     logins: usize,
     last_login: Instant,
     waited: Duration,
@@ -67,6 +74,7 @@ struct Idle {
 /// The right to one connection. Dropping the lease returns its connection, if it has one.
 pub(super) struct Lease<'a> {
     budget: &'a Budget,
+    profile: Profile,
     /// If a new lease has none, its holder opens one.
     pub(super) connection: Option<Connection>,
     pub(super) since: Instant,
@@ -109,9 +117,12 @@ impl Budget {
             max,
             queue: tokio::sync::Mutex::new(()),
             changed: Notify::new(),
+            server_queue: tokio::sync::Mutex::new(()),
+            server_released: Notify::new(),
             state: Mutex::new(State {
                 idle: Vec::new(),
                 leases: 0,
+                server_leases: 0,
                 logins: 0,
                 last_login: now,
                 waited: Duration::ZERO,
@@ -127,19 +138,45 @@ impl Budget {
 
     /// Waits for a lease, preferably of a connection with `profile`. The caller first `asked` then.
     pub(super) async fn lease(&self, profile: Profile, asked: Instant) -> Lease<'_> {
-        let _first = self.queue.lock().await;
+        let _first_of_profile = match profile {
+            Profile::Server => Some(self.server_queue.lock().await),
+            Profile::Own => None,
+        };
         loop {
-            let now = time::now();
-            let is_starved = now >= asked + STARVED_AFTER;
-            if is_starved && now < self.state.lock().full_until {
-                self.starvation.raise(STARVED.to_owned());
+            while !self.is_below_limit(profile) {
+                self.check_starvation(asked);
+                // A reduced limit expires without a notification.
+                time::within(GROW_AFTER, self.server_released.notified()).await;
             }
-            if let Some(lease) = self.try_lease(profile, is_starved) {
-                return lease;
+            let _first = self.queue.lock().await;
+            // The budget may shrink meanwhile.
+            while self.is_below_limit(profile) {
+                let now = time::now();
+                if let Some(lease) = self.try_lease(profile, self.check_starvation(asked)) {
+                    return lease;
+                }
+                time::within(GROW_AFTER, self.changed.notified()).await;
+                self.note_wait(now);
             }
-            time::within(GROW_AFTER, self.changed.notified()).await;
-            self.note_wait(now);
         }
+    }
+
+    fn is_below_limit(&self, profile: Profile) -> bool {
+        if profile == Profile::Own {
+            return true;
+        }
+        let state = self.state.lock();
+        state.server_leases == 0 || state.server_leases + 1 < state.limit(self.max, time::now())
+    }
+
+    /// Returns `true` if the caller is starved, and warns if a full server is the cause.
+    fn check_starvation(&self, asked: Instant) -> bool {
+        let now = time::now();
+        let is_starved = now >= asked + STARVED_AFTER;
+        if is_starved && now < self.state.lock().full_until {
+            self.starvation.raise(STARVED.to_owned());
+        }
+        is_starved
     }
 
     fn try_lease(&self, profile: Profile, is_starved: bool) -> Option<Lease<'_>> {
@@ -164,8 +201,10 @@ impl Budget {
             None => Some(state.idle.pop()?.connection),
         };
         state.leases += 1;
+        state.server_leases += usize::from(profile == Profile::Server);
         Some(Lease {
             budget: self,
+            profile,
             is_logging_in: connection.is_none(),
             connection,
             since: now,
@@ -240,6 +279,7 @@ impl Drop for Lease<'_> {
         let now = time::now();
         let mut state = self.budget.state.lock();
         state.leases -= 1;
+        state.server_leases -= usize::from(self.profile == Profile::Server);
         state.logins -= usize::from(self.is_logging_in);
         state.busy += now - self.since;
         // A login may still fail, so it must not displace an open connection.
@@ -253,5 +293,28 @@ impl Drop for Lease<'_> {
         }
         drop(state);
         self.budget.changed.notify_one();
+        if self.profile == Profile::Server {
+            self.budget.server_released.notify_one();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn projections_leave_one_connection_to_other_jobs() {
+        let budget = Budget::new(3);
+        let lease = |profile| budget.lease(profile, time::now());
+        let first = lease(Profile::Server).await;
+        let _second = lease(Profile::Server).await;
+        let mut third = pin!(lease(Profile::Server));
+        assert!(time::within(FULL_FOR, third.as_mut()).await.is_none());
+        assert!(time::within(FULL_FOR, lease(Profile::Own)).await.is_some());
+        drop(first);
+        assert!(time::within(FULL_FOR, third).await.is_some());
     }
 }

@@ -9,6 +9,7 @@ use std::collections::hash_map::Entry;
 use bytes::{BufMut, BytesMut};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
+use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{Format, FromSql, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Error, Row};
 
@@ -123,9 +124,14 @@ impl ProjectionStore for PostgresStore {
             let mut connection = self.tables.acquire().await?;
             let read = async {
                 let transaction = connection.begin("READ ONLY").await?;
-                let rows = select(&transaction, &statement).await?;
-                transaction.commit().await?;
-                Ok(rows)
+                match select(&transaction, &statement).await {
+                    Ok(rows) => transaction.commit().await.map(|()| rows),
+                    Err(error) if leaves_connection_usable(&error) => {
+                        transaction.rollback().await?;
+                        Ok(Err(query_error(error)))
+                    }
+                    Err(error) => Err(error),
+                }
             };
             let rows = read.await.map_err(query_error)?;
             connection.release();
@@ -319,6 +325,10 @@ fn rejection(statement: usize, error: Error) -> Result<SaveOutcome, Error> {
         Some(reason) => Ok(SaveOutcome::Rejected { statement, reason }),
         None => Err(error),
     }
+}
+
+fn leaves_connection_usable(error: &Error) -> bool {
+    statement_fault(error).is_some() || error.code() == Some(&SqlState::QUERY_CANCELED)
 }
 
 fn query_error(error: Error) -> StoreError {
