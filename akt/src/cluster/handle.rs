@@ -343,6 +343,11 @@ impl Cluster {
         self.shared.membership.workload.lock().is_sole_host = is_sole_host;
     }
 
+    /// Records the other hosts of each of this node's kinds, which would take over if it withdrew.
+    pub(crate) fn set_other_hosts(&self, hosts: Arc<[Vec<NodeId>]>) {
+        self.shared.membership.workload.lock().other_hosts = hosts;
+    }
+
     /// Makes this node report whether its store and its key store respond.
     #[cfg(feature = "persistence")]
     pub(crate) fn watch_store(&self, pulses: Vec<Arc<crate::base::time::Pulse>>) {

@@ -127,6 +127,8 @@ fn parse_ids(text: &str) -> impl Iterator<Item = u64> {
 pub(crate) struct Workload {
     pub(crate) kinds: usize,
     pub(crate) is_sole_host: bool,
+    /// The other hosts of each of its kinds.
+    pub(crate) other_hosts: Arc<[Vec<NodeId>]>,
     /// The kinds that need the store.
     pub(crate) durable_kinds: Arc<[KindId]>,
     /// The time since the store last responded, or `None` if this node does not use one.
@@ -234,8 +236,7 @@ impl Monitor {
         self.health.reaches_store = workload
             .store_silence
             .is_some_and(|time| time < STORE_SILENCE);
-        self.starvation
-            .handle_tick(gap, workload.lag, &self.health, neighbors);
+        self.starvation.handle_tick(gap, workload, neighbors);
         self.health.is_lagging = self.starvation.is_lagging();
 
         if neighbors.iter().all(|neighbor| neighbor.health.is_some()) {

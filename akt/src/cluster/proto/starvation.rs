@@ -1,13 +1,13 @@
 //! Decides whether this node withdraws because it gets too little CPU time to serve.
 //!
 //! A withdrawal discards state and adds load to the other nodes. So the starvation must last, and at
-//! least half of the hosts must be running on time. A node that is late because of its own work
-//! stays, since that work would only move to the next node.
+//! least half of the hosts must be running on time, including one for each of this node's kinds. A
+//! node that is late because of its own work stays, since that work would only move to the next node.
 
 use std::time::Duration;
 
 use super::debounce::Debounced;
-use super::health::{Health, Neighbor};
+use super::health::{Health, Neighbor, Workload};
 
 /// The score of late ticks at which a node reports that it cannot take over from another.
 const LAGGING_AFTER: Duration = Duration::from_secs(1);
@@ -31,9 +31,9 @@ const RECOVERY: Duration = Duration::from_secs(10);
 pub(crate) enum Lag {
     #[default]
     None,
-    /// The process was working, or its CPU time is unknown.
+    /// The process was working, blocked or at its quota, or the cause is unknown.
     Busy,
-    /// The process hardly ran.
+    /// The process was runnable, but hardly ran.
     Starved,
 }
 
@@ -71,32 +71,48 @@ impl Starvation {
     pub(super) fn handle_tick(
         &mut self,
         gap: Duration,
-        lag: Lag,
-        own: &Health,
+        workload: &Workload,
         neighbors: &[Neighbor<'_>],
     ) {
         let elapsed = gap.min(GAP_MAX);
-        self.late.update(lag != Lag::None, elapsed);
-        self.starved.update(lag == Lag::Starved, elapsed);
+        self.late.update(workload.lag != Lag::None, elapsed);
+        self.starved.update(workload.lag == Lag::Starved, elapsed);
 
         let reports = neighbors.iter().filter_map(|neighbor| neighbor.health);
         let hosts = reports.filter(|health| health.kinds > 0);
         // Slow service is better than none.
         let is_needed =
-            own.is_sole_host || hosts.clone().all(|health| health.exclusion.is_withdrawn);
+            !each_kind_has_host(workload, neighbors, |health| !health.exclusion.is_withdrawn)
+                || hosts.clone().all(|health| health.exclusion.is_withdrawn);
         if is_needed || neighbors.iter().any(|neighbor| neighbor.health.is_none()) {
             self.must_withdraw = Debounced::default();
             return;
         }
-        // An earlier release does not report its lag.
-        let substitutes = hosts.clone().filter(|health| {
-            health.is_at_least_0_1_3 && !health.is_lagging && health.exclusion.is_none()
-        });
-        let has_substitutes = 2 * substitutes.count() > hosts.count();
+        let substitutes = hosts.clone().filter(|health| is_substitute(health));
+        let has_substitutes = 2 * substitutes.count() > hosts.count()
+            && each_kind_has_host(workload, neighbors, is_substitute);
         let should_withdraw = self.starved.0 >= STARVED_AFTER && has_substitutes;
         self.must_withdraw
             .update(should_withdraw, elapsed, SETTLE, RECOVERY);
     }
+}
+
+fn is_substitute(health: &Health) -> bool {
+    // An earlier release does not report its lag.
+    health.is_at_least_0_1_3 && !health.is_lagging && health.exclusion.is_none()
+}
+
+/// Returns `true` if each of this node's kinds has another host that meets `condition`.
+fn each_kind_has_host(
+    workload: &Workload,
+    neighbors: &[Neighbor<'_>],
+    condition: fn(&Health) -> bool,
+) -> bool {
+    workload.other_hosts.iter().all(|hosts| {
+        neighbors
+            .iter()
+            .any(|other| other.health.is_some_and(condition) && hosts.contains(&other.node))
+    })
 }
 
 #[cfg(test)]
@@ -113,39 +129,54 @@ mod tests {
     }
 
     /// Repeats `lags` for a minute. Returns `true` if the node withdraws at any time.
-    fn withdraws(lags: &[Lag], own: &Health, others: &[Health]) -> bool {
-        let node = NodeId {
-            addr: ([127, 0, 0, 1], 1).into(),
+    /// The first `sharing` of the `others` also host its kind.
+    fn withdraws(lags: &[Lag], sharing: u16, others: &[Health]) -> bool {
+        let node = |port: u16| NodeId {
+            addr: ([127, 0, 0, 1], port).into(),
             incarnation: 1,
         };
-        let neighbors = others.iter().map(|health| Neighbor {
-            node,
+        let hosts: Vec<_> = (0..sharing).map(node).collect();
+        let mut workload = Workload {
+            other_hosts: [hosts].into(),
+            ..Workload::default()
+        };
+        let neighbors = others.iter().zip(0..).map(|(health, port)| Neighbor {
+            node: node(port),
             health: Some(health),
             heartbeat_age: Duration::ZERO,
         });
         let neighbors: Vec<_> = neighbors.collect();
         let mut starvation = Starvation::default();
         lags.iter().cycle().take(60).any(|lag| {
-            starvation.handle_tick(Duration::from_secs(1), *lag, own, &neighbors);
+            workload.lag = *lag;
+            starvation.handle_tick(Duration::from_secs(1), &workload, &neighbors);
             starvation.must_withdraw()
         })
     }
 
     #[test]
     fn only_lasting_starvation_counts() {
-        assert!(withdraws(&[Lag::Starved], &host(), &[host()]));
-        assert!(!withdraws(&[Lag::Busy], &host(), &[host()]));
-        assert!(!withdraws(&[Lag::Starved, Lag::None], &host(), &[host()]));
+        assert!(withdraws(&[Lag::Starved], 1, &[host()]));
+        assert!(!withdraws(&[Lag::Busy], 1, &[host()]));
+        assert!(!withdraws(&[Lag::Starved, Lag::None], 1, &[host()]));
     }
 
     #[test]
     fn node_without_substitutes_stays() {
         let lagging = Health::parse("kinds=1 0.1.3 lagging");
         let earlier = Health::parse("kinds=1");
-        let sole_host = Health::parse("kinds=1 0.1.3 sole_host");
-        assert!(!withdraws(&[Lag::Starved], &host(), &[]));
-        assert!(!withdraws(&[Lag::Starved], &host(), &[host(), lagging]));
-        assert!(!withdraws(&[Lag::Starved], &host(), &[earlier]));
-        assert!(!withdraws(&[Lag::Starved], &sole_host, &[host()]));
+        assert!(!withdraws(&[Lag::Starved], 0, &[]));
+        assert!(!withdraws(&[Lag::Starved], 1, &[host(), lagging]));
+        assert!(!withdraws(&[Lag::Starved], 1, &[earlier]));
+        assert!(!withdraws(&[Lag::Starved], 0, &[host()]));
+    }
+
+    #[test]
+    fn last_hosts_of_a_kind_do_not_withdraw_together() {
+        for report in ["kinds=1 0.1.3 lagging", "kinds=1 0.1.3 withdrawn"] {
+            let others = [Health::parse(report), host(), host(), host()];
+            assert!(!withdraws(&[Lag::Starved], 1, &others));
+            assert!(withdraws(&[Lag::Starved], 2, &others));
+        }
     }
 }

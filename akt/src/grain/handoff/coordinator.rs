@@ -330,6 +330,11 @@ impl Coordinator {
         let kinds = self.hosting.kinds.iter();
         let mut own = kinds.filter_map(|kind| by_kind.get(kind));
         self.cluster.set_sole_host(own.any(|all| *all == [self.me]));
+        let others = self.hosting.kinds.iter().map(|kind| {
+            let hosts = by_kind.get(kind).into_iter().flatten().copied();
+            hosts.filter(|node| *node != self.me).collect::<Vec<_>>()
+        });
+        self.cluster.set_other_hosts(others.collect());
         if matches!(roster.status, Status::Ready(_)) && roster.hosts().contains(&self.me) {
             self.hosting.warn_if_ignored(placements);
         }
