@@ -155,7 +155,7 @@ impl<A: Actor> PoolTask<A> {
                 }
                 Event::Hired(place, Ok(actor)) => self.assign_slots(vec![(place, actor)]),
                 Event::Hired(place, Err(error)) if !self.closing => {
-                    tracing::warn!(router = %self.core.path, error = %Sanitized(&error), "a routee could not be replaced");
+                    tracing::warn!(router = %Sanitized(&self.core.path), error = %Sanitized(&error), "a routee could not be replaced");
                     self.vacant(place);
                 }
                 Event::Grown(hired, answer) => self.grown(hired, answer),
@@ -286,7 +286,7 @@ impl<A: Actor> PoolTask<A> {
             Vacancy::GiveUp => {
                 if let Some(old) = old {
                     tracing::warn!(
-                        router = %self.core.path, %old,
+                        router = %Sanitized(&self.core.path), old = %Sanitized(&old),
                         "routee replacement limit reached; shrinking the pool"
                     );
                     let router = self.core.path.clone();

@@ -16,6 +16,7 @@ use crate::actor::{
     ActorPath, ActorRef, AnyRef, NotRouted, Protocol, RefTarget, SendFault, StopKind, Unsent,
     Waiting,
 };
+use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::pattern::router::event::RouterEvent;
 use crate::pattern::router::fan_out::{AskPermit, late};
@@ -239,7 +240,7 @@ impl<P: Protocol + Send> Target<P> {
             (Routing::ConsistentHash | Routing::BoundedHash { .. }, None) => {
                 self.core.missing_key_warning.call_once(|| {
                     tracing::warn!(
-                        router = %self.core.path,
+                        router = %Sanitized(&self.core.path),
                         "a hashing router got a message without a key, and routes such messages \
                          round-robin; send through `Router::keyed`"
                     );
