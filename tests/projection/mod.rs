@@ -9,6 +9,7 @@ mod deferred;
 mod failures;
 mod fixtures;
 mod history;
+mod idle_streams;
 mod kafka;
 mod queries;
 mod rebuilds;

@@ -127,7 +127,7 @@ async fn named_actors_are_keyed_by_path() {
 }
 
 /// Counts the operations that readers use.
-struct Counting(MemoryStore, Arc<AtomicU64>);
+pub(super) struct Counting(pub(super) MemoryStore, pub(super) Arc<AtomicU64>);
 
 impl Counting {
     fn counted(&self) -> &MemoryStore {
@@ -204,7 +204,7 @@ async fn idle_readers_share_one_poll() {
     }
     assert!((1..70).contains(&count.swap(0, SeqCst)));
 
-    // A local write does not wait for the next poll, and wakes only the readers of its slice.
+    // A local write does not wait for the next poll, and wakes only the readers of its entity.
     deposit(&node, 7, [1]).await;
     pass(Duration::from_millis(10)).await;
     assert_eq!(seen.of(7), [1]);

@@ -4,7 +4,9 @@
 //! readers does not affect the load on the store.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -21,18 +23,22 @@ use crate::persistence::polling;
 use crate::persistence::store::Positions;
 use crate::system::ActorSystem;
 
+/// A longer time between two polls counts as an interruption.
+const POLL_GAP_MAX: Duration = EVENT_POLL_IDLE_INTERVAL.saturating_mul(4);
+
 #[derive(Default)]
 struct Pollers(Mutex<BTreeMap<&'static str, Weak<Poller>>>);
 
 struct Poller {
     heads: watch::Receiver<Positions>,
+    interruptions: Arc<AtomicU64>,
     _task: TaskHandle,
 }
 
 /// A subscription. All positions are 0 until the first poll.
 pub(super) struct Heads {
     pub(super) receiver: watch::Receiver<Positions>,
-    _poller: Arc<Poller>,
+    poller: Arc<Poller>,
 }
 
 impl Heads {
@@ -43,19 +49,31 @@ impl Heads {
         let poller = pollers.get(kind).and_then(Weak::upgrade);
         let poller = poller.unwrap_or_else(|| {
             let (sender, heads) = watch::channel([0; _]);
-            let task = task::spawn_on(system.runtime(), poll(journal, kind, sender));
+            let interruptions = Arc::new(AtomicU64::new(0));
+            let future = poll(journal, kind, sender, Arc::clone(&interruptions));
+            let task = task::spawn_on(system.runtime(), future);
             let _task = TaskHandle::new(&task);
-            Arc::new(Poller { heads, _task })
+            Arc::new(Poller {
+                heads,
+                interruptions,
+                _task,
+            })
         });
         pollers.insert(kind, Arc::downgrade(&poller));
         Self {
             receiver: poller.heads.clone(),
-            _poller: poller,
+            poller,
         }
     }
 
     pub(super) fn get(&mut self) -> Positions {
         *self.receiver.borrow_and_update()
+    }
+
+    /// Returns how many polls have failed or were late. Meanwhile, the store may have been restored
+    /// and have passed its former heads.
+    pub(super) fn interruptions(&self) -> u64 {
+        self.poller.interruptions.load(Ordering::Acquire)
     }
 
     /// Waits until the positions differ from those that [`get`](Self::get) last returned.
@@ -71,9 +89,15 @@ async fn read(journal: &Journal, kind: &str) -> Result<Positions, StoreError> {
     bounded(journal.connect().await?.store.projections().heads(kind)).await
 }
 
-async fn poll(journal: Arc<Journal>, kind: &'static str, sender: watch::Sender<Positions>) {
+async fn poll(
+    journal: Arc<Journal>,
+    kind: &'static str,
+    sender: watch::Sender<Positions>,
+    interruptions: Arc<AtomicU64>,
+) {
     let local_writes = journal.watch_writes(kind);
     let mut changed_at = time::now();
+    let mut polled_at = changed_at;
     let slack = journal.poll_slack();
     let mut is_merged = false;
     loop {
@@ -86,15 +110,20 @@ async fn poll(journal: Arc<Journal>, kind: &'static str, sender: watch::Sender<P
         } else {
             read(&journal, kind).await
         };
+        let now = time::now();
+        if result.is_err() || now > polled_at + POLL_GAP_MAX {
+            interruptions.fetch_add(1, Ordering::Release);
+        }
+        polled_at = now;
         match result {
             Ok(heads) if heads != *sender.borrow() => {
                 sender.send_replace(heads);
-                changed_at = time::now();
+                changed_at = now;
             }
             Ok(_) => {}
             Err(error) => tracing::debug!(%error, kind, "failed to poll for events"),
         }
-        let interval = if time::now() < changed_at + EVENT_POLL_IDLE_AFTER {
+        let interval = if now < changed_at + EVENT_POLL_IDLE_AFTER {
             EVENT_POLL_ACTIVE_INTERVAL
         } else {
             EVENT_POLL_IDLE_INTERVAL

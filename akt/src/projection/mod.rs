@@ -32,6 +32,7 @@ mod service;
 mod stall;
 mod status;
 mod tables;
+mod wakeups;
 
 pub use builder::{OnError, Projection};
 pub use error::{BoxError, ProjectionError};

@@ -9,9 +9,10 @@ use super::build::Generation;
 use super::heads::Heads;
 use super::page::{self, position, set_position};
 use super::rewind::{self, Marks};
+use super::wakeups::Wakeups;
 use super::{Event, Feed};
 use crate::actor::StoreError;
-use crate::base::limits::{PROJECTION_BATCH, STORE_RETRY};
+use crate::base::limits::{DURABLE_RECORD_BYTES, PROJECTION_BATCH, STORE_RETRY};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::persistence::Store;
@@ -123,6 +124,8 @@ struct Reader {
     cursor: Cursor,
     /// The subscription of a live query.
     live: Option<Heads>,
+    /// The further subscription of a live query of one entity.
+    wakeups: Option<Wakeups>,
     /// The heads when the last read began.
     heads: Option<Positions>,
     /// `None` until the first read.
@@ -137,11 +140,16 @@ impl Reader {
         cursor: Cursor,
         is_live: bool,
     ) -> BoxStream<'static, Result<store::Event, StoreError>> {
+        let wakeups = match &cursor {
+            Cursor::Entity(id, _) if is_live => Some(Wakeups::subscribe(system, kind, id.clone())),
+            _ => None,
+        };
         let reader = Box::new(Self {
             journal: Journal::of(system),
             kind,
             cursor,
             live: is_live.then(|| Heads::subscribe(system, kind)),
+            wakeups,
             heads: None,
             marks: None,
             reads: 0,
@@ -160,28 +168,48 @@ impl Reader {
     }
 
     async fn next(&mut self) -> Result<Option<Vec<store::Event>>, StoreError> {
+        let is_live = self.live.is_some();
+        let mut was_woken = false;
         loop {
-            match (self.read().await, &mut self.live) {
-                (Err(error), Some(_)) if error.is_transient() => {
+            match self.read(was_woken).await {
+                Err(error) if is_live && error.is_transient() => {
                     tracing::debug!(error = %Sanitized(&error), kind = self.kind, "live query failed; retrying");
                     time::sleep(STORE_RETRY).await;
                 }
-                (Ok(None), Some(live)) => match (&self.cursor, &self.heads) {
-                    (Cursor::Entity(id, _), Some(seen)) => {
-                        while position(&live.get(), id.slice()) == position(seen, id.slice()) {
-                            live.changed().await;
-                        }
-                    }
-                    _ => live.changed().await,
-                },
-                (result, _) => return result.map_err(StoreError::unwritten),
+                Ok(None) if is_live => {
+                    self.wait().await;
+                    was_woken = true;
+                }
+                result => return result.map_err(StoreError::unwritten),
             }
         }
     }
 
+    /// Waits until a live query may have more to read.
+    async fn wait(&mut self) {
+        let Some(live) = &mut self.live else { return };
+        let (Cursor::Entity(id, _), Some(wakeups), Some(heads), Some(marks)) =
+            (&self.cursor, &mut self.wakeups, &self.heads, &self.marks)
+        else {
+            return live.changed().await;
+        };
+        let slice = id.slice();
+        let head = position(heads, slice);
+        if position(&marks.positions(), slice) <= head {
+            return wakeups.wait().await;
+        }
+        // No poll has seen the last event that was read, so losing it would cause no wakeup.
+        while position(&live.get(), slice) == head {
+            live.changed().await;
+        }
+    }
+
     /// Returns `None` if there is nothing to read at the moment.
-    async fn read(&mut self) -> Result<Option<Vec<store::Event>>, StoreError> {
+    async fn read(&mut self, was_woken: bool) -> Result<Option<Vec<store::Event>>, StoreError> {
         let store = &*self.journal.connect().await?.store;
+        if let Some(wakeups) = &mut self.wakeups {
+            wakeups.clear();
+        }
         self.heads = self.live.as_mut().map(Heads::get).or(self.heads);
         let marks = match &mut self.marks {
             Some(marks) => marks,
@@ -195,10 +223,16 @@ impl Reader {
         // The cursor moves only after all checks, because a read that fails may be repeated.
         match &mut self.cursor {
             Cursor::Entity(id, after) => {
-                let events = bounded(store.event_page(id, *after, PageLimit::DEFAULT)).await?;
+                // Reading the last event again saves the separate read that checks it. It cannot fill
+                // a page by itself.
+                const { assert!(2 * DURABLE_RECORD_BYTES < PageLimit::DEFAULT.bytes) };
+                let from = (*after).saturating_sub(u64::from(was_woken));
+                let mut events = bounded(store.event_page(id, from, PageLimit::DEFAULT)).await?;
                 rewind::check_heads(store, self.kind, &marks.positions(), self.heads.as_ref())
                     .await?;
-                marks.advance(store, self.kind, &events).await?;
+                marks
+                    .advance_entity(store, self.kind, *after, &mut events)
+                    .await?;
                 *after = events.last().map_or(*after, |last| last.number);
                 Ok((!events.is_empty()).then_some(events))
             }

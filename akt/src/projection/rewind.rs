@@ -14,7 +14,7 @@ use crate::persistence::store::{EntityId, Event, Positions, SLICES, SliceRange, 
 
 /// The identity of an event. Its data does not count, because erasure changes that.
 #[derive(PartialEq)]
-struct Mark {
+pub(super) struct Mark {
     entity: EntityId,
     number: u64,
     position: u64,
@@ -22,7 +22,7 @@ struct Mark {
 }
 
 impl Mark {
-    fn of(event: &Event) -> Self {
+    pub(super) fn of(event: &Event) -> Self {
         Self {
             entity: event.entity.clone(),
             number: event.number,
@@ -51,6 +51,25 @@ impl Marks {
                 .iter()
                 .map(|(&slice, mark)| (slice.into(), mark.position)),
         )
+    }
+
+    /// Like [`advance`](Self::advance), for a page of one entity that may begin with its event number
+    /// `after`, which this removes. If that event is unchanged, no further read is needed.
+    pub(super) async fn advance_entity(
+        &mut self,
+        store: &dyn Store,
+        kind: &str,
+        after: u64,
+        events: &mut Vec<Event>,
+    ) -> Result<(), StoreError> {
+        if events.first().is_some_and(|first| first.number == after) {
+            let first = events.remove(0);
+            if self.0.get(&first.entity.slice()) == Some(&Mark::of(&first)) {
+                self.0.extend(Self::new(events).0);
+                return Ok(());
+            }
+        }
+        self.advance(store, kind, events).await
     }
 
     /// Checks that `events`, which were just read, continue the history that was read before.
