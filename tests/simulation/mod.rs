@@ -22,6 +22,7 @@ mod placement;
 mod processes;
 mod register;
 mod seeds;
+mod slices;
 mod stores;
 mod subscribers;
 mod transactions;

@@ -240,7 +240,7 @@ impl Cluster {
     ///
     /// A member that has not started its grain service yet counts as a host of every kind. So if
     /// all members register the same kinds, two nodes with equal [`members`](Self::members) agree.
-    /// For a kind with unequal weights or groups, only its known hosts count.
+    /// For a kind with unequal weights, groups or events, only its known hosts count.
     /// If no member is left, the result is this node. Takes a few nanoseconds per member.
     #[must_use]
     pub fn owner(&self, kind: u64, key: &[u8]) -> NodeId {

@@ -4,8 +4,11 @@
 //! grain has. Versions up to 0.1.1 pass them on like any other kind, so they reach every member and
 //! client, and cannot change during an incarnation. Every later host announces a weight, even the
 //! default. That tells it from a host that ignores markers.
+//!
+//! Placement [by slice](super::slices) is announced in the same way. Version 0.1.2 ignores those
+//! markers, so every later host also announces [`READS_SLICE_MARKERS`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -22,6 +25,10 @@ const WEIGHT_MARKERS: std::ops::RangeInclusive<KindId> =
 
 /// Seeds the hash of a group in place of the kind, so that it is the same for all kinds.
 const GROUP_SEED: u64 = 0x61C8_8646_80B5_83EB;
+
+const SLICE_SEED: u64 = 0xD1B5_4A32_D192_ED03;
+
+pub(crate) const READS_SLICE_MARKERS: KindId = KindId(0x5C1E_93B7_0F64_A28D);
 
 /// The hosts of each kind and marker.
 pub(crate) type Hosts = BTreeMap<KindId, Vec<NodeId>>;
@@ -43,11 +50,21 @@ pub(crate) fn reads_markers(kinds: &[KindId]) -> bool {
     kinds.is_empty() || kinds.iter().any(|kind| WEIGHT_MARKERS.contains(kind))
 }
 
+pub(crate) fn slice_marker(kind: KindId) -> KindId {
+    KindId(weigh(kind.0, SLICE_SEED))
+}
+
+/// Like [`reads_markers`], for those of [`slice_marker`].
+pub(crate) fn reads_slice_markers(kinds: &[KindId]) -> bool {
+    kinds.is_empty() || kinds.contains(&READS_SLICE_MARKERS)
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Placements {
     by_kind: BTreeMap<KindId, Arc<Placement>>,
     /// The kinds that are placed by the first field of their keys.
     groups: BTreeMap<KindId, KeyField>,
+    by_slice: BTreeSet<KindId>,
     uses_markers: bool,
 }
 
@@ -71,8 +88,32 @@ impl Placements {
         Self {
             by_kind: by_kind.collect(),
             groups: groups.collect(),
+            by_slice: BTreeSet::new(),
             uses_markers,
         }
+    }
+
+    /// Places each kind by slice whose hosts all ask for it, unless any host ignores such markers.
+    pub(crate) fn apply_slice_markers(&mut self, hosts: &Hosts) {
+        let all_announce = |nodes: &[NodeId], marker: KindId| {
+            let marked = hosts.get(&marker);
+            marked.is_some_and(|marked| nodes.iter().all(|node| marked.contains(node)))
+        };
+        if !hosts
+            .values()
+            .all(|nodes| all_announce(nodes, READS_SLICE_MARKERS))
+        {
+            return;
+        }
+        for (kind, nodes) in hosts {
+            if !self.is_grouped(*kind) && all_announce(nodes, slice_marker(*kind)) {
+                self.by_slice.insert(*kind);
+            }
+        }
+    }
+
+    pub(crate) fn is_by_slice(&self, kind: KindId) -> bool {
+        self.by_slice.contains(&kind)
     }
 
     pub(crate) fn uses_markers(&self) -> bool {
@@ -83,9 +124,11 @@ impl Placements {
         self.groups.contains_key(&kind)
     }
 
-    /// Returns `true` if weights or groups affect the kind.
+    /// Returns `true` if weights, groups or slices affect the kind.
     pub(super) fn is_customized(&self, kind: KindId) -> bool {
-        self.is_grouped(kind) || self.of(kind).is_some_and(Placement::is_weighted)
+        self.is_grouped(kind)
+            || self.is_by_slice(kind)
+            || self.of(kind).is_some_and(Placement::is_weighted)
     }
 
     pub(crate) fn hosts(&self) -> Hosts {
@@ -119,7 +162,14 @@ impl Placements {
     }
 
     pub(crate) fn owner(&self, kind: KindId, key: &[u8]) -> Option<NodeId> {
-        let hash = self.group_hash(kind, hash_of(kind, key), || key);
+        self.owner_of_group(kind, self.group_hash(kind, hash_of(kind, key), || key))
+    }
+
+    /// Returns the owner of a [`group_hash`](Self::group_hash) or of a shard.
+    pub(crate) fn owner_of_group(&self, kind: KindId, hash: u64) -> Option<NodeId> {
+        if self.is_by_slice(kind) {
+            return Some(self.of(kind)?.slice_owner(hash));
+        }
         let (placement, hash) = self.candidates(kind, hash)?;
         Some(placement.owner(hash))
     }

@@ -43,6 +43,7 @@ mod placement;
 mod proto;
 #[cfg(any(feature = "crdt", feature = "pubsub"))]
 pub(crate) mod service;
+mod slices;
 
 #[cfg(test)]
 mod tests;
@@ -53,7 +54,10 @@ pub use control::{LeaderChanged, NoQuorum, Quorum, RecoveryError};
 pub use error::{JoinError, TooFewMembers};
 pub use event::{MemberEvent, MemberEvents};
 pub use handle::Cluster;
-pub(crate) use hosts::{Hosts, Placements, group_marker, reads_markers, weight_marker};
+pub(crate) use hosts::{
+    Hosts, Placements, READS_SLICE_MARKERS, group_marker, reads_markers, reads_slice_markers,
+    slice_marker, weight_marker,
+};
 pub(crate) use member::Exclusion;
 pub use member::{Member, MemberStatus};
 pub(crate) use misconfigurations::Misconfigurations;

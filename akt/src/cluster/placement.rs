@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use xxhash_rust::const_xxh3::xxh3_64;
 
+use crate::cluster::slices::SliceOwners;
 use crate::remote::NodeId;
 use crate::wire::KindId;
 
@@ -64,21 +65,22 @@ pub(crate) struct Placement {
     /// Recent lookups, indexed by the low bits of the hash. Each holds the other bits of the hash
     /// and the owner's position plus one.
     cache: OnceLock<Box<[AtomicU64]>>,
+    slices: OnceLock<SliceOwners>,
     first: NodeId,
     candidates: Box<[Candidate]>,
     is_weighted: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Candidate {
-    seed: u64,
-    weight: u32,
-    node: NodeId,
+pub(super) struct Candidate {
+    pub(super) seed: u64,
+    pub(super) weight: u32,
+    pub(super) node: NodeId,
 }
 
 impl Candidate {
     /// Returns a value that is greatest for the owner.
-    fn weighted_score(&self, hash: u64) -> (Reverse<u64>, u64) {
+    pub(super) fn weighted_score(&self, hash: u64) -> (Reverse<u64>, u64) {
         let score = weigh(hash, self.seed);
         let cost = (negative_log2(score) << 32) / u64::from(self.weight);
         (Reverse(cost), score)
@@ -113,6 +115,7 @@ impl Placement {
         Self {
             is_weighted: weights.clone().min() != weights.max(),
             cache: OnceLock::new(),
+            slices: OnceLock::new(),
             first,
             candidates: candidates.into_boxed_slice(),
         }
@@ -146,6 +149,14 @@ impl Placement {
         let (position, node) = self.scan(hash, |_| true).unwrap_or((0, self.first));
         slot.store(tag + position as u64 + 1, Ordering::Relaxed);
         node
+    }
+
+    /// Returns the owner of the [slice](super::slices) of a grain's hash or of a shard.
+    pub(super) fn slice_owner(&self, hash: u64) -> NodeId {
+        let slices = self
+            .slices
+            .get_or_init(|| SliceOwners::new(&self.candidates));
+        slices.owner(hash).unwrap_or(self.first)
     }
 
     /// Returns the eligible member with the highest score, and its position. The lowest ID wins a tie.

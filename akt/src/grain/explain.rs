@@ -19,6 +19,8 @@ pub struct Explanation {
     pub shard: Option<u64>,
     /// Whether it is placed with its [group](crate::grain::GrainKind::group_by_first_field).
     pub is_grouped: bool,
+    /// Whether it is placed with the other grains whose events are in the same slice.
+    pub is_by_slice: bool,
     /// Whether this node runs the kind as a stateless worker.
     pub is_stateless: bool,
     /// Whether this node has an activation of the grain.
@@ -37,6 +39,10 @@ impl fmt::Display for Explanation {
             (Some(owner), _) if self.is_stateless => write!(
                 f,
                 "{path} runs on {owner}: a stateless worker is called locally"
+            ),
+            (Some(owner), _) if self.is_by_slice => write!(
+                f,
+                "{path} is on {owner}: the owner of its slice of events among {hosts} hosts"
             ),
             (Some(owner), Some(shard)) => write!(
                 f,

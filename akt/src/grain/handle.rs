@@ -129,6 +129,7 @@ impl Grains {
             path,
             owner: view.layout.owner(kind, bytes.as_slice()),
             is_grouped: view.layout.placements.is_grouped(kind),
+            is_by_slice: view.layout.placements.is_by_slice(kind),
             hosts: view.layout.hosts_of(kind).collect(),
             shard: view
                 .layout
@@ -249,6 +250,7 @@ impl GrainsBuilder {
             return self;
         }
         self.hosting.kinds.push(id);
+        self.hosting.by_slice.extend(kind.is_by_slice.then_some(id));
         self.hosting.groups.extend(group.map(|field| Grouping {
             kind: kind.name(),
             field,

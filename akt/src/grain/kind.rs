@@ -57,6 +57,8 @@ pub(crate) struct Registration {
     pub(super) workers: usize,
     /// Set if the grains are grouped.
     first_field: Option<fn() -> Option<KeyField>>,
+    /// The grains are placed by the slices of their events, unless they are grouped.
+    pub(super) is_by_slice: bool,
     /// Set if grains of this kind can be kept alive.
     pub(super) kept: Option<KeptKeys>,
     pub(super) home: Option<Home>,
@@ -106,6 +108,12 @@ impl Registration {
             field => Ok(field),
         }
     }
+}
+
+#[cfg(feature = "persistence")]
+fn stores_events(options: &(dyn Any + Send + Sync)) -> bool {
+    let options = options.downcast_ref::<crate::persistence::DurableOptions>();
+    options.is_some_and(|options| options.has_events || options.records_changes)
 }
 
 #[cold]
@@ -191,6 +199,10 @@ impl<G: Grain> GrainKind<G> {
             singletons: Vec::new(),
             workers: 0,
             first_field: None,
+            #[cfg(feature = "persistence")]
+            is_by_slice: G::DURABILITY.is_some_and(|durable| stores_events(durable.options)),
+            #[cfg(not(feature = "persistence"))]
+            is_by_slice: false,
             kept: None,
             home: None,
             max_active: None,
@@ -242,6 +254,17 @@ impl<G: Grain> GrainKind<G> {
     /// It applies once every host of the kind sets it, and no host runs version 0.1.1 or earlier.
     pub fn group_by_first_field(mut self) -> Self {
         self.erased.first_field = Some(KeyField::first_of::<G::Key>);
+        self
+    }
+
+    /// Places a kind that stores events or changes by key, like other kinds, instead of by
+    /// [slice](crate::persistence::store::EntityId::slice).
+    ///
+    /// That spreads the grains more evenly over many hosts, but the hosts wait for each other's
+    /// commits. It applies as soon as one host of the kind sets it.
+    #[cfg(feature = "persistence")]
+    pub fn place_by_key(mut self) -> Self {
+        self.erased.is_by_slice = false;
         self
     }
 

@@ -52,6 +52,8 @@ impl Routes {
         let diverts = agreed.is_some() || usable != &self.usable & reachable;
         if let Some(agreed) = agreed {
             self.placements = Placements::new(&agreed.hosts, agreed.uses_markers);
+            // The members also wait for an older host that is draining. Until then, calls take a hop.
+            self.placements.apply_slice_markers(&agreed.hosts);
             self.agreed = agreed;
         }
         self.usable = usable;

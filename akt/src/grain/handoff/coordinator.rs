@@ -12,7 +12,9 @@ use tokio::sync::{Notify, watch};
 use crate::actor::{SendFault, WireName};
 use crate::base::time;
 use crate::cluster::control::Sessions;
-use crate::cluster::{Cluster, Member, Placements, group_marker, weight_marker};
+use crate::cluster::{
+    Cluster, Member, Placements, READS_SLICE_MARKERS, group_marker, slice_marker, weight_marker,
+};
 use crate::grain::entry::Entry;
 use crate::grain::handoff::Fence;
 use crate::grain::handoff::resolve::Resolving;
@@ -77,6 +79,7 @@ pub(in crate::grain) struct Hosting {
     pub(in crate::grain) kinds: Vec<KindId>,
     pub(in crate::grain) weight: u32,
     pub(in crate::grain) groups: Vec<Grouping>,
+    pub(in crate::grain) by_slice: Vec<KindId>,
     pub(in crate::grain) stateless: Vec<KindId>,
     /// The registered actor kinds that need the store.
     pub(in crate::grain) durable_actors: Vec<KindId>,
@@ -101,7 +104,9 @@ impl Hosting {
         let mut kinds = self.kinds.clone();
         if !kinds.is_empty() {
             kinds.push(weight_marker(self.weight));
+            kinds.push(READS_SLICE_MARKERS);
         }
+        kinds.extend(self.by_slice.iter().copied().map(slice_marker));
         let groups = self.groups.iter();
         kinds.extend(groups.map(|group| group_marker(group.kind.kind_id(), group.field)));
         kinds.sort_unstable();

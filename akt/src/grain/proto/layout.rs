@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::cluster::{Exclusion, Hosts, Placement, Placements, reads_markers};
+use crate::cluster::{Exclusion, Hosts, Placement, Placements, reads_markers, reads_slice_markers};
 use crate::grain::proto::Status;
 use crate::remote::{NodeId, hash_of};
 use crate::wire::KindId;
@@ -51,7 +51,10 @@ impl Layout {
         // Equal digests must mean equal owners on every node that can have an activation. So this
         // depends only on the participants' kinds, and a host that is draining still counts.
         let mut kinds = participants.values().filter_map(|status| status.kinds());
-        let placements = Placements::new(&hosts, kinds.all(reads_markers));
+        let mut placements = Placements::new(&hosts, kinds.clone().all(reads_markers));
+        if kinds.all(reads_slice_markers) {
+            placements.apply_slice_markers(&hosts);
+        }
         // An incarnation's durable kinds never change either. Without exclusions, this is the digest
         // of version 0.1.1.
         let states = participants.iter().map(|(node, status)| {
@@ -121,18 +124,27 @@ impl Layout {
         if let Some(me) = self.local.get(&kind) {
             return Some(*me);
         }
-        let (placement, hash) = self.candidates(kind, hash)?;
-        Some(placement.owner(hash))
+        match &self.legacy {
+            Some(placement) => Some(placement.owner(hash)),
+            None => self.placements.owner_of_group(kind, hash),
+        }
     }
 
-    /// Returns the hosts in the order in which they would own a grain.
+    /// Returns the hosts in the order in which they would own a grain. The next owner of a slice
+    /// depends on all hosts, so for such a kind only the first is significant.
     #[cfg(feature = "admin")]
     pub(in crate::grain) fn ranking(&self, kind: KindId, key: &[u8]) -> Vec<NodeId> {
         let hash = self.placements.group_hash(kind, hash_of(kind, key), || key);
+        if self.placements.is_by_slice(kind) {
+            let owner = self.placements.owner_of_group(kind, hash);
+            let others = self.hosts_of(kind).filter(|host| Some(*host) != owner);
+            return owner.into_iter().chain(others).collect();
+        }
         let candidates = self.candidates(kind, hash);
         candidates.map_or_else(Vec::new, |(placement, hash)| placement.ranking(hash))
     }
 
+    #[cfg(feature = "admin")]
     fn candidates(&self, kind: KindId, hash: u64) -> Option<(&Placement, u64)> {
         match &self.legacy {
             Some(placement) => Some((placement, hash)),

@@ -6,7 +6,10 @@ use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Request, Response, Roster, Status};
-use crate::cluster::{Placement, group_marker, weight_marker};
+use crate::cluster::{
+    Placement, Placements, READS_SLICE_MARKERS, group_marker, shard_of, slice_marker, strict_kind,
+    weight_marker,
+};
 use crate::remote::{NodeId, hash_of};
 use crate::wire::{KeyField, KindId};
 
@@ -84,6 +87,61 @@ fn markers_apply_only_without_an_older_host() {
     roster.handle_status(NOW, node(3), Status::Gone);
     assert!(!is_unmarked(&roster));
     assert_ne!(roster.layout().digest, digest);
+}
+
+/// Returns a roster of three members, in which two host the kind by slice and announce `extra`.
+fn roster_by_slice(extra: KindId) -> Roster {
+    let kinds = vec![
+        KIND,
+        weight_marker(1),
+        READS_SLICE_MARKERS,
+        slice_marker(KIND),
+        extra,
+    ];
+    let mut roster = Roster::new(node(1), kinds.clone(), DOWN_AFTER);
+    roster.handle_members(NOW, nodes(&[1, 2, 3]));
+    roster.handle_status(NOW, node(2), Status::Ready(kinds));
+    roster
+}
+
+#[test]
+fn slices_apply_only_without_an_older_host() {
+    let is_by_slice_on_clients = |roster: &Roster| {
+        let hosts = roster.layout().hosts();
+        let mut placements = Placements::new(&hosts, true);
+        placements.apply_slice_markers(&hosts);
+        placements.is_by_slice(KIND)
+    };
+    let mut roster = roster_by_slice(KindId(9));
+    let older = vec![KindId(8), weight_marker(1)];
+    roster.handle_status(NOW, node(3), Status::Ready(older.clone()));
+    assert!(!roster.layout().placements.is_by_slice(KIND));
+    assert!(!is_by_slice_on_clients(&roster));
+    roster.handle_status(NOW, node(3), Status::Draining(older));
+    assert!(!roster.layout().placements.is_by_slice(KIND));
+    roster.handle_status(NOW, node(3), Status::Gone);
+    assert!(roster.layout().placements.is_by_slice(KIND));
+    assert!(is_by_slice_on_clients(&roster));
+}
+
+#[test]
+fn groups_take_precedence_over_slices() {
+    let layout = roster_by_slice(group_marker(KIND, KeyField::Fixed(1))).layout();
+    assert!(layout.placements.is_grouped(KIND));
+    assert!(!layout.placements.is_by_slice(KIND));
+}
+
+#[test]
+fn strict_shards_follow_their_slice() {
+    let layout = roster_by_slice(strict_kind(KIND)).layout();
+    assert!(layout.placements.is_by_slice(KIND));
+    for key in 0..=255 {
+        let shard = shard_of(hash_of(KIND, &[key]));
+        assert_eq!(
+            layout.owner(KIND, &[key]),
+            layout.owner_of_group(KIND, shard)
+        );
+    }
 }
 
 #[test]
