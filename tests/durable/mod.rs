@@ -5,6 +5,7 @@ mod backup;
 mod clocks;
 mod cluster;
 mod coded_arguments;
+mod concurrent_commits;
 mod data;
 mod deletion;
 mod due_work;

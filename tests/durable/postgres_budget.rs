@@ -223,6 +223,7 @@ async fn failed_query_keeps_its_connection() {
 async fn settings_do_not_pass_between_jobs() {
     let setup = Setup::new().await;
     let store = setup.store("pool_max=1").await;
+    assert_eq!(store.concurrent_commits(), 1);
     let select = Statement::new("SELECT 1 WHERE current_setting('enable_seqscan')::bool", ());
     assert_eq!(store.projections().query(select).await.unwrap().len(), 1);
     let write = ProjectionWrite {

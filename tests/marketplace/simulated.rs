@@ -222,7 +222,12 @@ impl Run {
             self.sim.set_wall_clock(node, self.sim.clock().wall_time());
             self.key_stores[node].set_cut(false);
             if self.world.uses(Feature::Latency) {
-                self.sim.store(node).inject(Fault::Slow(2 * STEP));
+                // Only a node with `SlowCommits` runs several commits at once.
+                let fault = match node % 2 {
+                    0 => Fault::Slow(2 * STEP),
+                    _ => Fault::SlowCommits(2 * STEP),
+                };
+                self.sim.store(node).inject(fault);
             }
         }
     }

@@ -12,7 +12,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
-use super::batch::Batcher;
+use super::batch::{Batcher, Concurrency};
 use super::entity::transaction::{Part, Resolution};
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
@@ -309,44 +309,49 @@ impl Journal {
         let open = || async {
             let unencrypted = self.source.open().await?;
             let store = self.with_encryption(Arc::clone(&unencrypted)).await?;
-            let writers = store.concurrent_commits().max(1);
+            let commits = Concurrency::Commits(Arc::default());
             Ok(Connection {
-                // With one worker, a canceled activation cannot overtake its successor.
                 activations: Batcher::new(
                     &store,
                     &self.pulse,
                     &self.admission,
-                    1,
+                    Concurrency::Loads,
                     |store, entities| store.activate(entities),
                 ),
                 writes: Batcher::new(
                     &store,
                     &self.pulse,
                     &self.admission,
-                    writers,
+                    commits.clone(),
                     |store, writes| store.commit(writes),
                 ),
                 transactions: Batcher::new(
                     &store,
                     &self.pulse,
                     &self.admission,
-                    writers,
+                    commits,
                     |store, transactions| store.commit_transactions(transactions),
                 ),
                 loads: Batcher::new(
                     &store,
                     &self.pulse,
                     &self.admission,
-                    1,
+                    Concurrency::Loads,
                     |store, entities| Box::pin(async { indexed(store)?.load(entities).await }),
                 ),
                 // These only read, so they must not beat the pulse.
-                lookups: Batcher::new(&store, &Arc::default(), &self.admission, 1, find_groups),
+                lookups: Batcher::new(
+                    &store,
+                    &Arc::default(),
+                    &self.admission,
+                    Concurrency::Serial,
+                    find_groups,
+                ),
                 due_reads: Batcher::new(
                     &store,
                     &Arc::default(),
                     &self.admission,
-                    writers,
+                    Concurrency::Reads,
                     read_due,
                 ),
                 store,

@@ -61,7 +61,8 @@ pub trait Store: Send + Sync + 'static {
     /// check that they share a store.
     fn id(&self) -> u64;
 
-    /// Returns how many calls to [`commit`](Self::commit) a system should run at once.
+    /// Returns how many calls to [`commit`](Self::commit) a system should run at once. The system
+    /// asks again after each batch.
     fn concurrent_commits(&self) -> usize {
         1
     }

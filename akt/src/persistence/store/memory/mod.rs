@@ -19,7 +19,7 @@ use super::{
     ProjectionStore, Record, SliceRange, Store, StoreFuture, StoredProjection, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::limits::STORE_BATCH_BYTES;
+use crate::base::limits::{POSTGRES_POOL_SIZE, STORE_BATCH_BYTES};
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::format::HOSTS_KIND;
@@ -49,7 +49,8 @@ pub enum Fault {
     Unreachable,
     /// Every operation takes this long.
     Slow(Duration),
-    /// Commits take this long, as does raising an epoch. Reads take no time.
+    /// Commits take this long, as does raising an epoch. Reads take no time. A system runs up to
+    /// four commits at once, as on PostgreSQL.
     SlowCommits(Duration),
 }
 
@@ -325,6 +326,13 @@ fn page(events: &BTreeMap<u64, Event>, after: u64, limit: usize) -> impl Iterato
 impl Store for MemoryStore {
     fn id(&self) -> u64 {
         self.id
+    }
+
+    fn concurrent_commits(&self) -> usize {
+        match *self.fault.borrow() {
+            Some(Fault::SlowCommits(_)) => POSTGRES_POOL_SIZE,
+            _ => 1,
+        }
     }
 
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {

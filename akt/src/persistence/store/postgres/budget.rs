@@ -136,6 +136,18 @@ impl Budget {
         }
     }
 
+    /// Returns how many connections the node has, or can expect to get.
+    pub(super) fn capacity(&self) -> usize {
+        let now = time::now();
+        let state = self.state.lock();
+        let limit = state.limit(self.max, now);
+        if now < state.nearly_full_until {
+            limit.min(state.size().max(1))
+        } else {
+            limit
+        }
+    }
+
     /// Waits for a lease, preferably of a connection with `profile`. The caller first `asked` then.
     pub(super) async fn lease(&self, profile: Profile, asked: Instant) -> Lease<'_> {
         let _first_of_profile = match profile {

@@ -232,7 +232,10 @@ impl Store for PostgresStore {
     }
 
     fn concurrent_commits(&self) -> usize {
-        self.writers.database.pool_settings().writers
+        // Batches that wait for a connection would be faster as one.
+        let database = &self.writers.database;
+        let writers = database.pool_settings().writers;
+        writers.min(database.budget.capacity())
     }
 
     fn server_time(&self) -> StoreFuture<'_, Option<u64>> {

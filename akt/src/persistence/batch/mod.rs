@@ -1,27 +1,30 @@
-//! Group commit: requests that arrive during one transaction share the next.
+//! Group commit: requests that arrive during one transaction share the next. The [`schedule`]
+//! decides when that one starts.
 //!
 //! A store may give up on a batch because a row is locked. Such a batch is set aside, so that later
 //! ones proceed. One more task halves it until the locked entities are alone, and retries those.
 
+mod schedule;
+
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::FutureExt;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
+pub(super) use self::schedule::Concurrency;
+use self::schedule::{Running, Schedule};
 use super::journal::{bounded, unavailable};
-use super::store::{EntityId, Store, StoreFuture};
+use super::store::{DueBy, EntityId, RecordId, Store, StoreFuture, Write};
 use super::{StoreError, StoreErrorKind};
 use crate::actor::admission::{Admission, Stall};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_RETRY, STORE_TIMEOUT};
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant, Pulse};
 use crate::dispatch::task;
-
-/// The queue length, per running transaction, that justifies the cost of another.
-const WORKER_THRESHOLD: usize = 32;
 
 const LOCKED: &str = "another transaction has locked a row that this operation needs";
 
@@ -54,13 +57,40 @@ fn is_locked(error: &StoreError) -> bool {
 type Run<I, O> = fn(&dyn Store, Vec<I>) -> StoreFuture<'_, Vec<O>>;
 type Caller<O> = oneshot::Sender<Result<O, StoreError>>;
 
+/// What a request passes to the store.
+pub(super) trait Input: Clone + Send + 'static {
+    /// Returns a bit for each slice that this appends events to, in any kind.
+    fn slices(&self) -> u64 {
+        0
+    }
+}
+
+impl Input for EntityId {}
+impl Input for DueBy {}
+impl Input for Vec<RecordId> {}
+
+impl Input for Write {
+    fn slices(&self) -> u64 {
+        if self.events.is_empty() {
+            0
+        } else {
+            1 << self.entity.slice()
+        }
+    }
+}
+
+impl Input for Vec<Write> {
+    fn slices(&self) -> u64 {
+        self.iter().fold(0, |slices, write| slices | write.slices())
+    }
+}
+
 /// Each activation has at most one request here, which bounds the queue.
 pub(super) struct Batcher<I, O> {
     store: Arc<dyn Store>,
     pulse: Arc<Pulse>,
     admission: Arc<Admission>,
     run: Run<I, O>,
-    max_workers: usize,
     state: Mutex<State<I, O>>,
 }
 
@@ -69,8 +99,24 @@ struct State<I, O> {
     workers: usize,
     /// A worker is about to take from the queue, so no other is needed yet.
     is_claimed: bool,
+    /// A task will check the queue once its first request has waited long enough.
+    has_timer: bool,
     is_failing: bool,
+    schedule: Schedule,
+    held: Held<I, O>,
     aside: Aside<I, O>,
+}
+
+/// The requests that return to the front of the queue when a batch ends.
+struct Held<I, O> {
+    requests: Vec<Request<I, O>>,
+    entities: HashSet<EntityId>,
+    has_events: bool,
+}
+
+struct Batch<I, O> {
+    requests: Vec<Request<I, O>>,
+    running: Arc<Running>,
 }
 
 /// The requests that have met a lock.
@@ -87,6 +133,7 @@ struct Request<I, O> {
     entity: EntityId,
     input: I,
     bytes: usize,
+    slices: u64,
     since: Instant,
     caller: Caller<O>,
     /// Set once the request has met a lock, so that it keeps no other grain from being admitted.
@@ -96,6 +143,50 @@ struct Request<I, O> {
 impl<I, O> Request<I, O> {
     fn is_expired(&self, now: Instant) -> bool {
         self.caller.is_closed() || now >= self.since + STORE_TIMEOUT
+    }
+}
+
+impl<I, O> State<I, O> {
+    /// Holds the queued requests that need an entity or a slice of a running batch.
+    ///
+    /// If one write waits for a slice, all writes with events do. Otherwise, busy slices would split
+    /// into many small batches, which cost more CPU time and wait longer for other nodes' locks.
+    fn hold_conflicts(&mut self) {
+        let schedule = &self.schedule;
+        let held = &mut self.held;
+        let mut slices = self.queue.iter().map(|request| request.slices);
+        held.has_events |= slices.any(|slices| schedule.is_appending(slices));
+        for request in std::mem::take(&mut self.queue) {
+            if (held.has_events && request.slices != 0)
+                || schedule.is_running(&request.entity)
+                || held.entities.contains(&request.entity)
+            {
+                held.entities.insert(request.entity.clone());
+                held.requests.push(request);
+            } else {
+                self.queue.push_back(request);
+            }
+        }
+    }
+
+    fn release_held(&mut self) {
+        while let Some(request) = self.held.requests.pop() {
+            self.queue.push_front(request);
+        }
+        self.held.entities.clear();
+        self.held.has_events = false;
+    }
+
+    /// Returns the time until the next batch may start, or `None` if time alone starts none.
+    fn next_start(&mut self, now: Instant) -> Option<Duration> {
+        if self.schedule.is_full() {
+            return None;
+        }
+        if self.schedule.is_pacing() {
+            self.hold_conflicts();
+        }
+        let waited = now.saturating_duration_since(self.queue.front()?.since);
+        Some(self.schedule.delay(self.queue.len(), waited))
     }
 }
 
@@ -144,19 +235,26 @@ impl<I, O> Aside<I, O> {
     }
 }
 
-impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
+impl<I: Input, O: Send + 'static> Batcher<I, O> {
     pub(super) fn new(
         store: &Arc<dyn Store>,
         pulse: &Arc<Pulse>,
         admission: &Arc<Admission>,
-        max_workers: usize,
+        concurrency: Concurrency,
         run: Run<I, O>,
     ) -> Arc<Self> {
         let state = Mutex::new(State {
             queue: VecDeque::new(),
             workers: 0,
             is_claimed: false,
+            has_timer: false,
             is_failing: false,
+            schedule: Schedule::new(concurrency, store.concurrent_commits(), time::now()),
+            held: Held {
+                requests: Vec::new(),
+                entities: HashSet::new(),
+                has_events: false,
+            },
             aside: Aside {
                 batches: VecDeque::new(),
                 later: HashMap::new(),
@@ -168,7 +266,6 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
             pulse: Arc::clone(pulse),
             admission: Arc::clone(admission),
             run,
-            max_workers,
             state,
         })
     }
@@ -181,40 +278,61 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
         bytes: usize,
     ) -> impl Future<Output = Result<O, StoreError>> + use<I, O> {
         let (caller, result) = oneshot::channel();
-        let needs_worker = {
-            let mut state = self.state.lock();
-            state.queue.push_back(Request {
-                entity,
-                input,
-                bytes,
-                since: time::now(),
-                caller,
-                stall: None,
-            });
-            let needs_worker = !state.is_claimed
-                && state.workers < self.max_workers
-                && state.queue.len() > state.workers * WORKER_THRESHOLD;
-            state.workers += usize::from(needs_worker);
-            state.is_claimed |= needs_worker;
-            needs_worker
-        };
-        if needs_worker {
-            task::spawn(Arc::clone(self).work());
-        }
+        let slices = input.slices();
+        let mut state = self.state.lock();
+        state.queue.push_back(Request {
+            entity,
+            input,
+            bytes,
+            slices,
+            since: time::now(),
+            caller,
+            stall: None,
+        });
+        self.add_worker_if_needed(state);
         let lost = |_| StoreError::new(StoreErrorKind::OutcomeUnknown, "the store gave no result");
         result.map(move |result| result.map_err(lost)?)
     }
 
+    fn add_worker_if_needed(self: &Arc<Self>, mut state: MutexGuard<'_, State<I, O>>) {
+        let schedule = &state.schedule;
+        let queued = state.queue.len();
+        if !state.is_claimed && schedule.needs_worker(state.workers, queued, state.has_timer) {
+            state.workers += 1;
+            state.is_claimed = true;
+            drop(state);
+            task::spawn(Arc::clone(self).work());
+        }
+    }
+
+    async fn check_queue_after(self: Arc<Self>, delay: Duration) {
+        time::sleep(delay).await;
+        let mut state = self.state.lock();
+        state.has_timer = false;
+        self.add_worker_if_needed(state);
+    }
+
     async fn work(self: Arc<Self>) {
-        while let Some(batch) = self.take() {
-            let is_shared = batch.len() > 1;
-            match self.attempt(batch).await {
-                Err(batch) => self.set_aside(batch),
-                // Lets the entities queue their next writes, which makes the next batch larger.
-                Ok(()) if is_shared => task::yield_now().await,
-                Ok(()) => {}
+        while let Some(Batch { requests, running }) = self.take() {
+            let is_shared = requests.len() > 1;
+            // This comes before `finish`, so that no held request overtakes one that has met a lock.
+            if let Err(requests) = self.attempt(requests).await {
+                self.set_aside(requests);
+            }
+            self.finish(&running);
+            // Lets the entities queue their next writes, which makes the next batch larger.
+            if is_shared {
+                task::yield_now().await;
             }
         }
+    }
+
+    fn finish(&self, running: &Arc<Running>) {
+        let store_limit = self.store.concurrent_commits();
+        let now = time::now();
+        let mut state = self.state.lock();
+        state.schedule.finish(running, store_limit, now);
+        state.release_held();
     }
 
     /// Runs a batch and replies to its callers, or returns it if it has met a lock.
@@ -297,16 +415,42 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
     }
 
     /// Takes the next batch, sorted by entity so that transactions lock rows in the same order.
-    /// Retires the worker if there is none.
-    fn take(&self) -> Option<Vec<Request<I, O>>> {
-        let mut batch = Vec::new();
-        let mut entities = HashSet::new();
-        let mut bytes = 0;
+    /// Retires the worker if none may start.
+    fn take(self: &Arc<Self>) -> Option<Batch<I, O>> {
         let now = time::now();
         let mut state = self.state.lock();
         state.is_claimed = false;
-        while batch.len() < STORE_BATCH
-            && bytes < STORE_BATCH_BYTES
+        let delay = state.next_start(now);
+        if delay == Some(Duration::ZERO)
+            && let Some(mut batch) = self.start_batch(&mut state, now)
+        {
+            drop(state);
+            batch
+                .requests
+                .sort_unstable_by(|a, b| a.entity.cmp(&b.entity));
+            return Some(batch);
+        }
+        state.workers -= 1;
+        debug_assert!(
+            state.workers > 0 || (state.queue.is_empty() && state.held.requests.is_empty()),
+            "a request is left without a worker"
+        );
+        if let Some(delay) = delay
+            && !delay.is_zero()
+            && !state.has_timer
+        {
+            state.has_timer = true;
+            drop(state);
+            task::spawn(Arc::clone(self).check_queue_after(delay));
+        }
+        None
+    }
+
+    fn start_batch(&self, state: &mut State<I, O>, now: Instant) -> Option<Batch<I, O>> {
+        let mut requests = Vec::new();
+        let mut running = Running::new(now);
+        while requests.len() < STORE_BATCH
+            && running.bytes < STORE_BATCH_BYTES
             && let Some(mut request) = state.queue.pop_front()
         {
             if request.is_expired(now) {
@@ -318,20 +462,19 @@ impl<I: Clone + Send + 'static, O: Send + 'static> Batcher<I, O> {
             } else if let Some(later) = state.aside.later.get_mut(&request.entity) {
                 request.stall = Some(self.admission.stall());
                 later.push_back(request);
-            } else if entities.insert(request.entity.clone()) {
-                bytes += request.bytes;
-                batch.push(request);
+            } else if running.entities.insert(request.entity.clone()) {
+                running.bytes += request.bytes;
+                running.slices |= request.slices;
+                requests.push(request);
             } else {
                 state.queue.push_front(request);
                 break;
             }
         }
-        if batch.is_empty() {
-            state.workers -= 1;
+        if requests.is_empty() {
             return None;
         }
-        drop(state);
-        batch.sort_unstable_by(|a, b| a.entity.cmp(&b.entity));
-        Some(batch)
+        let running = state.schedule.start(running);
+        Some(Batch { requests, running })
     }
 }
