@@ -13,6 +13,7 @@ mod events;
 mod evolution;
 mod fakes;
 mod faults;
+mod first_writes;
 pub mod fixtures;
 mod gate;
 mod keys;

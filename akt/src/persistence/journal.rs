@@ -14,6 +14,7 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::{Batcher, Concurrency};
 use super::entity::transaction::{Part, Resolution};
+use super::epochs::{Raise, Raises, raise_all};
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
@@ -60,7 +61,7 @@ pub(crate) struct Connection {
     pub(crate) store: Arc<dyn Store>,
     /// The same store, for records that hold no user data and must not depend on the key store.
     pub(crate) unencrypted: Arc<dyn Store>,
-    pub(super) activations: Arc<Batcher<EntityId, Activation>>,
+    pub(super) activations: Raises<Activation>,
     pub(super) writes: Arc<Batcher<Write, WriteOutcome>>,
     pub(super) transactions: Arc<Batcher<Vec<Write>, WriteOutcome>>,
     /// These need an indexed store.
@@ -95,6 +96,10 @@ impl Connection {
         let share = STORE_BATCH_BYTES / DUE_READS;
         self.due_reads.submit(entity, query, share).await
     }
+}
+
+fn activate_all(store: &dyn Store, raises: Vec<Raise>) -> StoreFuture<'_, Vec<Activation>> {
+    raise_all(raises, move |entities| store.activate(entities))
 }
 
 /// Reads a group of records for each of several distinct entities.
@@ -311,13 +316,13 @@ impl Journal {
             let store = self.with_encryption(Arc::clone(&unencrypted)).await?;
             let commits = Concurrency::Commits(Arc::default());
             Ok(Connection {
-                activations: Batcher::new(
+                activations: Raises(Batcher::new(
                     &store,
                     &self.pulse,
                     &self.admission,
                     Concurrency::Loads,
-                    |store, entities| store.activate(entities),
-                ),
+                    activate_all,
+                )),
                 writes: Batcher::new(
                     &store,
                     &self.pulse,

@@ -30,6 +30,7 @@ pub(crate) mod digest;
 #[cfg(feature = "encryption")]
 pub mod encryption;
 pub(crate) mod entity;
+mod epochs;
 pub(crate) mod expiry;
 mod failed_call;
 pub(crate) mod format;

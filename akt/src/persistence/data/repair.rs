@@ -332,7 +332,7 @@ impl StoredEntity {
         if let Some(loaded) = loaded.map_err(StoreError::unwritten)? {
             return Ok(loaded.activation);
         }
-        let created = connection.activations.submit(id.clone(), id.clone(), 0);
+        let created = connection.activations.raise(id);
         created.await.map_err(StoreError::unwritten)
     }
 

@@ -32,6 +32,7 @@ use crate::base::panic::contain;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
+use crate::persistence::epochs::Commit;
 use crate::persistence::journal::unavailable;
 use crate::persistence::restore::Confirmed;
 use crate::persistence::store::{Activation, EntityId, Write, WriteOutcome};
@@ -257,12 +258,22 @@ impl Entity {
     }
 
     async fn complete_and_write(&self, mut pending: PendingWrite) -> Result<(), StoreError> {
-        self.complete(&mut pending).await?;
+        self.complete_with(&mut pending, self.epoch_commit())
+            .await?;
         self.write_as_owner(pending.write, pending.bytes).await
     }
 
-    /// Waits until the entity may write, and reads what the write still needs from the store.
+    /// Completes the write of a transaction.
     pub(super) async fn complete(&self, pending: &mut PendingWrite) -> Result<(), StoreError> {
+        self.complete_with(pending, Commit::Awaited).await
+    }
+
+    /// Waits until the entity may write, and reads what the write still needs from the store.
+    async fn complete_with(
+        &self,
+        pending: &mut PendingWrite,
+        creation: Commit,
+    ) -> Result<(), StoreError> {
         if self.is_strict() && !self.journal.sharing.is_writable() {
             Box::pin(self.journal.sharing.until_writable()).await?;
         }
@@ -272,16 +283,24 @@ impl Entity {
             kept.await.map_err(StoreError::unwritten)?;
         }
         if pending.write.epoch == NO_ROW {
-            let created = self.create_row().await;
+            let created = self.create_row(creation).await;
             pending.write.epoch = created.map_err(StoreError::unwritten)?;
         }
         Ok(())
     }
 
-    async fn raise_epoch(&self) -> Result<Activation, StoreError> {
+    /// Returns whether the entity may [defer](crate::persistence::epochs) the commit of its epoch.
+    pub(super) fn epoch_commit(&self) -> Commit {
+        if self.actor.base().owner().is_some() && !self.is_strict() {
+            Commit::Deferred
+        } else {
+            Commit::Awaited
+        }
+    }
+
+    async fn raise_epoch(&self, commit: Commit) -> Result<Activation, StoreError> {
         let activations = &self.journal.connect().await?.activations;
-        let raised = activations.submit(self.id.clone(), self.id.clone(), 0);
-        raised.await
+        activations.raise_with(&self.id, commit).await
     }
 
     /// Creates the row of an entity that had none when it was loaded, and returns its epoch.
@@ -290,8 +309,8 @@ impl Entity {
     /// still the owner once the row exists, every later load finds the row and raises its epoch.
     /// If two activations both find the sequence at 0, the second has raised the epoch above the
     /// first's, whose write then conflicts.
-    async fn create_row(&self) -> Result<u64, StoreError> {
-        let stored = self.raise_epoch().await?;
+    async fn create_row(&self, commit: Commit) -> Result<u64, StoreError> {
+        let stored = self.raise_epoch(commit).await?;
         let detail = if stored.sequence > 0 {
             "another activation wrote first"
         } else if self.actor.is_stopped() || self.actor.base().is_superseded() {
@@ -321,7 +340,8 @@ impl Entity {
                 Err(error) if error.kind() == StoreErrorKind::Superseded && is_owner() => error,
                 result => return result,
             };
-            let stored = self.raise_epoch().await.map_err(StoreError::unwritten)?;
+            let raised = self.raise_epoch(Commit::Awaited).await;
+            let stored = raised.map_err(StoreError::unwritten)?;
             if stored.sequence != write.sequence || !is_owner() {
                 return Err(conflict);
             }
@@ -375,8 +395,10 @@ impl Entity {
         }
         let detector = &self.journal.restore_detector;
         let restores = detector.restores();
-        // Otherwise, this is most likely the restore that the activation has yet to act on.
-        if self.state.lock().contests == self.contests() {
+        // A store that keeps its commits can still lose a deferred epoch.
+        let was_durable = expected.sequence > 0;
+        // After a contest, this is most likely the restore that the activation has yet to act on.
+        if was_durable && self.state.lock().contests == self.contests() {
             detector.report(&self.system, restores);
         }
         unavailable("the store went back in time, so the entity is reloaded")

@@ -37,7 +37,7 @@ impl Entity {
     ) -> Result<(Activation, Keys), StoreError> {
         let id = self.id.clone();
         if connection.store.indexed().is_none() {
-            let stored = connection.activations.submit(id.clone(), id, 0).await?;
+            let stored = connection.activations.raise(&id).await?;
             let keys = Keys::loaded(&stored.records, self.methods);
             return Ok((
                 stored,

@@ -22,6 +22,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{POSTGRES_POOL_SIZE, STORE_BATCH_BYTES};
 use crate::base::rng::Rng;
 use crate::base::time;
+use crate::persistence::epochs;
 use crate::persistence::format::HOSTS_KIND;
 use crate::persistence::journal::unavailable;
 
@@ -49,8 +50,8 @@ pub enum Fault {
     Unreachable,
     /// Every operation takes this long.
     Slow(Duration),
-    /// Commits take this long, as does raising an epoch. Reads take no time. A system runs up to
-    /// four commits at once, as on PostgreSQL.
+    /// Commits take this long, as does making an epoch durable. Reads take no time. A system runs up
+    /// to four commits at once, as on PostgreSQL.
     SlowCommits(Duration),
 }
 
@@ -362,7 +363,9 @@ impl Store for MemoryStore {
             entities.iter().map(activate).collect()
         });
         Box::pin(async move {
-            self.wait_for_commit().await;
+            if !epochs::may_defer() {
+                self.wait_for_commit().await;
+            }
             raised.await
         })
     }

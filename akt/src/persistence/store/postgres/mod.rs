@@ -56,7 +56,7 @@ use super::{
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::persistence::journal::unavailable;
-use crate::persistence::startup;
+use crate::persistence::{epochs, startup};
 
 const SCHEMA: Schema = Schema {
     meta: "akt_meta",
@@ -256,7 +256,9 @@ impl Store for PostgresStore {
                     WHERE s.kind = 'akt.sweep' AND s.key = convert_to(w.kind, 'UTF8')
                 ), 0) FROM unnest($1::text[], $2::bytea[]) w (kind, key)
                 ON CONFLICT (kind, key) DO UPDATE SET epoch = e.epoch + 1 RETURNING kind, key, epoch
-            ) SELECT array_agg(epoch ORDER BY kind, key) FROM raised";
+            ) SELECT array_agg(epoch ORDER BY kind, key),
+                CASE WHEN $3::boolean THEN set_config('synchronous_commit', 'off', true) END
+            FROM raised";
         const READ: &str = "
             SELECT kind, key, w.epoch, sequence, last_event, state_event, state
             FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch)
@@ -268,7 +270,8 @@ impl Store for PostgresStore {
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
             sorted.sort_unstable();
             let (kinds, keys): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
-            let raised = self.readers.query(RAISE, &[&kinds, &keys]).await?;
+            let defers = epochs::may_defer();
+            let raised = self.readers.query(RAISE, &[&kinds, &keys, &defers]).await?;
             let epochs: Option<Vec<i64>> = raised.first().and_then(|row| row.get(0));
             let rows = self.readers.query(READ, &[&kinds, &keys, &epochs]).await?;
             let mut found: BTreeMap<_, _> = rows

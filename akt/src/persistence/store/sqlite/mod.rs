@@ -27,6 +27,7 @@ use super::{
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
+use crate::persistence::epochs;
 use crate::persistence::journal::unavailable;
 
 const SCHEMA: Schema = Schema {
@@ -44,7 +45,7 @@ const LOCK_ATTEMPTS: i32 = 5000;
 /// The number of prepared statements that a connection keeps, including those of projections.
 const CACHED_STATEMENTS: usize = 128;
 
-/// A store in an SQLite file, in WAL mode with a sync on every commit.
+/// A store in an SQLite file, in WAL mode with a sync for every write.
 ///
 /// The processes of one host can share the file, but it must not be on a network file system.
 /// SQLite has one writer at a time, so a process that is paused inside a write blocks the others.
@@ -99,6 +100,8 @@ impl SqliteStore {
             writer: Arc::new(Mutex::new(Writer {
                 connection: writer,
                 log_size: 0,
+                syncs: true,
+                is_log_synced: false,
             })),
             reader: reader().map_err(failed)?,
             tables: reader().map_err(failed)?,
@@ -116,13 +119,16 @@ impl SqliteStore {
         &self,
         change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
     ) -> StoreFuture<'_, T> {
-        blocking(&self.writer, move |writer| {
-            let transaction = writer.begin()?;
-            let result = change(&transaction).map_err(failed)?;
-            transaction.commit().map_err(commit_failed)?;
-            writer.after_commit();
-            Ok(result)
-        })
+        blocking(&self.writer, move |writer| writer.run(false, change))
+    }
+
+    /// Like [`write`](Self::write), for a change that only raises [epochs].
+    fn raise<T: Send + 'static>(
+        &self,
+        change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
+    ) -> StoreFuture<'_, T> {
+        let may_defer = epochs::may_defer();
+        blocking(&self.writer, move |writer| writer.run(may_defer, change))
     }
 }
 
@@ -131,11 +137,47 @@ struct Writer {
     connection: Connection,
     /// The last known size of the log, in multiples of [`CHECKPOINT_PAGES`].
     log_size: i64,
+    /// Whether the connection is set to sync its commits.
+    syncs: bool,
+    /// Until then, the log may hold a write of a process that crashed before its sync, or one whose
+    /// sync failed. An activation must not depend on either.
+    is_log_synced: bool,
 }
 
 impl Writer {
+    fn run<T>(
+        &mut self,
+        may_defer: bool,
+        change: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+    ) -> Result<T, StoreError> {
+        let was_synced = std::mem::take(&mut self.is_log_synced);
+        let changes = self.connection.total_changes();
+        let transaction = self.begin_with(!(may_defer && was_synced))?;
+        let result = change(&transaction).map_err(failed)?;
+        transaction.commit().map_err(commit_failed)?;
+        // A transaction without changes syncs nothing.
+        self.is_log_synced = was_synced || self.connection.total_changes() != changes;
+        self.after_commit();
+        Ok(result)
+    }
+
     /// Begins a transaction that holds the write lock. It is rolled back if it is dropped.
     fn begin(&mut self) -> Result<Transaction<'_>, StoreError> {
+        self.begin_with(true)
+    }
+
+    fn begin_with(&mut self, syncs: bool) -> Result<Transaction<'_>, StoreError> {
+        if self.syncs != syncs {
+            // `NORMAL` still syncs around checkpoints, so a power loss cannot corrupt the file.
+            let pragma = if syncs {
+                "PRAGMA synchronous = FULL"
+            } else {
+                "PRAGMA synchronous = NORMAL"
+            };
+            self.syncs = false;
+            self.connection.execute_batch(pragma).map_err(failed)?;
+            self.syncs = syncs;
+        }
         self.connection
             .transaction_with_behavior(TransactionBehavior::Immediate)
             .map_err(failed)
@@ -223,7 +265,7 @@ impl Store for SqliteStore {
     }
 
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        self.write(move |db| {
+        self.raise(move |db| {
             entities
                 .iter()
                 .map(|entity| queries::activate(db, entity))
