@@ -27,7 +27,7 @@ use crate::actor::durable::output::Output;
 use crate::actor::durable::ticket::Gated;
 use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
-use crate::actor::{StoreError, StoreErrorKind};
+use crate::actor::{AskFault, StoreError, StoreErrorKind};
 use crate::base::panic::contain;
 use crate::base::text::Sanitized;
 use crate::base::time;
@@ -47,6 +47,8 @@ enum Job {
     ReadDue,
     /// Verifies an entity that has no row, without creating one.
     CheckAbsent,
+    /// Precedes the first transaction after a deferred load.
+    SyncEpoch,
 }
 
 pub(super) struct PendingWrite {
@@ -135,6 +137,7 @@ impl Entity {
                         self.written(Err(error.unwritten()), StepNumber::NONE);
                     }
                 }
+                Job::SyncEpoch => drop(self.sync_epoch().await),
                 Job::ReadDue => {
                     let _permit = self.journal.admission.force(None);
                     Box::pin(self.read_due()).await;
@@ -165,6 +168,8 @@ impl Entity {
             None
         } else if state.verification == Verification::Wanted {
             Some(self.take_verification(&mut state))
+        } else if is_clean && state.phase == Phase::Staged && !state.row.is_synced() {
+            Some(Job::SyncEpoch)
         } else if is_clean && state.phase == Phase::Staged && !state.steps.is_rolled_back() {
             Some(Job::Transact(self.take_part(&mut state)))
         } else if (is_clean || has_written)
@@ -200,7 +205,7 @@ impl Entity {
 
     async fn check_absent(&self) -> Result<(), StoreError> {
         let loads = &self.journal.connect().await?.loads;
-        match loads.submit(self.id.clone(), self.id.clone(), 0).await? {
+        match loads.raise(&self.id).await? {
             None => Ok(()),
             Some(_) => Err(StoreError::new(
                 StoreErrorKind::Superseded,
@@ -265,6 +270,10 @@ impl Entity {
 
     /// Completes the write of a transaction.
     pub(super) async fn complete(&self, pending: &mut PendingWrite) -> Result<(), StoreError> {
+        debug_assert!(
+            self.state.lock().row.is_synced(),
+            "a transaction needs a durable epoch"
+        );
         self.complete_with(pending, Commit::Awaited).await
     }
 
@@ -300,7 +309,7 @@ impl Entity {
 
     async fn raise_epoch(&self, commit: Commit) -> Result<Activation, StoreError> {
         let activations = &self.journal.connect().await?.activations;
-        activations.raise_with(&self.id, commit).await
+        Ok(activations.raise_with(&self.id, commit).await?.stored)
     }
 
     /// Creates the row of an entity that had none when it was loaded, and returns its epoch.
@@ -396,7 +405,7 @@ impl Entity {
         let detector = &self.journal.restore_detector;
         let restores = detector.restores();
         // A store that keeps its commits can still lose a deferred epoch.
-        let was_durable = expected.sequence > 0;
+        let was_durable = expected.sequence > 0 && self.state.lock().row.is_synced();
         // After a contest, this is most likely the restore that the activation has yet to act on.
         if was_durable && self.state.lock().contests == self.contests() {
             detector.report(&self.system, restores);
@@ -450,7 +459,10 @@ impl Entity {
         }
     }
 
-    async fn release(&self, decided: Decided) {
+    async fn release(&self, mut decided: Decided) {
+        if decided.verdict.is_ok() {
+            decided.verdict = self.sync_epoch().await.map_err(AskFault::Store);
+        }
         match (decided.output, decided.verdict) {
             (Output::Run(run), verdict) => drop(contain(|| run(verdict))),
             (Output::Send(send), Err(fault)) => drop(refused(fault, || drop(send))),

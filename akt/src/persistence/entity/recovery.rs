@@ -8,12 +8,19 @@ use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;
 use crate::base::time;
+use crate::persistence::epochs::Commit;
 use crate::persistence::format;
 use crate::persistence::journal::{Connection, bounded, unavailable};
 use crate::persistence::store::{Activation, PageLimit, Store, Write};
 
 fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
+}
+
+struct Fenced {
+    stored: Activation,
+    keys: Keys,
+    commit: Commit,
 }
 
 impl State {
@@ -31,26 +38,37 @@ impl State {
 impl Entity {
     /// Raises the entity's epoch and reads it. An indexed store creates nothing for an entity that
     /// it does not have, so that reads of unknown keys leave no rows.
-    async fn fence_and_read(
-        &self,
-        connection: &Connection,
-    ) -> Result<(Activation, Keys), StoreError> {
-        let id = self.id.clone();
+    async fn fence_and_read(&self, connection: &Connection) -> Result<Fenced, StoreError> {
         if connection.store.indexed().is_none() {
-            let stored = connection.activations.raise(&id).await?;
+            let stored = connection.activations.raise(&self.id).await?;
             let keys = Keys::loaded(&stored.records, self.methods);
-            return Ok((
+            return Ok(Fenced {
                 stored,
-                keys.map_err(|reason| corrupt("idempotency key", &reason))?,
-            ));
+                keys: keys.map_err(|reason| corrupt("idempotency key", &reason))?,
+                commit: Commit::Awaited,
+            });
         }
-        let loaded = connection.loads.submit(id.clone(), id, 0).await?;
-        let loaded = loaded.unwrap_or_default();
+        let commit = self.load_commit(&*connection.store);
+        let raised = connection.loads.raise_with(&self.id, commit).await?;
+        let loaded = raised.stored.unwrap_or_default();
         if loaded.summary.is_some() {
             self.journal.start_expiry(&self.system);
         }
-        let keys = Keys::summarized(loaded.summary, loaded.activation.sequence);
-        Ok((loaded.activation, keys))
+        Ok(Fenced {
+            keys: Keys::summarized(loaded.summary, loaded.activation.sequence),
+            stored: loaded.activation,
+            commit: raised.commit,
+        })
+    }
+
+    fn save_initial(&self, fields: &dyn StoredState) -> Result<(), StoreError> {
+        if self.initial.get().is_none() {
+            let initial = format::encode_state(fields)?;
+            let _ = self
+                .initial
+                .set(self.journal.share_initial(&self.id.kind, initial));
+        }
+        Ok(())
     }
 
     pub(super) async fn load(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
@@ -68,12 +86,7 @@ impl Entity {
             // Its envelopes are still in the mailbox or the stash, but mean nothing to this activation.
             has_overdue = previous.state.lock().inbox.counters_if_empty().is_none();
         }
-        if self.initial.get().is_none() {
-            let initial = format::encode_state(fields)?;
-            let _ = self
-                .initial
-                .set(self.journal.share_initial(&self.id.kind, initial));
-        }
+        self.save_initial(fields)?;
         let connection = self.journal.connect().await?;
         let admitted = async {
             if let Some(grains) = self.journal.grains.get()
@@ -89,13 +102,17 @@ impl Entity {
         // Read first, so that a contest during the load is not missed.
         self.state.lock().contests = self.contests();
         let began = time::now();
-        let (stored, keys) = self.fence_and_read(connection).await?;
-        let key_id = self
-            .journal
-            .take_key_id(&self.id)
-            .filter(|_| stored.epoch != super::row::NO_ROW);
+        let fenced = self.fence_and_read(connection).await?;
+        let stored = fenced.stored;
+        let commit = fenced.commit;
+        let has_row = stored.epoch != super::row::NO_ROW;
+        let key_id = self.journal.take_key_id(&self.id).filter(|_| has_row);
+        let is_deferred = has_row && commit == Commit::Deferred;
+        let deferred = is_deferred.then(|| self.journal.restore_detector.defer_load());
         let row = self.confirmed(stored.epoch, stored.sequence);
-        self.journal.note_load(&self.system, row, began).await;
+        self.journal
+            .note_load(&self.system, row, began, commit)
+            .await;
         // A long replay must not keep other grains from being admitted.
         if let Some(permit) = admitted_with {
             permit.succeed(Operation::Load);
@@ -112,7 +129,10 @@ impl Entity {
             Box::pin(self.replay(&*connection.store, &stored, fields)).await?;
         }
 
-        self.state.lock().loaded(&stored, snapshot_event, keys);
+        self.state
+            .lock()
+            .loaded(&stored, snapshot_event, fenced.keys);
+        self.state.lock().row.deferred = deferred;
         self.state.lock().row.require_key(key_id);
         if stored.sequence > 0
             && stored.snapshot.state.is_none()

@@ -3,6 +3,7 @@
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{MemoryStore, StoredRecord};
+use crate::persistence::epochs;
 use crate::persistence::store::{
     Activation, DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId,
     StoreFuture,
@@ -34,7 +35,7 @@ impl IndexedStore for MemoryStore {
         });
         Box::pin(async move {
             let loaded: Vec<Option<Loaded>> = raised.await?;
-            if loaded.iter().any(Option::is_some) {
+            if loaded.iter().any(Option::is_some) && !epochs::may_defer() {
                 self.wait_for_commit().await;
             }
             Ok(loaded)
