@@ -1,6 +1,7 @@
 //! Sagas and encryption at rest. The ignored tests need PostgreSQL, and `.ci/services` runs them.
 
 mod children;
+mod commits;
 mod encryption;
 mod fixtures;
 mod golden;

@@ -410,7 +410,7 @@ impl<S: Saga> Host<S> {
             pipe = pipe.timeout(timeout);
         }
         let failed = |error: PipeError| Err(AttemptError::Failed(error.to_string()));
-        pipe.tell(move |me, outcome| match outcome.unwrap_or_else(failed) {
+        let pipe = pipe.tell(move |me, outcome| match outcome.unwrap_or_else(failed) {
             Err(AttemptError::Final(reason)) => me.fail(token, reason),
             Err(AttemptError::Unknown(reason)) => me.give_up(token, reason),
             outcome => {
@@ -418,6 +418,8 @@ impl<S: Saga> Host<S> {
                 me.respond(token, response.map_err(CallFailure::into_stored))
             }
         });
+        // The handler's write, which also begins the next attempt, is then the only one for this step.
+        ctx.tell_without_step(pipe);
     }
 }
 

@@ -128,6 +128,15 @@ impl<A: Actor> Ctx<A> {
         self.work().waits.len() + self.count_later()
     }
 
+    /// Runs the closure of a [`Pipe::tell`] outside of any durable step, which would write the unchanged
+    /// state. The closure must only build its message, and the pipe must not belong to a start hook.
+    #[cfg(feature = "saga")]
+    pub(crate) fn tell_without_step(&mut self, pipe: WaitId) {
+        if let Some(wait) = self.work().waits.get_mut(pipe.0) {
+            wait.only_tells = true;
+        }
+    }
+
     /// Whether no more may be in flight.
     fn is_full(&mut self) -> bool {
         self.in_flight() >= usize::try_from(A::IN_FLIGHT).unwrap_or(usize::MAX)
@@ -160,6 +169,7 @@ impl<A: Actor> Ctx<A> {
             callback,
             exclusive,
             is_interruptible: false,
+            only_tells: false,
             timer_id,
             task: None,
             open: None,

@@ -70,6 +70,8 @@ pub(crate) struct Wait {
     /// It is a pipe that a moving grain need not finish.
     #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) is_interruptible: bool,
+    /// The callback only queues a message, so a durable actor has nothing to commit for it.
+    pub(crate) only_tells: bool,
     /// The timer for the timeout.
     pub(crate) timer_id: Option<TimerId>,
     /// The task that produces the result.
@@ -559,6 +561,7 @@ impl Turn {
             callback: None,
             exclusive: false,
             is_interruptible: false,
+            only_tells: false,
             timer_id: None,
             task: None,
             open: None,
@@ -586,6 +589,12 @@ impl Turn {
             self.base().services().cancel_timer_event(timer_id);
         }
         self.touch_idle();
+        if wait.only_tells {
+            if let Some((parts, _)) = self.parts() {
+                (wait.then)(parts, answer);
+            }
+            return true;
+        }
         #[cfg(feature = "persistence")]
         self.enter_work(id);
         self.call(|parts| (wait.then)(parts, answer));
