@@ -15,6 +15,7 @@ mod races;
 mod recovery;
 #[cfg(unix)]
 mod releases;
+mod replays;
 mod signal_pages;
 mod signals;
 mod steps;

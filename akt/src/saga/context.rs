@@ -10,6 +10,7 @@ use std::time::{Duration, SystemTime};
 use bytes::Bytes;
 
 use super::child::{Child, Request};
+use super::function::{HostChannel, NextStep};
 use super::journal::{Ending, Entry, Journal, Patch};
 use super::obstacle::{Difference, InvalidStep, Obstacle};
 use super::replay::Kind;
@@ -50,6 +51,8 @@ pub struct SagaCtx {
     pub(super) compensations: Vec<Step>,
     /// The first step that is not recorded, or the reason why the function cannot continue.
     pub(super) next: Option<Result<Step, Obstacle>>,
+    /// Set if the function has a thread. It is the last field, because dropping it reports the end.
+    pub(super) host: Option<HostChannel>,
 }
 
 impl SagaCtx {
@@ -71,6 +74,7 @@ impl SagaCtx {
             deadline: None,
             compensations: Vec::new(),
             next: None,
+            host: None,
         }
     }
 
@@ -133,12 +137,14 @@ impl SagaCtx {
         let mut results = Vec::new();
         while let Some(step) = steps.next() {
             if self.next_entry().is_none() {
-                let steps = [step].into_iter().chain(steps);
-                let steps: Vec<_> = steps.map(|step| self.configured(step)).collect();
-                let label = format!("{} parallel calls", steps.len());
-                return self
-                    .stop(Ok(Step::plain(label, Action::Parallel(steps))))
+                let calls = [step].into_iter().chain(steps);
+                let calls: Vec<_> = calls.map(|step| self.configured(step)).collect();
+                let descriptions: Vec<_> = calls.iter().map(Step::description).collect();
+                steps = descriptions.into_iter();
+                let label = format!("{} parallel calls", calls.len());
+                self.begin(Step::plain(label, Action::Parallel(calls)))
                     .await;
+                continue;
             }
             let result = self.try_take::<Result<T, E>>(Ok(step)).await;
             results.push(result.map(StepReply::into_output));
@@ -438,14 +444,35 @@ impl SagaCtx {
     /// Returns the recorded outcome of `step`, and never completes if there is none.
     async fn replay(&mut self, step: Result<Step, String>) -> Recorded {
         let step = self.valid_step(step).await;
-        let step = self.configured(step);
+        let mut step = self.configured(step);
         if self.next.is_some() || self.next_entry().is_none() {
-            return self.stop(Ok(step)).await;
+            step = self.begin(step).await;
         }
         match self.repeat(&step) {
             Ok(recorded) => recorded,
             Err(obstacle) => self.stop(Err(obstacle)).await,
         }
+    }
+
+    /// Ends the replay at a step that is not recorded. A function that has a thread waits for the step's
+    /// entries instead, and gets its description.
+    async fn begin(&mut self, step: Step) -> Step {
+        let Some(host) = self.host.as_mut().filter(|_| self.next.is_none()) else {
+            return self.stop(Ok(step)).await;
+        };
+        let description = step.description();
+        let markers = self.entries.get(host.recorded..).unwrap_or_default();
+        let entries = host.run(NextStep {
+            step,
+            deadline: self.deadline,
+            progress: self.progress.clone(),
+            markers: markers.to_vec(),
+        });
+        if entries.is_empty() {
+            return self.stop(Ok(description)).await;
+        }
+        self.entries.extend(entries);
+        description
     }
 
     /// Moves past the next entry if that is `call`, byte for byte, and returns its result. A replay

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 
 use super::child::{ParentId, Request};
 use super::engine::{Effects, Engine, StartedTask};
+use super::function::Function;
 use super::journal::{Entry, Remains, State};
 use super::payload::Payload;
 use super::replay::Kind;
@@ -47,6 +48,9 @@ pub struct Host<S: Saga> {
     remains: Option<Remains>,
     #[transient]
     steps: StepRecords,
+    /// The mutex only makes the grain `Sync`.
+    #[transient]
+    function: Mutex<Function>,
     /// The due time of the reminder, if this activation has set it and it has not fired.
     #[transient]
     wake: Option<u64>,
@@ -69,6 +73,7 @@ impl<S: Saga> Default for Host<S> {
             timeline: Vec::new(),
             remains: None,
             steps: StepRecords::default(),
+            function: Mutex::default(),
             wake: None,
             awaited_page: None,
             task_token: None,
@@ -82,6 +87,7 @@ impl<S: Saga> Default for Host<S> {
 impl<S: Saga> Host<S> {
     #[on(start)]
     async fn load_steps(&mut self, ctx: &mut Ctx<Self>) -> Result<(), StartError> {
+        self.function.get_mut().stop();
         let entity = ctx.entity();
         self.steps = StepRecords::load(&ctx.system(), &entity.id, &self.state).await?;
         self.wake = None;
@@ -325,6 +331,7 @@ impl<S: Saga> Host<S> {
         let was_final = self.state.is_final();
         let mut engine = Engine {
             kind: Kind::of::<S>(),
+            function: self.function.get_mut(),
             system: &system,
             id: ctx.key::<String>(),
             entity: &entity.id,
@@ -388,6 +395,9 @@ impl<S: Saga> Host<S> {
                 ctx.cancel_reminder(REMINDER);
                 self.wake = None;
             }
+        }
+        if !matches!(self.state.status(), SagaStatus::Running(_)) {
+            self.function.get_mut().stop();
         }
         if let Some(task) = effects.task {
             self.run_task(task, ctx);

@@ -5,13 +5,15 @@
 //!
 //! Each saga is a durable grain whose state is its journal. Whenever a step ends, the grain runs the
 //! function from the start. Recorded steps return their results at once, and the first other step is
-//! begun. So no future is kept, and recovery is no different from normal operation.
+//! begun. So recovery is no different from normal operation. Only an active saga with a long journal
+//! keeps its function running between steps.
 
 mod arguments;
 mod child;
 mod context;
 mod engine;
 mod foreign;
+mod function;
 mod handle;
 mod history;
 #[allow(unreachable_pub, reason = "only `pub` handlers can be called remotely")]
@@ -35,6 +37,8 @@ mod step_records;
 
 pub use self::child::Child;
 pub use self::context::{SagaCtx, StepReply};
+#[cfg(feature = "testkit")]
+pub(crate) use self::function::always_replay;
 pub use self::handle::{SagaExt, SagaRef};
 pub use self::history::{ReplayError, SagaHistory, StepRecord};
 pub(crate) use self::index::suspended;
@@ -102,7 +106,7 @@ pub trait Saga: Schema {
 
     /// Runs the saga.
     ///
-    /// This is called again after every step, so it must be deterministic, and may await only the
+    /// This can be called again after any step, so it must be deterministic, and may await only the
     /// methods of `ctx`. Do I/O, and read clocks or random numbers, in [`SagaCtx::step`].
     fn run(self, ctx: &mut SagaCtx) -> impl Future<Output = Result<Self::Output, Self::Error>>;
 }

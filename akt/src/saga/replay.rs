@@ -28,7 +28,7 @@ pub(super) struct Kind {
     pub(super) step_timeout: Duration,
     pub(super) compares_arguments: bool,
     pub(super) has_stable_keys: bool,
-    poll: fn(&[u8], &mut SagaCtx) -> Result<Option<Returned>, Obstacle>,
+    pub(super) poll: fn(&[u8], &mut SagaCtx) -> Result<Option<Returned>, Obstacle>,
 }
 
 impl Kind {
@@ -177,7 +177,11 @@ fn check_pending(journal: &mut Journal, step: Option<&Step>) -> Result<(), Obsta
 }
 
 /// Checks that the signal which the current wait would take can be decoded.
-fn check_signal(journal: &mut Journal, step: &Step, deadline: Option<u64>) -> Result<(), Obstacle> {
+pub(super) fn check_signal(
+    journal: &mut Journal,
+    step: &Step,
+    deadline: Option<u64>,
+) -> Result<(), Obstacle> {
     let Some(Wait::Signal(until)) = journal.pending.as_ref().map(|pending| &pending.wait) else {
         return Ok(());
     };

@@ -98,6 +98,8 @@ pub(super) enum Action {
     Child(EntityId, Request),
     /// Begins a new run with this input.
     Continue(Bytes),
+    /// That of a [description](Step::description), which cannot be attempted.
+    Begun,
 }
 
 /// A call of a grain, as far as a replay needs it to recognize a recorded step.
@@ -241,6 +243,29 @@ impl Step {
         Self {
             id,
             ..Self::plain(label, Action::Foreign(Box::new(call)))
+        }
+    }
+
+    /// Returns a copy that suffices to wait for this step, and to recognize its entry.
+    pub(super) fn description(&self) -> Self {
+        let action = match self.action {
+            Action::Receive {
+                name,
+                timeout,
+                check,
+            } => Action::Receive {
+                name,
+                timeout,
+                check,
+            },
+            _ => Action::Begun,
+        };
+        Self {
+            aliases: Vec::new(),
+            label: self.label.clone(),
+            action,
+            arguments: None,
+            ..*self
         }
     }
 

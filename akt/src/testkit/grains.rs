@@ -50,6 +50,8 @@ pub(super) async fn start(system: &ActorSystem, kinds: &[Register]) {
     if kinds.is_empty() {
         return;
     }
+    #[cfg(feature = "saga")]
+    crate::saga::always_replay(system);
     let grains = Grains::builder(&Cluster::single_node(system));
     let grains = kinds.iter().fold(grains, |grains, add| add(grains));
     #[cfg(feature = "persistence")]

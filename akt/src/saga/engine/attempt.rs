@@ -83,6 +83,7 @@ impl Engine<'_> {
                 }
                 self.ask_child(journal, child, request);
             }
+            Action::Begun => unreachable!("invariant: a step is replayed before it is repeated"),
             Action::Continue(input) => {
                 self.continue_with(journal, input);
                 return Ok(());

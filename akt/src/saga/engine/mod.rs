@@ -8,8 +8,8 @@
 //!   cannot be withdrawn, so a timeout suspends the saga instead of retrying.
 //! - **Compensation starts only between attempts.** The function must see a step's result to
 //!   register its compensation, so a deadline or cancellation waits for the attempt in progress.
-//! - **The code must match the journal.** Every transition replays the function, and a mismatch
-//!   suspends the saga before anything is sent.
+//! - **The code must match the journal.** Every transition replays the function or continues a replay,
+//!   and a mismatch suspends the saga before anything is sent.
 //! - **A wait has one result.** A signal leaves the buffer in the commit that records it, and a
 //!   timeout is recorded only once every signal that was sent in time has been delivered.
 
@@ -22,6 +22,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
+use super::function::Function;
 use super::journal::{Cause, CodeWait, Ending, Journal, State, Wait};
 use super::obstacle::{Obstacle, Remedy};
 use super::replay::{Kind, Replayed};
@@ -48,6 +49,7 @@ const CODE_CHECKS: Backoff = Backoff::exponential(Duration::from_secs(2), Durati
 /// Handles one message of a saga, and collects what must be committed with its new state.
 pub(super) struct Engine<'a> {
     pub(super) kind: Kind,
+    pub(super) function: &'a mut Function,
     pub(super) system: &'a ActorSystem,
     pub(super) id: &'a str,
     pub(super) entity: &'a EntityId,
@@ -267,7 +269,9 @@ impl Engine<'_> {
     /// Makes one change.
     fn transition(&mut self, journal: &mut Journal) -> Result<(), Obstacle> {
         let is_undone = journal.parent.as_ref().is_some_and(|parent| parent.undoes);
-        let replayed = self.kind.replay(self.system, self.id, journal);
+        let replayed = self
+            .function
+            .advance(&self.kind, self.system, self.id, journal);
         if let Err(Obstacle {
             invalid_step: Some(step),
             ..

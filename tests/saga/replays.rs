@@ -1,0 +1,139 @@
+//! How often the function of a long saga runs.
+
+use akt::testkit::TestKit;
+use akt_tests::support::OnDrop;
+
+use crate::saga::fixtures::*;
+
+const STEPS: usize = 70;
+
+/// Makes the journal long. Logs each run of the function, and its end.
+async fn begin(ctx: &mut SagaCtx) -> OnDrop {
+    log(ctx).add("run");
+    let guard = OnDrop(log(ctx), "dropped");
+    for _ in 0..STEPS {
+        ctx.step("empty", |_| async { Ok(()) }).await;
+    }
+    guard
+}
+
+const WAITS: Code = |ctx| {
+    Box::pin(async move {
+        let _guard = begin(ctx).await;
+        logged(ctx, "a").await;
+        ctx.set_deadline(secs(5));
+        Ok(ctx.receive::<Approval>().await.0)
+    })
+};
+
+fn running_functions(log: &Log) -> usize {
+    log.count("run") - log.count("dropped")
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_kind_of_step_replays_a_long_saga() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let _guard = begin(ctx).await;
+            let accounts = [1, 2].map(|key| ctx.grain::<Account>(key));
+            let mut total = 0;
+            for round in 0..10 {
+                total += ctx.receive::<Approval>().await.0;
+                assert!(ctx.patched(&format!("round {round}")));
+                ctx.call(accounts[0].deposit(1)).await?;
+                let calls = accounts.iter().map(|account| account.deposit(1));
+                assert_eq!(ctx.call_all(calls).await.len(), 2);
+                let child = ctx.start_child(round.to_string(), transfer(1, 2, 1)).await;
+                ctx.join(child).await.unwrap();
+                ctx.sleep(secs(1) / 10).await;
+                total += ctx.step("one", |_| async { Ok(1_u64) }).await;
+                ctx.set_progress(total.to_string());
+            }
+            Ok(total + ctx.receive::<Approval>().await.0)
+        })
+    };
+    let world = World::default();
+    let (node, saga) = world.run(code).await;
+    pass(1).await;
+    let runs = world.log.count("run");
+    for _ in 0..10 {
+        saga.signal(Approval(2)).await.unwrap();
+    }
+    pass(5).await;
+    assert_eq!(saga.history().await.unwrap().progress(), Some("30"));
+    assert_eq!(world.log.count("run"), runs);
+    node.shutdown().await;
+    assert_eq!(running_functions(&world.log), 0);
+
+    let node = world.node(10, code).await;
+    let saga = node.saga::<Script>("a");
+    saga.signal(Approval(5)).await.unwrap();
+    assert_eq!(soon(saga.result()).await, Ok(35));
+    assert_eq!(balance(&node, 2).await, 20);
+}
+
+#[tokio::test(start_paused = true)]
+async fn deadline_compensates_a_running_function() {
+    let world = World::default();
+    let (_node, saga) = world.run(WAITS).await;
+    assert_eq!(soon(saga.result()).await, Err(SagaError::TimedOut));
+    assert_eq!(world.log.count("undo a"), 1);
+    assert_eq!(running_functions(&world.log), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn abandoning_drops_the_function() {
+    let world = World::default();
+    let (_node, saga) = world.run(WAITS).await;
+    pass(1).await;
+    assert_eq!(running_functions(&world.log), 1);
+    saga.abandon().await.unwrap();
+    assert_eq!(running_functions(&world.log), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_step_is_retried_with_its_key() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let _guard = begin(ctx).await;
+            let log = log(ctx);
+            let fails_once = |key: String| async move {
+                log.add(key.as_str());
+                match log.count(&key) {
+                    1 => Err("planned".into()),
+                    attempts => Ok(attempts as u64),
+                }
+            };
+            Ok(ctx.step("charge", fails_once).await)
+        })
+    };
+    let (_node, saga) = World::default().run(code).await;
+    assert_eq!(soon(saga.result()).await, Ok(2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_panic_suspends() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let _guard = begin(ctx).await;
+            panic!("planned")
+        })
+    };
+    let (_node, saga) = World::default().run(code).await;
+    assert_suspended(&saga, "planned").await;
+}
+
+#[test]
+fn test_kit_replays_after_every_step() {
+    TestKit::builder().saga::<Script>().run(async |kit| {
+        let log = Log::default();
+        kit.system()
+            .insert_extension(std::sync::Arc::new(log.clone()));
+        kit.system().insert_extension(std::sync::Arc::new(WAITS));
+        let saga = kit.saga::<Script>("a");
+        saga.signal(Approval(1)).await.unwrap();
+        saga.start(Script).await.unwrap();
+        assert_eq!(saga.result().await, Ok(1));
+        assert!(log.count("run") > STEPS);
+    });
+}
