@@ -40,6 +40,13 @@ impl SagaSignal for Approval {
     const NAME: &'static str = "approval";
 }
 
+/// Makes a saga long without taking time, so that it has step records and keeps its function running.
+fn lengthen_journal(ctx: &mut SagaCtx) {
+    for number in 0..64 {
+        ctx.patched(&number.to_string());
+    }
+}
+
 impl Order {
     async fn charge(self, ctx: &mut SagaCtx) {
         if Release::of(ctx.system()) != Release::First
@@ -72,6 +79,9 @@ impl Saga for Order {
         let Self { op, amount, .. } = self;
         let wallet = ctx.grain::<Wallet>(self.wallet);
         let shop = ctx.grain::<Shop>(self.shop);
+        if self.shipments > 1 {
+            lengthen_journal(ctx);
+        }
         if self.has_deadline {
             ctx.set_deadline(DEADLINE);
         }
@@ -146,6 +156,7 @@ impl Saga for Auction {
     type Error = String;
 
     async fn run(self, ctx: &mut SagaCtx) -> Result<Vec<u32>, String> {
+        lengthen_journal(ctx);
         ctx.sleep(2 * SECOND).await;
         let mut bids = Vec::new();
         while bids.len() < BIDS as usize {
