@@ -16,6 +16,7 @@ mod recovery;
 #[cfg(unix)]
 mod releases;
 mod replays;
+mod shared_commits;
 mod signal_pages;
 mod signals;
 mod steps;

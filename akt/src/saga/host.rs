@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use super::child::{ParentId, Request};
 use super::engine::{Effects, Engine, StartedTask};
 use super::function::Function;
-use super::journal::{Entry, Remains, State};
+use super::journal::{Entry, Journal, Remains, State};
 use super::payload::Payload;
 use super::replay::Kind;
 use super::report::{announce, report_unread};
@@ -28,7 +28,7 @@ use crate::actor::call::message_context::Scope;
 use crate::actor::durable::Gate;
 use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
-use crate::persistence::entity::Entity;
+use crate::persistence::entity::{AwaitedResponse, Entity};
 use crate::persistence::format::rejected;
 use crate::persistence::stored_call::{CallFailure, StoredCall, StoredFailure};
 use crate::system::SystemExt;
@@ -61,6 +61,8 @@ pub struct Host<S: Saga> {
     #[transient]
     task_token: Option<u64>,
     #[transient]
+    awaited_response: Option<AwaitedResponse>,
+    #[transient]
     waiters: Mutex<Vec<Reply<State>>>,
     #[transient]
     kind: PhantomData<fn() -> S>,
@@ -77,6 +79,7 @@ impl<S: Saga> Default for Host<S> {
             wake: None,
             awaited_page: None,
             task_token: None,
+            awaited_response: None,
             waiters: Mutex::default(),
             kind: PhantomData,
         }
@@ -92,6 +95,7 @@ impl<S: Saga> Host<S> {
         self.steps = StepRecords::load(&ctx.system(), &entity.id, &self.state).await?;
         self.wake = None;
         self.awaited_page = None;
+        self.awaited_response = None;
         Ok(())
     }
 
@@ -377,6 +381,15 @@ impl<S: Saga> Host<S> {
     fn apply(&mut self, ctx: &mut Ctx<Self>, entity: &Entity, effects: Effects) {
         for send in effects.sends {
             entity.send(send);
+        }
+        if !self
+            .state
+            .journal()
+            .is_some_and(Journal::awaits_one_response)
+        {
+            self.awaited_response = None;
+        } else if self.awaited_response.is_none() {
+            self.awaited_response = Some(AwaitedResponse::new(&ctx.entity()));
         }
         if self.awaited_page != effects.awaited_page {
             self.awaited_page = effects.awaited_page;

@@ -324,6 +324,13 @@ impl Journal {
         (self.started << 20).wrapping_add(self.attempts)
     }
 
+    /// Returns `true` if the saga waits for the response to exactly one durable send.
+    pub(super) fn awaits_one_response(&self) -> bool {
+        self.pending.as_ref().is_some_and(|pending| {
+            matches!(pending.wait, Wait::Response(_)) && pending.calls.is_empty()
+        })
+    }
+
     /// Returns `true` if resuming the saga may repeat a step that took effect.
     pub(super) fn has_lost_result(&self) -> bool {
         let is_lost = |pending: &Pending| matches!(pending.wait, Wait::Lost);

@@ -265,6 +265,9 @@ impl Entity {
     async fn complete_and_write(&self, mut pending: PendingWrite) -> Result<(), StoreError> {
         self.complete_with(&mut pending, self.epoch_commit())
             .await?;
+        if let Some(role) = self.role_in_shared_commit(&pending.write) {
+            return Box::pin(self.write_shared(role, pending.write, pending.bytes)).await;
+        }
         self.write_as_owner(pending.write, pending.bytes).await
     }
 

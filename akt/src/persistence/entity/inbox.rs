@@ -16,6 +16,7 @@ use bytes::Bytes;
 
 use super::changes::Changes;
 use super::reminders::{CLOCK_SKEW_MILLIS, next_due};
+use super::shared_commit::Offers;
 use super::{Entity, State};
 use crate::actor::{InboundCall, StoreError};
 use crate::base::limits::{
@@ -51,6 +52,7 @@ pub(super) struct Inbox {
     is_cut: bool,
     /// The size of the last page, if it was full of small records.
     full_page: Option<usize>,
+    pub(super) offers: Offers,
 }
 
 struct Queued {
@@ -98,11 +100,12 @@ impl Inbox {
             has_more: false,
             is_cut: _,
             full_page: _,
+            offers,
         } = self
         else {
             return None;
         };
-        self.is_empty().then_some(InboxCounters {
+        (self.is_empty() && offers.is_empty()).then_some(InboxCounters {
             activation: *activation,
             counter: *counter,
         })
@@ -110,6 +113,10 @@ impl Inbox {
 
     fn is_empty(&self) -> bool {
         self.waiting.is_empty() && self.queued.is_empty()
+    }
+
+    pub(super) fn request_read(&mut self) {
+        self.is_woken = true;
     }
 
     pub(super) fn take_wake(&mut self) -> bool {
@@ -300,7 +307,7 @@ impl Entity {
     /// Handles a wakeup from a node whose clock showed `theirs`. Only this node's clock decides what is
     /// due, so if that is a little behind, the entity reads again once it has caught up.
     pub(super) fn wake(self: &Arc<Self>, theirs: u64) {
-        self.state.lock().inbox.is_woken = true;
+        self.state.lock().inbox.request_read();
         let behind = theirs.saturating_sub(self.now());
         if (1..=CLOCK_SKEW_MILLIS).contains(&behind) {
             let actor = self.actor.clone();
@@ -414,6 +421,8 @@ impl Entity {
 
     /// Queues a page of due records, and returns the tokens of their envelopes.
     async fn read_page(&self) -> Vec<u64> {
+        // Taken first, so that the read finds every record that was committed before the offer.
+        let offer = self.state.lock().inbox.offers.take_received();
         let query = DueBy {
             entity: self.id.clone(),
             now: self.now(),
@@ -426,13 +435,16 @@ impl Entity {
         };
         let bytes: usize = read.records.iter().map(|record| record.data.len()).sum();
         let is_cut = read.are_sends_cut || read.are_timed_cut;
-        let page = Page::merge(read, limit.count);
+        let mut page = Page::merge(read, limit.count);
         let mut state = self.state.lock();
         // In a bounded mailbox, a larger page would take the place of other calls.
         let can_grow =
             page.has_more && 2 * bytes <= DURABLE_PENDING_BYTES && self.actor.has_default_mailbox();
         state.inbox.full_page = (can_grow && !is_cut).then_some(limit.count);
         state.inbox.is_cut = is_cut;
+        if let Some(offer) = offer.filter(|_| page.records.is_empty() && state.pending.is_empty()) {
+            page.records.extend(state.inbox.offers.accept(offer));
+        }
         state.queue_due(page)
     }
 
@@ -476,6 +488,10 @@ impl Entity {
         let Some(Queued { record, .. }) = state.inbox.queued.remove(&token) else {
             return;
         };
+        // Later calls would otherwise fail if the responder's write does.
+        if state.inbox.offers.is_accepted(&record.name) {
+            state.open.blocks_next = true;
+        }
         state.open.changes.require_call(&record.name);
         state.open.changes.delete(record.name.clone());
         // The call was sent before this entity was erased.

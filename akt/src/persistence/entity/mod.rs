@@ -51,6 +51,7 @@ mod recovery;
 mod reminders;
 mod respond;
 mod row;
+mod shared_commit;
 mod snapshot;
 mod stash;
 mod steps;
@@ -74,6 +75,8 @@ use self::outputs::Outputs;
 #[cfg(feature = "cluster")]
 pub(crate) use self::reminders::NewReminder;
 use self::row::{EventCounts, Row};
+#[cfg(feature = "saga")]
+pub(crate) use self::shared_commit::AwaitedResponse;
 pub(super) use self::snapshot::Carried;
 #[cfg(feature = "cluster")]
 pub(super) use self::snapshot::Snapshots;

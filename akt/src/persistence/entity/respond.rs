@@ -59,7 +59,11 @@ impl Responder {
         let Self { tracker, to } = self;
         let entity = &tracker.entity;
         entity.write_with_reply(tracker.step, |state| {
-            vec![entity.response_record(state, to, response)]
+            let record = entity.response_record(state, to, response);
+            if !state.steps.has_ended(tracker.step) {
+                state.inbox.offers.note_response(&record);
+            }
+            vec![record]
         });
     }
 }
