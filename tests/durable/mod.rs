@@ -50,6 +50,7 @@ mod stash;
 mod state;
 mod stored_schema;
 mod stores;
+mod transaction_chains;
 mod transaction_keys;
 mod transactions;
 mod unknown_fields;

@@ -11,7 +11,7 @@ use akt::persistence::store::{
     Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, StoreFuture, Write,
     WriteOutcome,
 };
-use akt::persistence::{MemoryStore, Store, StoreSource};
+use akt::persistence::{Fault, MemoryStore, Store, StoreSource};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 use akt_tests::harness::{Harness, History};
@@ -282,6 +282,14 @@ impl Run {
         }
     }
 
+    /// Makes transactions arrive during commits, so that they build on uncommitted ones.
+    fn slow_down_commits(&mut self) {
+        for node in 0..Self::NODES {
+            self.sim.store(node).inject(Fault::SlowCommits(SECOND / 10));
+        }
+        self.sim.run_for(3 * SECOND);
+    }
+
     fn fault(&mut self, fault: usize) {
         let node = self.sim.random(Self::NODES);
         let duration = SECOND / 10 * (1 + self.sim.random(150) as u32);
@@ -339,6 +347,8 @@ fn transfers_are_linearizable_under_random_faults() {
         _ => {
             let mut run = Run::new(1, None);
             (0..5).for_each(|fault| run.fault(fault));
+            run.slow_down_commits();
+            run.fault(0);
             return assert_eq!(run.violation(), None);
         }
     };
@@ -346,6 +356,9 @@ fn transfers_are_linearizable_under_random_faults() {
         println!("seed {seed}");
         let mut run = Run::new(seed, None);
         for _ in 0..3 {
+            if seed % 2 == 1 {
+                run.slow_down_commits();
+            }
             let fault = run.sim.random(5);
             run.fault(fault);
         }

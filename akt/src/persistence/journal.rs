@@ -13,8 +13,8 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::{Batcher, Concurrency};
-use super::entity::transaction::{Part, Resolution};
 use super::epochs::{Raise, Raised, Raises, raise_all};
+use super::entity::transaction::{CommitQueue, Part, Resolution};
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
@@ -42,6 +42,7 @@ pub(crate) struct Journal {
     connection: OnceCell<Connection>,
     pub(super) admission: Arc<Admission>,
     pub(super) recoveries: Semaphore,
+    pub(super) commit_queue: CommitQueue,
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
     /// Beats whenever the store has accepted a write.
     pub(crate) pulse: Arc<Pulse>,
@@ -193,6 +194,7 @@ impl Journal {
                 clock: system.wall_clock(),
                 connection: OnceCell::new(),
                 recoveries: Semaphore::new(STORE_RECOVERIES),
+                commit_queue: CommitQueue::default(),
                 grains: OnceLock::new(),
                 pulse: Arc::default(),
                 expiry: Once::new(),

@@ -320,7 +320,7 @@ impl Turn {
         // SAFETY: as in `base`; `run` was called for a `Cell<A>`.
         let queue = unsafe { &(*cell).head.lane };
         loop {
-            match self.before_message::<A>() {
+            match self.before_message::<A>(queue) {
                 Next::Message => {}
                 Next::Again => continue,
                 Next::Phase => return None,
@@ -349,14 +349,15 @@ impl Turn {
 
     /// Runs the checks that precede a message.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    fn before_message<A: Actor>(&mut self) -> Next {
+    #[cfg_attr(not(feature = "persistence"), allow(unused_variables))]
+    fn before_message<A: Actor>(&mut self, queue: &dyn AnyQueue) -> Next {
         // The process may have been paused during the previous message.
         if <A::Remoting as Remoting>::REMOTE && self.budget != self.whole {
             self.kill_if_superseded();
         }
         #[cfg(feature = "persistence")]
         if const { A::DURABILITY.is_some() } && self.engine().phase == Phase::Running {
-            match self.check_gate() {
+            match self.check_gate(queue) {
                 Next::Message => {}
                 other => return other,
             }
@@ -434,7 +435,7 @@ impl Turn {
     }
 
     /// Runs one item of pending work ahead of the mailbox.
-    fn run_pending_work(&mut self) -> Next {
+    pub(super) fn run_pending_work(&mut self) -> Next {
         if self.budget == 0 {
             self.give_back();
             return Next::Exit(Exit::Again);

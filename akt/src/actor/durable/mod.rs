@@ -273,6 +273,10 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// Returns the running step's flag, if it is part of a transaction.
     fn transaction(&self) -> Option<UndoFlag>;
 
+    /// Returns `true` if `envelope` may be handled although the actor is
+    /// [in a transaction](Status::InTransaction). Otherwise the actor is woken later.
+    fn continue_with(&self, envelope: &InboundCall) -> bool;
+
     /// Restores the stored fields after an abort.
     fn undo(&self, state: &mut dyn StoredState, transient: Transient) -> Undone;
 

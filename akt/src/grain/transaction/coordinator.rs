@@ -25,7 +25,7 @@ use crate::base::rng::Rng;
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::grain::service::Service;
-use crate::persistence::entity::transaction::{Part, Resolution, aborted, conflict};
+use crate::persistence::entity::transaction::{LocalPart, Part, Resolution, aborted, conflict};
 use crate::persistence::format::{Envelope, OnDone, TransactionCall};
 use crate::remote::{cbor, encode_fault};
 use crate::wire::MethodId;
@@ -41,6 +41,8 @@ pub(in crate::grain) struct Transactions {
 
 struct Ballot {
     vote: Vote,
+    /// Set if the voter writes, and is on this node.
+    local: Option<LocalPart>,
     /// Dropping it means [`Decision::Unknown`], which is always safe.
     voter: oneshot::Sender<Decision>,
 }
@@ -88,7 +90,7 @@ impl Transactions {
         if let Some(remote) = service.coordinator().cluster.remote() {
             let receiving = Arc::clone(&transactions);
             remote.handle(move |_, vote: RemoteVote| {
-                receiving.receive(vote.ballot, vote.into_vote())
+                receiving.receive(vote.ballot, vote.into_vote(), None)
             });
         }
         transactions
@@ -178,12 +180,13 @@ impl Transactions {
             }
             let ballot = self.ask_for_vote(service, part, call, deadline);
             let left = deadline.saturating_duration_since(time::now());
-            let Ballot { vote, voter } = match time::within(left, ballot).await {
+            let Ballot { vote, local, voter } = match time::within(left, ballot).await {
                 Some(Ok(ballot)) => ballot,
                 Some(Err(fault)) => return Ok(abort_at(position, fault)),
                 None => return Ok(abort_at(position, AskFault::Timeout)),
             };
             voters.waiting.push(voter);
+            voters.local.extend(local);
             if vote.store != store {
                 return Ok(abort_at(
                     position,
@@ -258,11 +261,16 @@ impl Transactions {
     }
 
     /// Passes a vote to the transaction that waits for it, and returns a future of the decision.
-    fn receive(&self, ballot: BallotId, vote: Vote) -> impl Future<Output = Decision> + use<> {
+    fn receive(
+        &self,
+        ballot: BallotId,
+        vote: Vote,
+        local: Option<LocalPart>,
+    ) -> impl Future<Output = Decision> + use<> {
         let (voter, decision) = oneshot::channel();
         let waiting = self.ballots.lock().remove(&ballot);
         let is_received =
-            waiting.is_some_and(|waiting| waiting.send(Ballot { vote, voter }).is_ok());
+            waiting.is_some_and(|waiting| waiting.send(Ballot { vote, local, voter }).is_ok());
         // A write that no coordinator has cannot be committed.
         let fallback = if is_received {
             Decision::Unknown
@@ -301,6 +309,10 @@ impl Transactions {
             Change::Write(part.prepare_remote().await?)
         };
         let is_read = matches!(change, Change::Read(_));
+        let local = match &change {
+            Change::Write(write) if is_local => part.as_local(write),
+            _ => None,
+        };
         let vote = Vote {
             store: part.store_id().await?,
             reply: part.reply.clone(),
@@ -310,7 +322,7 @@ impl Transactions {
             Some(remote) => {
                 Either::Left(remote.request(coordinator, &RemoteVote::new(ballot, vote)))
             }
-            None => Either::Right(self.receive(ballot, vote).map(Ok)),
+            None => Either::Right(self.receive(ballot, vote, local).map(Ok)),
         };
         let silence = pin!(self.liveness.silence(cluster, Some(coordinator)));
         let decision =

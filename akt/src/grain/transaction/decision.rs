@@ -7,15 +7,17 @@ use super::proto::{Decision, Outcome, Response};
 use crate::actor::{AskFault, StoreError, StoreErrorKind};
 use crate::base::limits::{DURABLE_RECORD_BYTES, IDEMPOTENCY_REPLY_BYTES};
 use crate::grain::service::Service;
-use crate::persistence::entity::transaction::{Part, Resolution, aborted};
+use crate::persistence::entity::transaction::{LocalPart, Part, Resolution, aborted};
 use crate::persistence::store::{EntityId, Write};
 use crate::remote::decode_fault;
 
-/// The grains that have voted, in lock order. Each is locked until it gets a decision.
+/// The grains that have voted, in lock order. Each waits for a decision.
 #[derive(Default)]
 pub(super) struct Voters {
     pub(super) waiting: Vec<oneshot::Sender<Decision>>,
     pub(super) writes: Vec<Write>,
+    /// The writers on this node.
+    pub(super) local: Vec<LocalPart>,
     pub(super) reads: Vec<Write>,
     /// These two include the coordinator.
     pub(super) replies: Vec<Bytes>,
@@ -147,13 +149,18 @@ async fn commit(part: &mut Part, voters: &mut Voters, response: &Bytes) -> Resul
     let committed = async {
         let mut writes = std::mem::take(&mut voters.writes);
         let mut reads = std::mem::take(&mut voters.reads);
+        let mut local = std::mem::take(&mut voters.local);
         match part.as_read() {
             Some(read) => reads.push(read),
-            None => writes.push(part.prepare(Some(response)).await?),
+            None => {
+                let write = part.prepare(Some(response)).await?;
+                local.extend(part.as_local(&write));
+                writes.push(write);
+            }
         }
         // Every row that is written must exist by now, so that a later load of it fences the commit.
         part.check_reads(reads).await?;
-        part.commit(writes).await
+        part.commit(writes, local).await
     };
     let result = match committed.await {
         Ok(()) => Ok(()),

@@ -63,7 +63,7 @@ pub(super) struct PendingWrite {
 /// What the rest of the node must learn if a write is committed.
 pub(super) struct WriteNotice {
     /// The row as the write expects it.
-    row: Confirmed,
+    pub(super) row: Confirmed,
     due: Vec<DueRecord>,
 }
 
@@ -154,8 +154,10 @@ impl Entity {
             state.verification = Verification::Done;
         }
         let is_clean = state.pending.is_empty();
-        // No write is in flight here, so steps without changes depend only on confirmed ones.
-        if is_clean && state.steps.failure().is_none() {
+        // These parts run in their own tasks, and each starts the driver when it is resolved.
+        let has_parts = state.chain.has_parts();
+        // No other write is in flight here, so steps without changes depend only on confirmed ones.
+        if is_clean && !has_parts && state.steps.failure().is_none() {
             let ended = state.steps.last_ended();
             state.steps.commit_to(ended);
         }
@@ -164,7 +166,7 @@ impl Entity {
             return Some(Job::Release(decided));
         }
         // Later changes build on the failed write, so they must never reach the store.
-        let job = if state.steps.failure().is_some() {
+        let job = if state.steps.failure().is_some() || has_parts {
             None
         } else if state.verification == Verification::Wanted {
             Some(self.take_verification(&mut state))
@@ -182,7 +184,7 @@ impl Entity {
         };
         state.is_driving = job.is_some();
         let is_awaited = std::mem::take(&mut state.is_awaited);
-        if job.is_none() {
+        if job.is_none() && !has_parts {
             state.driver_done = None;
             state.compact();
         } else {
@@ -482,7 +484,7 @@ impl Entity {
         let (driver_done, done) = oneshot::channel();
         {
             let mut state = self.state.lock();
-            if !state.is_driving {
+            if !state.is_driving && !state.chain.has_parts() {
                 return;
             }
             state.driver_done = Some(driver_done);

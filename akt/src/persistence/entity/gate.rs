@@ -47,9 +47,9 @@ impl Gate for Entity {
             Status::Failed(error.clone().unwritten())
         } else if state.steps.is_rolled_back() {
             Status::RolledBack
-        } else if state.phase == Phase::Aborted {
+        } else if state.is_aborted() {
             Status::Aborted
-        } else if state.phase != Phase::None {
+        } else if state.phase != Phase::None || state.chain.has_parts() {
             state.is_awaited = true;
             Status::InTransaction
         } else if state.keys.is_looking_up {
@@ -101,8 +101,8 @@ impl Gate for Entity {
 
     fn is_flushed(&self) -> bool {
         let mut state = self.state.lock();
-        state.is_awaited = state.is_driving;
-        !state.is_driving
+        state.is_awaited = state.is_driving || state.chain.has_parts();
+        !state.is_awaited
     }
 
     fn step(&self) -> StepNumber {
@@ -223,7 +223,7 @@ impl Gate for Entity {
         fields: &mut dyn StoredState,
         access: Access,
     ) -> Result<(), StoreError> {
-        let snapshot = match self.prospect()? {
+        let snapshot = match self.prospect(access)? {
             Prospect::Aborts => Ok(None),
             Prospect::Alone => self.next_snapshot(fields, access),
             Prospect::MayCommit => {
@@ -250,6 +250,10 @@ impl Gate for Entity {
         if step.transaction.is_some() {
             state.open = step;
             state.phase = Phase::Staged;
+            if state.can_extend_chain() {
+                self.extend_chain(state);
+                return Ok(());
+            }
         } else {
             state.end_step(step);
         }
@@ -274,6 +278,10 @@ impl Gate for Entity {
 
     fn transaction(&self) -> Option<UndoFlag> {
         Some(self.state.lock().open.transaction.as_ref()?.undo_flag())
+    }
+
+    fn continue_with(&self, envelope: &InboundCall) -> bool {
+        self.continue_chain(envelope)
     }
 
     fn undo(&self, fields: &mut dyn StoredState, transient: Transient) -> Undone {

@@ -54,6 +54,7 @@ impl IdleState {
             contests,
             verification: Verification::Done,
             phase: Phase::None,
+            chain,
             undo: None,
             turn,
             keys,
@@ -65,6 +66,7 @@ impl IdleState {
         let is_idle = open.is_empty()
             && pending.is_empty()
             && outputs.is_idle()
+            && chain.is_idle()
             && turn.is_idle()
             // A compact entity counts as ready, so the actor would not wait for the lookup.
             && !keys.is_looking_up;

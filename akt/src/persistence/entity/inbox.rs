@@ -119,6 +119,10 @@ impl Inbox {
         self.is_woken = true;
     }
 
+    pub(super) fn is_woken(&self) -> bool {
+        self.is_woken
+    }
+
     pub(super) fn take_wake(&mut self) -> bool {
         std::mem::take(&mut self.is_woken)
     }

@@ -83,7 +83,7 @@ pub(super) use self::snapshot::Snapshots;
 #[cfg(all(feature = "cluster", feature = "json"))]
 pub(super) use self::snapshot::first_replayable_event;
 use self::steps::Steps;
-use self::transaction::Phase;
+use self::transaction::{Chain, Phase};
 use self::undo::Undo;
 use super::journal::{Journal, unix_millis};
 use super::restore::Confirmed;
@@ -133,6 +133,7 @@ struct State {
     contests: u32,
     verification: Verification,
     phase: Phase,
+    chain: Chain,
     undo: Option<Box<Undo>>,
     turn: Turn,
     keys: Keys,

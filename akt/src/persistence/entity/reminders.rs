@@ -83,6 +83,10 @@ impl ReminderChanges {
         }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.set.is_empty() && self.canceled.is_empty()
+    }
+
     /// Updates the ticks that are already in the mailbox, once the write is committed.
     pub(super) fn apply(&self, inbox: &mut Inbox) {
         for name in &self.canceled {

@@ -16,6 +16,21 @@ pub(super) struct Undo {
     ran_mutable_code: bool,
 }
 
+impl Undo {
+    /// Returns what undoes two successive steps.
+    pub(super) fn merge(earlier: Option<Box<Self>>, later: Option<Box<Self>>) -> Option<Box<Self>> {
+        let Some(mut earlier) = earlier else {
+            return later;
+        };
+        earlier.ran_mutable_code |= later.is_some_and(|later| later.ran_mutable_code);
+        Some(earlier)
+    }
+
+    pub(super) fn size(&self) -> usize {
+        self.fields.as_ref().map_or(0, |copy| copy.encoded.len())
+    }
+}
+
 impl Entity {
     /// Saves the fields if the running step is in a transaction and is about to change them.
     pub(super) fn save_for_undo(&self, fields: &dyn StoredState, access: Access) {
@@ -38,11 +53,11 @@ impl Entity {
 
     /// Implements [`Gate::undo`](crate::actor::durable::Gate::undo).
     pub(super) fn undo_step(&self, fields: &mut dyn StoredState, transient: Transient) -> Undone {
-        let state = self.state.lock();
-        debug_assert!(
-            state.phase == Phase::Aborted,
-            "only an aborted step is undone"
-        );
+        let mut state = self.state.lock();
+        debug_assert!(state.is_aborted(), "only an aborted step is undone");
+        let earlier = state.chain.take_undo();
+        state.undo = Undo::merge(earlier, state.undo.take());
+        state.phase = Phase::Aborted;
         let is_incomplete = |undo: &Undo| {
             (self.options.has_transient_fields && undo.ran_mutable_code)
                 || undo
@@ -83,7 +98,7 @@ impl Entity {
             return Ok(());
         }
         // The event hook may maintain transient fields, so it must see the events that a load replays.
-        // All earlier steps were committed before the transaction, so the store has them.
+        // All steps before the aborted ones are committed, so the store has them.
         let store = &*self.journal.connect().await?.store;
         let stored = bounded(inspectable(store)?.read(&self.id))
             .await?

@@ -1,8 +1,8 @@
 //! Undoes what the handler of an aborted transaction did to its actor, and nothing else.
 //!
 //! The gate restores the stored fields, and discards the step's messages. This module restores what
-//! the cell keeps. The actor handles nothing between the handler and the outcome, so every change
-//! since the [`Savepoint`] is the handler's.
+//! the cell keeps. The actor handles nothing else while it has the handler's [`Savepoint`], so every
+//! change since then is the handler's.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -67,11 +67,12 @@ impl Turn {
         }
     }
 
+    /// Also counts one that was released early, because its transaction may still be undone.
     pub(in crate::actor::cell) fn has_savepoint(&mut self) -> bool {
         let session = self
             .extras_if_any()
             .and_then(|extras| extras.session.as_ref());
-        session.is_some_and(|session| session.savepoint.is_some())
+        session.is_some_and(|session| session.savepoint.is_some() || session.has_continued)
     }
 
     /// Ends the savepoint of a committed transaction, or of start hooks that have run again.
@@ -93,6 +94,9 @@ impl Turn {
     pub(super) fn undo_transaction(&mut self) {
         // There is none if the call was refused before its handler.
         let savepoint = self.session().and_then(|session| session.savepoint.take());
+        let has_continued = self
+            .session()
+            .is_some_and(|session| std::mem::take(&mut session.has_continued));
         if let Some(savepoint) = &savepoint {
             self.restore_behavior_and_timers(savepoint);
             self.restore_waits_and_stash(savepoint);
@@ -119,7 +123,7 @@ impl Turn {
         {
             Some(Undone::InPlace) => {
                 if has_hook
-                    && savepoint.is_some()
+                    && (savepoint.is_some() || has_continued)
                     && let Some(outcome) = self.hook(Activity::AbortHook)
                 {
                     self.state_told(outcome);

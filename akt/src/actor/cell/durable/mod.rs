@@ -2,6 +2,7 @@
 
 mod abort;
 mod admission;
+mod chain;
 mod start_work;
 mod trace;
 mod vtable;
@@ -19,6 +20,7 @@ use super::message::AnyMessage;
 use super::observation::Running;
 use super::pending::deferred::{Deferred, Origin};
 use super::turn::{Next, Turn};
+use super::vtable::AnyQueue;
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, TellLog, Ticket};
@@ -49,6 +51,8 @@ pub(super) struct Session {
     /// The session was parked, and no message or step has come since.
     was_idle: bool,
     savepoint: Option<Box<Savepoint>>,
+    /// The savepoint of a transaction was released before its outcome.
+    has_continued: bool,
     /// How the transient fields are rebuilt, once the children have stopped.
     rebuild: Option<Stage>,
     /// That of the running step.
@@ -66,6 +70,7 @@ impl Session {
             trace: None,
             was_idle,
             savepoint: None,
+            has_continued: false,
             rebuild: None,
             undone: UndoFlag::default(),
             tells: None,
@@ -623,7 +628,7 @@ impl Turn {
     }
 
     /// Checks that the state is valid and the store is keeping up, before the next message.
-    pub(super) fn check_gate(&mut self) -> Next {
+    pub(super) fn check_gate(&mut self, queue: &dyn AnyQueue) -> Next {
         // Supervision decides first, and a kill does not wait for the store.
         if self.engine().held || self.has_failure() || self.engine().stop == Some(StopKind::Kill) {
             if let Some(session) = self.session() {
@@ -655,6 +660,7 @@ impl Turn {
             }
             Status::Aborted => self.undo_transaction(),
             Status::Ready => {
+                session.has_continued = false;
                 self.park_session();
                 return Next::Message;
             }
@@ -663,6 +669,7 @@ impl Turn {
                 session.gate.leave_queue();
                 return Next::Message;
             }
+            Status::InTransaction if !is_stopping => return self.continue_in_transaction(queue),
             Status::Busy | Status::InTransaction | Status::Queued => {
                 return self.wait().map_or(Next::Phase, Next::Exit);
             }

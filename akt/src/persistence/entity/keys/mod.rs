@@ -80,8 +80,9 @@ impl State {
     /// Leaves it to the store to know the keys that no step has yet to write. No write may be in flight.
     pub(super) fn forget_written_keys(&mut self) {
         let unwritten = [&self.pending.records, &self.open.changes.records];
-        self.keys
-            .written(|name| unwritten.iter().any(|records| records.contains_key(name)));
+        self.keys.written(|name| {
+            self.chain.has_key(name) || unwritten.iter().any(|records| records.contains_key(name))
+        });
     }
 }
 

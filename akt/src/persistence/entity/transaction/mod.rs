@@ -3,21 +3,28 @@
 //! The handler runs as an ordinary step, but the step does not end: its changes stay out of the
 //! entity's own writes, and its outputs stay held. The actor handles nothing else meanwhile, which
 //! is the transaction's lock. Once the earlier steps are committed, the driver passes the step to
-//! the grain service as a [`Part`], and applies the [`Resolution`].
+//! the grain service as a [`Part`], and applies the [`Resolution`]. Only another transaction can take
+//! the lock before that, as part of a [`chain`].
 //!
 //! After an abort, the step ends without changes, its outputs fail, and the actor [undoes](super::undo)
 //! the handler. No part is logged before the commit, so an entity that does not learn the outcome
 //! raises its epoch and [reads its row](Part::find_outcome). It then either sees the commit, or has
 //! made it impossible for every participant.
 
+mod chain;
 mod part;
+mod queue;
 
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 
+pub(super) use self::chain::Chain;
+pub(crate) use self::chain::LocalPart;
+use self::chain::{Earlier, dependent_abort};
 #[cfg(feature = "cluster")]
 pub(crate) use self::part::conflict;
+pub(in crate::persistence) use self::queue::CommitQueue;
 use super::changes::Changes;
 use super::driver::WriteNotice;
 use super::keys::{Counter, Key};
@@ -26,7 +33,7 @@ use super::row::EventCounts;
 use super::{Entity, State, Verification};
 use crate::actor::durable::methods::Canonical;
 use crate::actor::durable::output::{Output, Verdict};
-use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::durable::{Access, Gate, StepNumber};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{
     AskFault, Caller, InboundCall, MessageContext, ReplySink, StoreError, StoreErrorKind,
@@ -44,7 +51,7 @@ pub(super) enum Phase {
     None,
     /// The step is still in `State::open`, and waits for the writes of earlier steps.
     Staged,
-    /// The driver has taken the step.
+    /// The step has become a [`Part`].
     Running,
     /// The fields still have the changes of the aborted step.
     Aborted,
@@ -115,6 +122,8 @@ pub(crate) struct Request {
 /// A step that waits for the outcome of its transaction.
 pub(crate) struct Part {
     entity: Arc<Entity>,
+    step: StepNumber,
+    earlier: Option<Earlier>,
     pub(crate) request: Request,
     /// The handler's result in the named encoding.
     pub(crate) reply: Bytes,
@@ -135,6 +144,8 @@ struct Prepared {
     counter: Option<Counter>,
     notice: WriteNotice,
     reminders: ReminderChanges,
+    /// The write only holds a key or fences a message.
+    is_unchanged: bool,
 }
 
 /// How a part ends.
@@ -148,6 +159,11 @@ pub(crate) enum Resolution {
 }
 
 impl State {
+    /// Returns `true` if the actor must undo one or more steps before its next.
+    pub(super) fn is_aborted(&self) -> bool {
+        self.phase == Phase::Aborted || (self.phase == Phase::None && self.chain.needs_undo())
+    }
+
     /// Ends the step of an aborted transaction as one that changed nothing.
     fn abort_step(&mut self, fault: &AskFault, undone: &UndoFlag) {
         undone.set();
@@ -225,9 +241,14 @@ impl Entity {
     }
 
     /// Fails for a step that ran during a transaction, because it has seen uncommitted changes.
-    pub(super) fn prospect(&self) -> Result<Prospect, StoreError> {
+    pub(super) fn prospect(&self, access: Access) -> Result<Prospect, StoreError> {
         let state = self.state.lock();
-        if state.phase != Phase::None {
+        // The envelope of a late or repeated transaction is a step too, but runs no handler.
+        let interrupts_chain = !state.chain.is_idle()
+            && state.steps.can_continue()
+            && state.open.transaction.is_none()
+            && access != Access::Read;
+        if state.phase != Phase::None || interrupts_chain {
             return Err(unavailable("the grain is in a transaction"));
         }
         Ok(
@@ -250,8 +271,8 @@ impl Entity {
     /// Takes the staged step.
     pub(super) fn take_part(self: &Arc<Self>, state: &mut State) -> Result<Box<Part>, Refused> {
         debug_assert!(
-            state.steps.settled().is_some(),
-            "all earlier steps are committed"
+            state.steps.settled().is_some() || state.chain.has_parts(),
+            "all earlier steps are committed or queued"
         );
         let open = std::mem::take(&mut state.open);
         let Some(Joined {
@@ -264,12 +285,20 @@ impl Entity {
             unreachable!("invariant: only a step with a reply or a fault is staged");
         };
         state.phase = Phase::Running;
+        if state.chain.needs_undo() {
+            let fault = AskFault::Store(dependent_abort());
+            return Err(Refused { fault, undone });
+        }
         let reply = match reply {
             Ok(reply) => reply,
             Err(fault) => return Err(Refused { fault, undone }),
         };
+        let step = state.steps.current();
+        let key_name = key.as_ref().map(|key| key.key.name.clone());
         Ok(Box::new(Part {
             entity: Arc::clone(self),
+            step,
+            earlier: state.chain.push(step, key_name),
             request,
             reply,
             key,
@@ -280,21 +309,24 @@ impl Entity {
         }))
     }
 
-    /// Runs in the driver, so the entity writes nothing else until the part is resolved.
-    pub(super) async fn transact(&self, mut part: Box<Part>) {
+    /// Takes a part to its end. Until then, the entity writes nothing outside its chain.
+    pub(super) async fn transact(self: &Arc<Self>, mut part: Box<Part>) {
         let resolution = match self.journal.grains.get() {
             Some(grains) => grains.transact(&mut part).await,
             None => Resolution::Aborted(AskFault::Refused("the actor is not a grain".into())),
         };
+        let resolution = part.after_earlier(resolution).await;
+        let is_open = self.state.lock().chain.begin_resolution(part.step);
+        let has_failed = self.state.lock().steps.failure().is_some();
         // Without an index, the entity could not forget the transaction's key again.
         let is_conflict = |error: &StoreError| {
             error.kind() == StoreErrorKind::Superseded && self.journal.is_indexed()
         };
         match resolution {
-            Resolution::Committed => self.commit_part(*part),
-            Resolution::Aborted(fault) => {
-                return self.state.lock().abort_step(&fault, &part.undone);
-            }
+            // The failure of an earlier part has decided this one's outputs.
+            _ if has_failed => {}
+            Resolution::Committed => self.commit_part(*part, is_open),
+            Resolution::Aborted(fault) => return self.abort_part(&part, is_open, &fault),
             Resolution::Failed(error) if part.is_fenced || is_conflict(&error) => {
                 let fault = AskFault::Store(self.named(&error));
                 // The store does not say which of the grains is stale, so each finds out for itself.
@@ -302,37 +334,81 @@ impl Entity {
                     Some(read) => part.check_reads(vec![read]).await.is_ok(),
                     None => false,
                 };
-                let mut state = self.state.lock();
                 if !is_current {
-                    state.verification = Verification::Wanted;
+                    self.state.lock().verification = Verification::Wanted;
                 }
-                return state.abort_step(&fault, &part.undone);
+                return self.abort_part(&part, is_open, &fault);
             }
-            Resolution::Failed(error) => self.written(Err(error), self.step()),
+            Resolution::Failed(error) => self.fail_part(part.step, error),
         }
         // Last, so that the actor never finds the entity free with the outcome still missing.
         let mut state = self.state.lock();
-        state.undo = None;
-        state.phase = Phase::None;
+        if is_open {
+            state.undo = None;
+            state.phase = Phase::None;
+        }
+        let is_committed = state.steps.failure().is_none();
+        state.chain.pop(is_committed);
+        state.forget_written_keys();
+        self.drive(state);
     }
 
-    fn commit_part(&self, part: Part) {
+    fn abort_part(self: &Arc<Self>, part: &Part, is_open: bool, fault: &AskFault) {
+        let mut state = self.state.lock();
+        if is_open {
+            state.chain.pop(false);
+            state.abort_step(fault, &part.undone);
+        } else {
+            state.break_chain();
+            state.chain.pop(false);
+            part.undone.set();
+            state.outputs.abort(part.step, fault);
+            state.forget_written_keys();
+        }
+        self.drive(state);
+    }
+
+    fn fail_part(&self, step: StepNumber, error: StoreError) {
+        let mut state = self.state.lock();
+        state.break_chain();
+        if !error.may_have_written() {
+            state.abort_outputs_after(step);
+        }
+        // Any later part may share the write.
+        let last_step = state.steps.current();
+        drop(state);
+        self.written(Err(error), last_step);
+    }
+
+    fn commit_part(&self, part: Part, is_open: bool) {
         debug_assert!(
             part.changes.is_empty() && !part.is_error(),
             "a part with changes is prepared before its commit"
         );
         let mut state = self.state.lock();
-        let step = state.steps.current();
-        state.steps.end_current();
-        let Some(prepared) = part.prepared else {
+        if is_open {
+            state.steps.end_current();
+        }
+        let Some(mut prepared) = part.prepared else {
             return;
         };
-        state.events = prepared.events;
-        state.keys.counter = prepared.counter;
-        prepared.reminders.apply(&mut state.inbox);
+        if is_open {
+            state.events = prepared.events;
+            state.keys.counter = prepared.counter;
+            prepared.reminders.apply(&mut state.inbox);
+        }
+        // A merged write raises the sequence once, which its first part has recorded.
+        let is_recorded = state.chain.is_written(part.step);
+        if part.earlier.is_some() {
+            prepared.notice.row.sequence = self.stored_sequence(&state) - u64::from(is_recorded);
+        }
         drop(state);
         self.announce(prepared.notice);
-        self.written(Ok(()), step);
+        if is_recorded {
+            self.state.lock().steps.commit_to(part.step);
+        } else {
+            self.written(Ok(()), part.step);
+        }
     }
 }
 

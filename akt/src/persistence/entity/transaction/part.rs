@@ -6,12 +6,13 @@
 //! then, and no row that it writes can be loaded after that without making the commit fail.
 //! If such a part holds the key or a message, it does write, and marks its entity as [`unchanged`].
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
-use super::{Part, Prepared, TransactionKey, is_error};
-use crate::actor::admission::Operation;
-use crate::actor::durable::Gate;
+use super::chain::Counts;
+use super::{LocalPart, Part, Prepared, Resolution, TransactionKey, is_error};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::TRANSACTION_READ_CHECKS;
 use crate::base::rng::Rng;
@@ -85,8 +86,53 @@ impl Part {
         checks.try_collect().await.map_err(StoreError::unwritten)
     }
 
+    /// Waits for the outcomes of the changes that the handler has seen, and fails unless they are committed.
+    async fn wait_for_earlier(&self) -> Result<(), StoreError> {
+        match &self.earlier {
+            Some(earlier) => earlier.wait().await,
+            None => Ok(()),
+        }
+    }
+
+    /// Waits until the earlier parts are resolved, and returns `resolution` unless they contradict it.
+    ///
+    /// After a lost acknowledgment, each coordinator of a merged write reads its outcome from the store.
+    /// They can disagree if the store is restored between those reads.
+    pub(super) async fn after_earlier(&self, resolution: Resolution) -> Resolution {
+        let earlier = self.wait_for_earlier().await;
+        let is_consistent = if matches!(resolution, Resolution::Committed) {
+            earlier.is_ok()
+        } else {
+            !self.entity.state.lock().chain.is_written(self.step)
+        };
+        if is_consistent {
+            return resolution;
+        }
+        let detail = "the transactions of one commit report different outcomes";
+        Resolution::Failed(StoreError::new(StoreErrorKind::OutcomeUnknown, detail))
+    }
+
+    /// Returns what a coordinator on this node must pass to [`commit`](Self::commit) with the prepared `write`.
+    pub(crate) fn as_local(&self, write: &Write) -> Option<LocalPart> {
+        let prepared = self.prepared.as_ref()?;
+        Some(LocalPart {
+            entity: Arc::clone(&self.entity),
+            step: self.step,
+            earlier: self.earlier.clone(),
+            after: Counts {
+                events: prepared.events,
+                counter: prepared.counter,
+            },
+            bytes: size(write),
+            // The next step would read reminders from the store, and must not count as unchanged.
+            can_end_early: prepared.reminders.is_empty() && !prepared.is_unchanged,
+        })
+    }
+
     /// Returns the write of a part whose coordinator is on another node, and so may fail alone.
     pub(crate) async fn prepare_remote(&mut self) -> Result<Write, StoreError> {
+        // That node cannot order the write after those that are queued here.
+        self.wait_for_earlier().await?;
         let mut write = self.prepare(None).await?;
         self.mark(&mut write);
         Ok(write)
@@ -120,30 +166,25 @@ impl Part {
             counter,
             notice: entity.notice(&pending.write),
             reminders: ReminderChanges::of(&pending.write),
+            is_unchanged,
         });
-        if self.holds_messages() {
+        if self.holds_messages() || self.earlier.is_some() {
             self.mark(&mut pending.write);
         }
         Ok(*pending.write)
     }
 
     /// Commits the writes of all parts, or none of them.
-    pub(crate) async fn commit(&self, writes: Vec<Write>) -> Result<(), StoreError> {
+    pub(crate) async fn commit(
+        &self,
+        writes: Vec<Write>,
+        parts: Vec<LocalPart>,
+    ) -> Result<(), StoreError> {
         if writes.is_empty() {
             return Ok(());
         }
-        let entity = &self.entity;
-        let transactions = &entity.journal.connect().await?.transactions;
-        let bytes = writes.iter().map(size).sum();
-        let permit = entity.journal.admission.force(None);
-        match transactions
-            .submit(entity.id.clone(), writes, bytes)
-            .await?
-        {
-            WriteOutcome::Committed => {
-                permit.succeed(Operation::Write);
-                Ok(())
-            }
+        match self.entity.commit_in_order(writes, parts).await? {
+            WriteOutcome::Committed => Ok(()),
             WriteOutcome::Conflict => Err(conflict()),
             WriteOutcome::NoKey => Err(no_key()),
         }
@@ -151,8 +192,7 @@ impl Part {
 
     /// Returns `true` if the step holds anything besides the response to the call that began it.
     fn holds_messages(&self) -> bool {
-        let step = self.entity.step();
-        self.entity.state.lock().outputs.count_of(step) > 1
+        self.entity.state.lock().outputs.count_of(self.step) > 1
     }
 
     /// Appends a random ID to the summary of a write that may have to be recognized later. The epoch
@@ -162,23 +202,36 @@ impl Part {
             && prepared.mark.is_none()
             && self.entity.journal.is_indexed()
         {
-            let id = Rng::fresh().next_u64().to_be_bytes();
-            let summary = write.summary.as_deref().unwrap_or(EMPTY_SUMMARY);
-            write.summary = Some([summary, &id].concat().into());
+            add_mark(write);
             prepared.mark.clone_from(&write.summary);
         }
     }
 
+    /// Returns the mark with which the write was last submitted. The earlier parts must be resolved.
+    fn latest_mark(&self) -> Option<Bytes> {
+        let replaced = self.entity.state.lock().chain.mark();
+        replaced.or_else(|| self.prepared.as_ref()?.mark.clone())
+    }
+
     /// Returns `Ok` if the prepared write was committed although `error` leaves that open.
     pub(crate) async fn find_outcome(&mut self, error: StoreError) -> Result<(), StoreError> {
+        if error.kind() != StoreErrorKind::OutcomeUnknown {
+            return Err(error);
+        }
         let entity = &self.entity;
-        let prepared = self.prepared.as_ref();
-        let mark = prepared.and_then(|prepared| prepared.mark.as_ref());
+        if let Err(aborted) = self.wait_for_earlier().await {
+            // The earlier write is known to be aborted only if the activation continues.
+            let has_failed = entity.state.lock().steps.failure().is_some();
+            return Err(if has_failed { error } else { aborted });
+        }
+        if entity.state.lock().chain.is_written(self.step) {
+            return Ok(());
+        }
         // A former owner must not fence the new one.
         let is_owner = entity.is_exclusive() != Some(false)
             && !entity.actor.is_stopped()
             && !entity.actor.base().is_superseded();
-        if error.kind() != StoreErrorKind::OutcomeUnknown || mark.is_none() || !is_owner {
+        if self.latest_mark().is_none() || !is_owner {
             return Err(error);
         }
         // This raises the epoch, so the write can no longer be applied afterwards.
@@ -190,6 +243,8 @@ impl Part {
             return Err(error);
         };
         let row = loaded.activation;
+        // The write may have been submitted during the load.
+        let mark = self.latest_mark();
         let mut state = entity.state.lock();
         if state.row.writes_until(&row) == Some(0) {
             self.is_fenced = state.row.precedes(&row);
@@ -200,7 +255,7 @@ impl Part {
         }
         // The activation continues, so nothing else may have been written or loaded since.
         let is_latest = state.row.writes_until(&row) == Some(1) && state.row.precedes(&row);
-        if !is_latest || loaded.summary.as_ref() != mark {
+        if !is_latest || loaded.summary != mark {
             return Err(error);
         }
         state.row.adopt_epoch(&row);
@@ -212,6 +267,7 @@ impl Part {
     /// This shows that the state which the handler saw is current. And once an error is stored, a
     /// delayed attempt with the same key cannot commit after the caller was told of the abort.
     pub(crate) async fn write_abort(&mut self, response: Option<&Bytes>) -> Result<(), StoreError> {
+        self.wait_for_earlier().await?;
         if let Some(read) = self.row_to_check() {
             return self.check_reads(vec![read]).await;
         }
@@ -232,7 +288,13 @@ impl Part {
     }
 }
 
-fn size(write: &Write) -> usize {
+pub(super) fn add_mark(write: &mut Write) {
+    let id = Rng::fresh().next_u64().to_be_bytes();
+    let summary = write.summary.as_deref().unwrap_or(EMPTY_SUMMARY);
+    write.summary = Some([summary, &id].concat().into());
+}
+
+pub(super) fn size(write: &Write) -> usize {
     let state = write.snapshot.iter().flat_map(|snapshot| &snapshot.state);
     let records = write.put.iter().map(|record| &record.data);
     let values = state.chain(&write.events).chain(records);

@@ -1,0 +1,52 @@
+//! Runs an actor's next transaction while earlier ones have no outcome, if its gate allows that.
+//!
+//! The cell has one savepoint, so it continues only after a handler that has changed nothing in it.
+//! Any other message or work waits for the outcomes, and no transaction overtakes it.
+
+use super::with_envelope;
+use crate::actor::cell::turn::{Next, Turn};
+use crate::actor::cell::vtable::AnyQueue;
+
+impl Turn {
+    /// Handles the next message if it is a transaction that need not wait, and otherwise waits.
+    pub(super) fn continue_in_transaction(&mut self, queue: &dyn AnyQueue) -> Next {
+        if self.must_wait_for_outcome() {
+            return self.wait().map_or(Next::Phase, Next::Exit);
+        }
+        self.dequeue_ahead(1);
+        let gate = self.gate();
+        let next = self
+            .work_if_any()
+            .and_then(|work| work.front.messages_mut().next());
+        let can_continue = gate.zip(next).map(|(gate, message)| {
+            with_envelope(&mut **message, |call| gate.continue_with(call)) == Some(true)
+        });
+        match can_continue {
+            Some(true) => {
+                self.release_savepoint();
+                if let Some(session) = self.session() {
+                    session.has_continued = true;
+                }
+                self.run_pending_work()
+            }
+            // Unlike a waiting actor, an idle one is woken by a message. But it must not passivate.
+            None if !self.engine().leaves => self.empty(queue).map_or(Next::Phase, Next::Exit),
+            Some(false) | None => self.wait().map_or(Next::Phase, Next::Exit),
+        }
+    }
+
+    fn must_wait_for_outcome(&mut self) -> bool {
+        let has_other_work = self.work_if_any().is_some_and(|work| {
+            work.exclusive > 0
+                || !(work.answers.is_empty() && work.deferred.is_empty() && work.later.is_empty())
+        });
+        has_other_work
+            // The hook's refusal is not held, so it could reveal uncommitted changes.
+            || self.vtable().call_hook.is_some()
+            // A locked mailbox does not show its next message.
+            || self.engine().side
+            || self.extras().restart_asked
+            || self.wants_end()
+            || self.has_changed_since_savepoint()
+    }
+}
