@@ -13,8 +13,8 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::{Batcher, Concurrency};
-use super::epochs::{Raise, Raised, Raises, raise_all};
 use super::entity::transaction::{CommitQueue, Part, Resolution};
+use super::epochs::{Raise, Raised, Raises, raise_all};
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
@@ -361,7 +361,13 @@ impl Journal {
                     Concurrency::Loads,
                     load_all,
                 )),
-                epoch_syncs: Batcher::new(&store, &Arc::default(), &self.admission, Concurrency::Loads, sync_epochs),
+                epoch_syncs: Batcher::new(
+                    &store,
+                    &Arc::default(),
+                    &self.admission,
+                    Concurrency::Loads,
+                    sync_epochs,
+                ),
                 // These only read, so they must not beat the pulse.
                 lookups: Batcher::new(
                     &store,
