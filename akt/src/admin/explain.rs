@@ -28,6 +28,9 @@ struct Found {
     hosts: Vec<NodeId>,
     shard: Option<u64>,
     is_stateless: bool,
+    /// Members up to 0.1.2 omit it. If it is set, only the first of `hosts` is in order.
+    #[serde(default)]
+    is_by_slice: bool,
     activation: Option<Value>,
 }
 
@@ -39,6 +42,14 @@ impl Found {
             _ if self.is_stateless => {
                 "The kind is a stateless worker, so each host serves its own calls.".into()
             }
+            (_, Some(shard)) if self.is_by_slice => format!(
+                "The kind is strict, and the key is in shard {shard}. Among {hosts} hosts, the \
+                 owner has the shard's slice of events, and needs a lease to run it."
+            ),
+            (_, None) if self.is_by_slice => format!(
+                "Among the {hosts} hosts of this kind, the owner has the key's slice of events. If \
+                 it leaves or fails, the others divide its slices."
+            ),
             (_, Some(shard)) => format!(
                 "The kind is strict, and the key is in shard {shard}. The owner ranks first among \
                  {hosts} hosts by the shard's rendezvous hash, and needs a lease to run it."
@@ -62,6 +73,7 @@ pub(super) fn locate(state: &State, kind: &str, key: &str) -> Value {
                 hosts: found.hosts,
                 shard: found.shard,
                 is_stateless: found.is_stateless,
+                is_by_slice: found.is_by_slice,
                 activation: activation.as_ref().map(tree::describe),
             }),
         }
@@ -126,4 +138,25 @@ pub(super) async fn explain(state: &Arc<State>, kind: String, key: String) -> Ap
         "activations": active,
         "missing": missing,
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Found, NodeId, json};
+
+    #[test]
+    fn reason_names_the_slice_only_if_the_member_reports_it() {
+        let older = json!({ "path": "a", "hosts": [], "is_stateless": false });
+        let mut found: Found = serde_json::from_value(older).unwrap();
+        found.owner = Some(NodeId {
+            addr: ([127, 0, 0, 1], 1).into(),
+            incarnation: 1,
+        });
+        assert!(found.reason().contains("rendezvous"));
+        found.is_by_slice = true;
+        for shard in [None, Some(7)] {
+            found.shard = shard;
+            assert!(found.reason().contains("slice of events"));
+        }
+    }
 }
