@@ -3,6 +3,7 @@
 //! Values are bound as one array per column. The text depends only on which kinds of change the
 //! batch contains, so a connection prepares a bounded number of variants.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tokio_postgres::types::ToSql;
@@ -12,7 +13,7 @@ use super::slices::LockedSlices;
 use crate::actor::StoreError;
 use crate::base::time;
 use crate::persistence::batch;
-use crate::persistence::store::{Write, WriteOutcome, int};
+use crate::persistence::store::{EntityId, Write, WriteOutcome, int};
 
 /// `IS TRUE` makes the planner use a hashed subplan instead of a join.
 const IS_ACCEPTED: &str = "(w.i IN (SELECT i FROM accepted)) IS TRUE";
@@ -46,14 +47,44 @@ pub(super) struct Group {
     writes: usize,
 }
 
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RowVersion<'a> {
+    entity: &'a EntityId,
+    epoch: u64,
+    sequence: u64,
+}
+
+/// Returns a conflict for each transaction that expects the same version of a row as an earlier one.
+///
+/// Two activations share an epoch if the server has [lost](crate::persistence::epochs) the first's. One
+/// statement would find both transactions complete, but update the row for only one of them.
+fn refuse_duplicates(transactions: &[Vec<Write>]) -> Vec<WriteOutcome> {
+    let mut seen = BTreeSet::new();
+    let mut outcomes = Vec::with_capacity(transactions.len());
+    for writes in transactions {
+        let is_first = writes.iter().all(|write| {
+            seen.insert(RowVersion {
+                entity: &write.entity,
+                epoch: write.epoch,
+                sequence: write.sequence,
+            })
+        });
+        outcomes.push(WriteOutcome::committed_if(is_first));
+    }
+    outcomes
+}
+
 pub(super) async fn commit_transactions(
     pool: &Pool,
     locked: &LockedSlices,
     transactions: Vec<Vec<Write>>,
 ) -> Result<Vec<WriteOutcome>, StoreError> {
-    let mut outcomes = vec![WriteOutcome::Committed; transactions.len()];
+    let mut outcomes = refuse_duplicates(&transactions);
     let mut rows = Vec::new();
     for (number, writes) in transactions.into_iter().enumerate() {
+        if outcomes.get(number) == Some(&WriteOutcome::Conflict) {
+            continue;
+        }
         let group = Group {
             number,
             writes: writes.len(),
@@ -342,6 +373,30 @@ impl<'a> Statement<'a> {
                 ON CONFLICT (kind, key, name)
                 DO UPDATE SET due = excluded.due, wake = excluded.wake, data = excluded.data
             )"
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+
+    use super::WriteOutcome::{Committed, Conflict};
+    use super::{EntityId, Write, refuse_duplicates};
+
+    #[test]
+    fn one_transaction_gets_each_version_of_a_row() {
+        let write = |kind: &'static str, epoch: u64| {
+            Write::new(EntityId::new(kind, Bytes::new()), epoch, 0)
+        };
+        let transactions = [
+            vec![write("a", 1), write("shared", 1)],
+            vec![write("b", 1), write("shared", 1)],
+            vec![write("c", 1), write("shared", 2)],
+        ];
+        assert_eq!(
+            refuse_duplicates(&transactions),
+            [Committed, Conflict, Committed]
         );
     }
 }
