@@ -18,10 +18,9 @@
 //! - A transaction, which relies on a higher epoch to prevent a late commit.
 //! - A named actor, which stops when it is superseded.
 //! - A repair, which must fence the activation that it finds.
-//! - The load of a kind that expires. The floor for the epochs of new rows does not cover a lost one.
 //!
-//! After a deferred load, an activation releases no output and joins no transaction until it has
-//! written, or has [synced](super::Store::sync_epochs) its epoch.
+//! The load of a stored entity is never deferred. It can read a write that the standby lacks, and after
+//! a failover, another activation could reach the same epoch and sequence with a different state.
 
 use std::sync::Arc;
 
@@ -52,48 +51,34 @@ pub(super) struct Raise {
     commit: Commit,
 }
 
-pub(super) struct Raised<T> {
-    pub(super) stored: T,
-    /// That of the whole batch.
-    pub(super) commit: Commit,
-}
-
 /// Runs `operation` for a batch, which is deferred only if all of its requests allow that.
 pub(super) fn raise_all<'a, T: Send + 'a>(
     raises: Vec<Raise>,
     operation: impl FnOnce(Vec<EntityId>) -> StoreFuture<'a, Vec<T>> + Send + 'a,
-) -> StoreFuture<'a, Vec<Raised<T>>> {
+) -> StoreFuture<'a, Vec<T>> {
     let commit = if raises.iter().all(|raise| raise.commit == Commit::Deferred) {
         Commit::Deferred
     } else {
         Commit::Awaited
     };
     let entities = raises.into_iter().map(|raise| raise.entity).collect();
-    Box::pin(COMMIT.scope(commit, async move {
-        let found = operation(entities).await?.into_iter();
-        Ok::<Vec<_>, StoreError>(found.map(|stored| Raised { stored, commit }).collect())
-    }))
+    Box::pin(COMMIT.scope(commit, async move { operation(entities).await }))
 }
 
 /// One queue for both kinds of commit, so that neither overtakes the other.
-pub(super) struct Raises<T>(pub(super) Arc<Batcher<Raise, Raised<T>>>);
+pub(super) struct Raises<T>(pub(super) Arc<Batcher<Raise, T>>);
 
 impl<T: Send + 'static> Raises<T> {
     /// Raises an epoch, and waits until it is durable.
     pub(super) async fn raise(&self, entity: &EntityId) -> Result<T, StoreError> {
-        let raised = self.raise_with(entity, Commit::Awaited).await?;
-        debug_assert!(
-            raised.commit == Commit::Awaited,
-            "one request makes its batch wait"
-        );
-        Ok(raised.stored)
+        self.raise_with(entity, Commit::Awaited).await
     }
 
     pub(super) async fn raise_with(
         &self,
         entity: &EntityId,
         commit: Commit,
-    ) -> Result<Raised<T>, StoreError> {
+    ) -> Result<T, StoreError> {
         let raise = Raise {
             entity: entity.clone(),
             commit,

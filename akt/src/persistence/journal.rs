@@ -14,7 +14,7 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::{Batcher, Concurrency};
 use super::entity::transaction::{CommitQueue, Part, Resolution};
-use super::epochs::{Raise, Raised, Raises, raise_all};
+use super::epochs::{Raise, Raises, raise_all};
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
@@ -66,8 +66,7 @@ pub(crate) struct Connection {
     pub(super) writes: Arc<Batcher<Write, WriteOutcome>>,
     pub(super) transactions: Arc<Batcher<Vec<Write>, WriteOutcome>>,
     /// These need an indexed store.
-    pub(super) loads: Raises<Option<Loaded>>,
-    pub(super) epoch_syncs: Arc<Batcher<Write, WriteOutcome>>,
+    pub(super) loads: Arc<Batcher<EntityId, Option<Loaded>>>,
     lookups: Arc<Batcher<Vec<RecordId>, Vec<Record>>>,
     due_reads: Arc<Batcher<DueBy, DuePage>>,
 }
@@ -100,19 +99,8 @@ impl Connection {
     }
 }
 
-fn activate_all(store: &dyn Store, raises: Vec<Raise>) -> StoreFuture<'_, Vec<Raised<Activation>>> {
+fn activate_all(store: &dyn Store, raises: Vec<Raise>) -> StoreFuture<'_, Vec<Activation>> {
     raise_all(raises, move |entities| store.activate(entities))
-}
-
-fn load_all(store: &dyn Store, raises: Vec<Raise>) -> StoreFuture<'_, Vec<Raised<Option<Loaded>>>> {
-    Box::pin(async move {
-        let store = indexed(store)?;
-        raise_all(raises, move |entities| store.load(entities)).await
-    })
-}
-
-fn sync_epochs(store: &dyn Store, rows: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-    store.sync_epochs(rows)
 }
 
 /// Reads a group of records for each of several distinct entities.
@@ -166,9 +154,6 @@ pub(crate) trait DurableGrains: Send + Sync {
 
     /// Returns `true` if all members can cope with a [removed](InspectableStore::remove_rows) row.
     fn allows_row_removal(&self) -> bool;
-
-    /// Returns `true` if sweeps may remove the rows of `kind`.
-    fn expires(&self, kind: &str) -> bool;
 
     /// Stops the activation of `entity` on whichever member, because its stored data was changed.
     /// Returns the members that did not confirm.
@@ -354,19 +339,12 @@ impl Journal {
                     commits,
                     |store, transactions| store.commit_transactions(transactions),
                 ),
-                loads: Raises(Batcher::new(
+                loads: Batcher::new(
                     &store,
                     &self.pulse,
                     &self.admission,
                     Concurrency::Loads,
-                    load_all,
-                )),
-                epoch_syncs: Batcher::new(
-                    &store,
-                    &Arc::default(),
-                    &self.admission,
-                    Concurrency::Loads,
-                    sync_epochs,
+                    |store, entities| Box::pin(async { indexed(store)?.load(entities).await }),
                 ),
                 // These only read, so they must not beat the pulse.
                 lookups: Batcher::new(

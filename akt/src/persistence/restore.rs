@@ -7,14 +7,12 @@
 //! A busy entity can be loaded and written again before the next check, and then matches its sample.
 //! So each load is compared with the samples too.
 
-use std::num::NonZeroU64;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
 use super::StoreError;
-use super::epochs::Commit;
 use super::journal::{Journal, bounded};
 use super::store::{EntityId, epoch_floor};
 use crate::actor::meter::Measure;
@@ -36,10 +34,6 @@ pub(super) struct Confirmed {
     pub(super) sequence: u64,
 }
 
-/// The number of a load whose epoch the store may still lose, and which is therefore no sample yet.
-#[derive(Clone, Copy)]
-pub(super) struct DeferredLoad(NonZeroU64);
-
 #[derive(Default)]
 pub(super) struct RestoreDetector {
     samples: Mutex<Samples>,
@@ -52,10 +46,6 @@ struct Samples {
     rows: Vec<Sample>,
     /// Until then, a new sample replaces the last.
     period_end: Option<Instant>,
-    /// The number of deferred loads so far.
-    deferred: u64,
-    /// How many of them are no later than the last sample.
-    covered: u64,
 }
 
 #[derive(Clone)]
@@ -73,7 +63,6 @@ impl Samples {
             self.period_end = Some(taken + SAMPLE_PERIOD);
         }
         self.rows.push(Sample { row, taken });
-        self.covered = self.deferred;
     }
 }
 
@@ -82,24 +71,8 @@ impl RestoreDetector {
         self.samples.lock().add(row);
     }
 
-    pub(super) fn defer_load(&self) -> DeferredLoad {
-        let mut samples = self.samples.lock();
-        let number = NonZeroU64::MIN.saturating_add(samples.deferred);
-        samples.deferred = number.get();
-        DeferredLoad(number)
-    }
-
-    /// Adds a load whose epoch is now durable, unless it would replace the sample of a later change.
-    pub(super) fn note_sync(&self, row: Confirmed, load: DeferredLoad) {
-        let mut samples = self.samples.lock();
-        if samples.covered < load.0.get() {
-            samples.add(row);
-            samples.covered = load.0.get();
-        }
-    }
-
-    /// Returns the latest sample that a load contradicts, and adds the load if it is durable.
-    fn compare_load(&self, row: Confirmed, began: Instant, commit: Commit) -> Option<Confirmed> {
+    /// Adds a load to the samples, and returns the latest one that it contradicts.
+    fn compare_load(&self, row: Confirmed, began: Instant) -> Option<Confirmed> {
         let mut samples = self.samples.lock();
         // A later sample may be that of a later activation. The load has raised the epoch.
         let is_lost = |sample: &Sample| {
@@ -112,7 +85,7 @@ impl RestoreDetector {
             .iter()
             .rfind(|sample| is_lost(sample))
             .map(|sample| sample.row.clone());
-        if row.epoch > 0 && commit == Commit::Awaited {
+        if row.epoch > 0 {
             samples.add(row);
         }
         lost
@@ -130,11 +103,7 @@ impl RestoreDetector {
         if self.restores() != known {
             return;
         }
-        *samples = Samples {
-            deferred: samples.deferred,
-            covered: samples.deferred,
-            ..Samples::default()
-        };
+        *samples = Samples::default();
         self.restores.fetch_add(1, Ordering::AcqRel);
         drop(samples);
         tracing::error!(
@@ -176,17 +145,11 @@ impl Journal {
     }
 
     /// Records the result of a load that `began` then. Its epoch is 0 if there was no row.
-    pub(super) async fn note_load(
-        &self,
-        system: &ActorSystem,
-        row: Confirmed,
-        began: Instant,
-        commit: Commit,
-    ) {
+    pub(super) async fn note_load(&self, system: &ActorSystem, row: Confirmed, began: Instant) {
         let detector = &self.restore_detector;
         let restores = detector.restores();
         let new_epoch = Some(row.epoch).filter(|epoch| *epoch > 0);
-        if let Some(lost) = detector.compare_load(row, began, commit)
+        if let Some(lost) = detector.compare_load(row, began)
             && !matches!(
                 Box::pin(self.may_have_removed(&lost, new_epoch)).await,
                 Ok(true)

@@ -48,8 +48,6 @@ struct DurableService {
     service: Weak<Service>,
     /// The durable kinds that this node hosts.
     kinds: Vec<&'static str>,
-    /// Those of them that have a lifetime.
-    expiring: Vec<&'static str>,
     store_id: OnceLock<u64>,
     /// Whether this node may host them. `None` until the other hosts have been asked.
     verdict: watch::Sender<Option<Result<(), StoreError>>>,
@@ -71,7 +69,6 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     let durable = Arc::new(DurableService {
         service: Arc::downgrade(service),
         kinds: hosts.map(|host| host.name()).collect(),
-        expiring: expiring_kinds(service),
         store_id: OnceLock::new(),
         verdict: watch::Sender::default(),
         is_clock_checked: watch::Sender::new(false),
@@ -130,13 +127,6 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         task::spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
     ]);
     tasks
-}
-
-fn expiring_kinds(service: &Service) -> Vec<&'static str> {
-    let hosts = service.hosts.values();
-    let types = hosts.filter_map(|host| host.stored_types());
-    let expiring = types.filter(|types| types.expiry().lifetime.is_some());
-    expiring.map(|types| types.name()).collect()
 }
 
 fn stored_kinds(service: &Service) -> Vec<StoredKind> {
@@ -268,10 +258,6 @@ impl DurableGrains for DurableService {
             .upgrade()
             .map(|service| service.coordinator().cluster.members());
         members.is_some_and(|members| members.iter().all(|member| member.is_at_least_0_1_3))
-    }
-
-    fn expires(&self, kind: &str) -> bool {
-        self.expiring.contains(&kind)
     }
 
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>> {

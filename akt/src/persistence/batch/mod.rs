@@ -66,6 +66,7 @@ pub(super) trait Input: Clone + Send + 'static {
 }
 
 impl Input for super::epochs::Raise {}
+impl Input for EntityId {}
 impl Input for DueBy {}
 impl Input for Vec<RecordId> {}
 

@@ -328,7 +328,7 @@ impl StoredEntity {
         let connection = self.kind.journal.connect().await?;
         let id = &self.id;
         // Unlike an activation, a load does not read the idempotency keys.
-        let loaded = connection.loads.raise(id).await;
+        let loaded = connection.loads.submit(id.clone(), id.clone(), 0).await;
         if let Some(loaded) = loaded.map_err(StoreError::unwritten)? {
             return Ok(loaded.activation);
         }

@@ -353,17 +353,6 @@ impl Store for Encrypted {
         self.inner.server_time()
     }
 
-    fn defers_loads(&self) -> bool {
-        self.inner.defers_loads()
-    }
-
-    fn sync_epochs(&self, mut rows: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        for row in &mut rows {
-            row.epoch &= (1 << EPOCH_BITS) - 1;
-        }
-        self.inner.sync_epochs(rows)
-    }
-
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         Box::pin(async move { Ok(self.activate_all(entities).await?.0) })
     }

@@ -27,7 +27,7 @@ use crate::actor::durable::output::Output;
 use crate::actor::durable::ticket::Gated;
 use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
-use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
 use crate::base::text::Sanitized;
 use crate::base::time;
@@ -47,8 +47,6 @@ enum Job {
     ReadDue,
     /// Verifies an entity that has no row, without creating one.
     CheckAbsent,
-    /// Precedes the first transaction after a deferred load.
-    SyncEpoch,
 }
 
 pub(super) struct PendingWrite {
@@ -137,7 +135,6 @@ impl Entity {
                         self.written(Err(error.unwritten()), StepNumber::NONE);
                     }
                 }
-                Job::SyncEpoch => drop(self.sync_epoch().await),
                 Job::ReadDue => {
                     let _permit = self.journal.admission.force(None);
                     Box::pin(self.read_due()).await;
@@ -170,8 +167,6 @@ impl Entity {
             None
         } else if state.verification == Verification::Wanted {
             Some(self.take_verification(&mut state))
-        } else if is_clean && state.phase == Phase::Staged && !state.row.is_synced() {
-            Some(Job::SyncEpoch)
         } else if is_clean && state.phase == Phase::Staged && !state.steps.is_rolled_back() {
             Some(Job::Transact(self.take_part(&mut state)))
         } else if (is_clean || has_written)
@@ -207,7 +202,7 @@ impl Entity {
 
     async fn check_absent(&self) -> Result<(), StoreError> {
         let loads = &self.journal.connect().await?.loads;
-        match loads.raise(&self.id).await? {
+        match loads.submit(self.id.clone(), self.id.clone(), 0).await? {
             None => Ok(()),
             Some(_) => Err(StoreError::new(
                 StoreErrorKind::Superseded,
@@ -275,10 +270,6 @@ impl Entity {
 
     /// Completes the write of a transaction.
     pub(super) async fn complete(&self, pending: &mut PendingWrite) -> Result<(), StoreError> {
-        debug_assert!(
-            self.state.lock().row.is_synced(),
-            "a transaction needs a durable epoch"
-        );
         self.complete_with(pending, Commit::Awaited).await
     }
 
@@ -314,7 +305,7 @@ impl Entity {
 
     async fn raise_epoch(&self, commit: Commit) -> Result<Activation, StoreError> {
         let activations = &self.journal.connect().await?.activations;
-        Ok(activations.raise_with(&self.id, commit).await?.stored)
+        activations.raise_with(&self.id, commit).await
     }
 
     /// Creates the row of an entity that had none when it was loaded, and returns its epoch.
@@ -410,7 +401,7 @@ impl Entity {
         let detector = &self.journal.restore_detector;
         let restores = detector.restores();
         // A store that keeps its commits can still lose a deferred epoch.
-        let was_durable = expected.sequence > 0 && self.state.lock().row.is_synced();
+        let was_durable = expected.sequence > 0;
         // After a contest, this is most likely the restore that the activation has yet to act on.
         if was_durable && self.state.lock().contests == self.contests() {
             detector.report(&self.system, restores);
@@ -464,10 +455,7 @@ impl Entity {
         }
     }
 
-    async fn release(&self, mut decided: Decided) {
-        if decided.verdict.is_ok() {
-            decided.verdict = self.sync_epoch().await.map_err(AskFault::Store);
-        }
+    async fn release(&self, decided: Decided) {
         match (decided.output, decided.verdict) {
             (Output::Run(run), verdict) => drop(contain(|| run(verdict))),
             (Output::Send(send), Err(fault)) => drop(refused(fault, || drop(send))),

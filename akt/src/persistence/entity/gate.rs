@@ -188,7 +188,7 @@ impl Gate for Entity {
             Some(Envelope::Transaction(call)) => {
                 return self.admit_transaction(call, envelope, decode);
             }
-            Some(Envelope::Load { .. }) => self.request_sync(),
+            Some(Envelope::Load { .. }) => {}
             Some(Envelope::Probe) => return self.probe(envelope.sink.take()),
         }
         if let Some(sink) = envelope.sink.take() {
@@ -325,8 +325,6 @@ impl Gate for Entity {
 
     fn is_released(&self, step: StepNumber) -> bool {
         let state = self.state.lock();
-        state.row.is_synced()
-            && state.steps.is_committed(step)
-            && state.outputs.are_released_to(step)
+        state.steps.is_committed(step) && state.outputs.are_released_to(step)
     }
 }

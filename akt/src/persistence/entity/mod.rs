@@ -18,8 +18,7 @@
 //! 3. A step's replies and messages are held until its write and all earlier ones are confirmed.
 //!
 //! So an earlier activation's write either precedes the next load, which then reads it, or conflicts.
-//! After a conflict, the held outputs fail and the state is discarded. The load may
-//! [leave its sync](super::epochs) to the first write.
+//! After a conflict, the held outputs fail and the state is discarded.
 //!
 //! The store does not know which node is the rightful owner: it fences all but the latest load. If a
 //! previous owner loads late, the new owner's write conflicts instead, and no commit is lost.
@@ -37,7 +36,6 @@
 
 mod admission;
 mod changes;
-mod deferred;
 mod driver;
 mod failures;
 mod fold;

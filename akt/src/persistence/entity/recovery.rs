@@ -8,19 +8,12 @@ use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;
 use crate::base::time;
-use crate::persistence::epochs::Commit;
 use crate::persistence::format;
 use crate::persistence::journal::{Connection, bounded, unavailable};
 use crate::persistence::store::{Activation, PageLimit, Store, Write};
 
 fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
-}
-
-struct Fenced {
-    stored: Activation,
-    keys: Keys,
-    commit: Commit,
 }
 
 impl State {
@@ -38,37 +31,26 @@ impl State {
 impl Entity {
     /// Raises the entity's epoch and reads it. An indexed store creates nothing for an entity that
     /// it does not have, so that reads of unknown keys leave no rows.
-    async fn fence_and_read(&self, connection: &Connection) -> Result<Fenced, StoreError> {
+    async fn fence_and_read(
+        &self,
+        connection: &Connection,
+    ) -> Result<(Activation, Keys), StoreError> {
+        let id = self.id.clone();
         if connection.store.indexed().is_none() {
-            let stored = connection.activations.raise(&self.id).await?;
+            let stored = connection.activations.raise(&id).await?;
             let keys = Keys::loaded(&stored.records, self.methods);
-            return Ok(Fenced {
+            return Ok((
                 stored,
-                keys: keys.map_err(|reason| corrupt("idempotency key", &reason))?,
-                commit: Commit::Awaited,
-            });
+                keys.map_err(|reason| corrupt("idempotency key", &reason))?,
+            ));
         }
-        let commit = self.load_commit(&*connection.store);
-        let raised = connection.loads.raise_with(&self.id, commit).await?;
-        let loaded = raised.stored.unwrap_or_default();
+        let loaded = connection.loads.submit(id.clone(), id, 0).await?;
+        let loaded = loaded.unwrap_or_default();
         if loaded.summary.is_some() {
             self.journal.start_expiry(&self.system);
         }
-        Ok(Fenced {
-            keys: Keys::summarized(loaded.summary, loaded.activation.sequence),
-            stored: loaded.activation,
-            commit: raised.commit,
-        })
-    }
-
-    fn save_initial(&self, fields: &dyn StoredState) -> Result<(), StoreError> {
-        if self.initial.get().is_none() {
-            let initial = format::encode_state(fields)?;
-            let _ = self
-                .initial
-                .set(self.journal.share_initial(&self.id.kind, initial));
-        }
-        Ok(())
+        let keys = Keys::summarized(loaded.summary, loaded.activation.sequence);
+        Ok((loaded.activation, keys))
     }
 
     pub(super) async fn load(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
@@ -86,7 +68,12 @@ impl Entity {
             // Its envelopes are still in the mailbox or the stash, but mean nothing to this activation.
             has_overdue = previous.state.lock().inbox.counters_if_empty().is_none();
         }
-        self.save_initial(fields)?;
+        if self.initial.get().is_none() {
+            let initial = format::encode_state(fields)?;
+            let _ = self
+                .initial
+                .set(self.journal.share_initial(&self.id.kind, initial));
+        }
         let connection = self.journal.connect().await?;
         let admitted = async {
             if let Some(grains) = self.journal.grains.get()
@@ -102,17 +89,13 @@ impl Entity {
         // Read first, so that a contest during the load is not missed.
         self.state.lock().contests = self.contests();
         let began = time::now();
-        let fenced = self.fence_and_read(connection).await?;
-        let stored = fenced.stored;
-        let commit = fenced.commit;
-        let has_row = stored.epoch != super::row::NO_ROW;
-        let key_id = self.journal.take_key_id(&self.id).filter(|_| has_row);
-        let is_deferred = has_row && commit == Commit::Deferred;
-        let deferred = is_deferred.then(|| self.journal.restore_detector.defer_load());
+        let (stored, keys) = self.fence_and_read(connection).await?;
+        let key_id = self
+            .journal
+            .take_key_id(&self.id)
+            .filter(|_| stored.epoch != super::row::NO_ROW);
         let row = self.confirmed(stored.epoch, stored.sequence);
-        self.journal
-            .note_load(&self.system, row, began, commit)
-            .await;
+        self.journal.note_load(&self.system, row, began).await;
         // A long replay must not keep other grains from being admitted.
         if let Some(permit) = admitted_with {
             permit.succeed(Operation::Load);
@@ -129,10 +112,7 @@ impl Entity {
             Box::pin(self.replay(&*connection.store, &stored, fields)).await?;
         }
 
-        self.state
-            .lock()
-            .loaded(&stored, snapshot_event, fenced.keys);
-        self.state.lock().row.deferred = deferred;
+        self.state.lock().loaded(&stored, snapshot_event, keys);
         self.state.lock().row.require_key(key_id);
         if stored.sequence > 0
             && stored.snapshot.state.is_none()

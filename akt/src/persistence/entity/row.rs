@@ -1,6 +1,5 @@
 //! What an activation knows about its entity's row in the store.
 
-use crate::persistence::restore::DeferredLoad;
 use crate::persistence::store::{Activation, EntityId, KeyId, Write};
 
 /// Lower than any epoch in a store.
@@ -15,8 +14,6 @@ pub(super) struct Row {
     epoch: u64,
     sequence: u64,
     key_id: Option<KeyId>,
-    /// Set until the epoch is durable.
-    pub(super) deferred: Option<DeferredLoad>,
 }
 
 impl Row {
@@ -26,17 +23,12 @@ impl Row {
             epoch: stored.epoch,
             sequence: stored.sequence,
             key_id: None,
-            deferred: None,
         }
     }
 
     /// Makes all later writes require this data key.
     pub(super) fn require_key(&mut self, key_id: Option<KeyId>) {
         self.key_id = key_id;
-    }
-
-    pub(super) fn is_synced(self) -> bool {
-        self.deferred.is_none()
     }
 
     pub(super) fn exists(self) -> bool {
@@ -77,7 +69,6 @@ impl Row {
     pub(super) fn written(&mut self) {
         debug_assert!(self.exists(), "the first write creates the row");
         self.sequence += 1;
-        self.deferred = None;
     }
 }
 

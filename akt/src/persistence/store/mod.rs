@@ -81,19 +81,6 @@ pub trait Store: Send + Sync + 'static {
         None
     }
 
-    /// Returns `true` if loads should leave their sync to the first write. Not a public API.
-    #[doc(hidden)]
-    fn defers_loads(&self) -> bool {
-        false
-    }
-
-    /// Ensures that no running activation outlives the epoch of its deferred load. Each of the empty
-    /// writes conflicts if its row has a lower epoch or sequence. Not a public API.
-    #[doc(hidden)]
-    fn sync_epochs(&self, rows: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(async move { Ok(vec![WriteOutcome::Conflict; rows.len()]) })
-    }
-
     /// Durably increments the epoch of each entity, creating it if necessary, and then reads it.
     /// The entities are distinct, and the results are in the same order.
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>>;
@@ -334,16 +321,6 @@ pub enum WriteOutcome {
     Conflict,
     /// An encrypted store cannot use a key that the write needs, and nothing was changed.
     NoKey,
-}
-
-impl WriteOutcome {
-    fn committed_if(matches: bool) -> Self {
-        if matches {
-            Self::Committed
-        } else {
-            Self::Conflict
-        }
-    }
 }
 
 /// A named value that belongs to an entity.

@@ -237,7 +237,7 @@ impl Part {
         // This raises the epoch, so the write can no longer be applied afterwards.
         let load = async {
             let loads = &entity.journal.connect().await?.loads;
-            loads.raise(&entity.id).await
+            loads.submit(entity.id.clone(), entity.id.clone(), 0).await
         };
         let Ok(Some(loaded)) = load.await else {
             return Err(error);

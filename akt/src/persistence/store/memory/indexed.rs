@@ -3,7 +3,6 @@
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{MemoryStore, StoredRecord};
-use crate::persistence::epochs;
 use crate::persistence::store::{
     Activation, DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId,
     StoreFuture,
@@ -35,7 +34,7 @@ impl IndexedStore for MemoryStore {
         });
         Box::pin(async move {
             let loaded: Vec<Option<Loaded>> = raised.await?;
-            if loaded.iter().any(Option::is_some) && !epochs::may_defer() {
+            if loaded.iter().any(Option::is_some) {
                 self.wait_for_commit().await;
             }
             Ok(loaded)

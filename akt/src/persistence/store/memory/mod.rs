@@ -336,30 +336,6 @@ impl Store for MemoryStore {
         }
     }
 
-    fn defers_loads(&self) -> bool {
-        // If reads are as slow as commits, there is nothing to gain.
-        !matches!(*self.fault.borrow(), Some(Fault::Slow(_)))
-    }
-
-    fn sync_epochs(&self, rows: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        let checked = self.run(move |data| {
-            let is_kept = |row: &Write| {
-                let stored = data.entities.get(&row.entity).map(|stored| &stored.row);
-                stored.is_some_and(|stored| {
-                    stored.epoch >= row.epoch && stored.sequence >= row.sequence
-                })
-            };
-            rows.iter()
-                .map(is_kept)
-                .map(WriteOutcome::committed_if)
-                .collect::<Vec<_>>()
-        });
-        Box::pin(async move {
-            self.wait_for_commit().await;
-            checked.await
-        })
-    }
-
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         let raised = self.run(move |data| {
             let activate = |id: &EntityId| {

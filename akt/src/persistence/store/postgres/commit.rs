@@ -69,7 +69,11 @@ fn refuse_duplicates(transactions: &[Vec<Write>]) -> Vec<WriteOutcome> {
                 sequence: write.sequence,
             })
         });
-        outcomes.push(WriteOutcome::committed_if(is_first));
+        outcomes.push(if is_first {
+            WriteOutcome::Committed
+        } else {
+            WriteOutcome::Conflict
+        });
     }
     outcomes
 }

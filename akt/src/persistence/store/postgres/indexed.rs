@@ -6,7 +6,6 @@ use bytes::Bytes;
 
 use super::migrate::Index;
 use super::{PostgresStore, activation, entity, polls, record};
-use crate::persistence::epochs;
 use crate::persistence::store::{
     DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, StoreFuture, int,
 };
@@ -25,9 +24,7 @@ impl IndexedStore for PostgresStore {
                 UPDATE akt_entities e SET epoch = e.epoch + 1
                 FROM unnest($1::text[], $2::bytea[]) WITH ORDINALITY w (kind, key, i)
                 WHERE (e.kind, e.key) = (w.kind, w.key) RETURNING w.i, e.epoch
-            ) SELECT array_agg(i), array_agg(epoch),
-                CASE WHEN $3::boolean THEN set_config('synchronous_commit', 'off', true) END
-            FROM raised";
+            ) SELECT array_agg(i), array_agg(epoch) FROM raised";
         const READ: &str = "
             SELECT kind, key, w.epoch, sequence, last_event, state_event, state, summary
             FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch)
@@ -41,8 +38,7 @@ impl IndexedStore for PostgresStore {
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
             sorted.sort_unstable();
             let (kinds, keys): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
-            let defers = epochs::may_defer();
-            let raised = self.readers.query(RAISE, &[&kinds, &keys, &defers]).await?;
+            let raised = self.readers.query(RAISE, &[&kinds, &keys]).await?;
             let column = |index| -> Vec<i64> {
                 let values = raised.first().and_then(|row| row.get(index));
                 values.unwrap_or_default()

@@ -8,7 +8,6 @@ mod certificate;
 mod commit;
 mod connection;
 mod connector;
-mod deferred;
 pub(in crate::persistence) mod dump;
 mod environment;
 mod error;
@@ -43,7 +42,6 @@ use bytes::Bytes;
 use tokio_postgres::Row;
 
 use self::connection::Profile;
-use self::deferred::CommitTime;
 use self::error::is_not_ready;
 use self::migrate::{Revisions, ensure_index, migrate};
 use self::password::Password;
@@ -57,7 +55,6 @@ use super::{
 };
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
-use crate::base::time;
 use crate::persistence::journal::unavailable;
 use crate::persistence::{epochs, startup};
 
@@ -82,7 +79,6 @@ pub struct PostgresStore {
     tables: Pool,
     locked_slices: Arc<LockedSlices>,
     vacuum: Arc<VacuumCheck>,
-    commit_time: Arc<CommitTime>,
 }
 
 impl PostgresStore {
@@ -154,7 +150,6 @@ impl PostgresStore {
             tables: database.pool(sizes.projections, Profile::Server),
             locked_slices: Arc::default(),
             vacuum: Arc::default(),
-            commit_time: Arc::default(),
         };
         store.prepare().await.map_err(StoreError::unwritten)?;
         Ok(store)
@@ -251,19 +246,6 @@ impl Store for PostgresStore {
         })
     }
 
-    fn defers_loads(&self) -> bool {
-        self.commit_time.is_slow()
-    }
-
-    fn sync_epochs(&self, rows: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(async move {
-            let began = time::now();
-            let outcomes = deferred::sync_epochs(&self.readers, &rows).await?;
-            self.commit_time.note(began, &outcomes);
-            Ok(outcomes)
-        })
-    }
-
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         // This returns little, because the server cannot commit while a paused client leaves a
         // large result unread.
@@ -318,10 +300,7 @@ impl Store for PostgresStore {
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
         Box::pin(async move {
             self.vacuum.note_commit(&self.readers);
-            let began = time::now();
-            let outcomes = commit::commit(&self.writers, &self.locked_slices, &writes, &[]).await?;
-            self.commit_time.note(began, &outcomes);
-            Ok(outcomes)
+            commit::commit(&self.writers, &self.locked_slices, &writes, &[]).await
         })
     }
 

@@ -17,7 +17,7 @@ impl IndexedStore for SqliteStore {
             if !self.read(move |db| any_exists(db, &candidates)).await? {
                 return Ok(vec![None; entities.len()]);
             }
-            self.raise(move |db| entities.iter().map(|entity| load(db, entity)).collect())
+            self.write(move |db| entities.iter().map(|entity| load(db, entity)).collect())
                 .await
         })
     }

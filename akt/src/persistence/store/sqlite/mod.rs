@@ -264,15 +264,6 @@ impl Store for SqliteStore {
         self.id
     }
 
-    fn defers_loads(&self) -> bool {
-        true
-    }
-
-    fn sync_epochs(&self, rows: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        // Only a crash of the host loses an unsynced commit, and that ends all activations too.
-        self.read(move |db| queries::check_epochs(db, &rows))
-    }
-
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         self.raise(move |db| {
             entities

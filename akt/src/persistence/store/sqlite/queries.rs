@@ -77,20 +77,6 @@ pub(super) fn activate(db: &Connection, entity: &EntityId) -> Result<Activation>
     Ok(activation)
 }
 
-pub(super) fn check_epochs(db: &Connection, rows: &[Write]) -> Result<Vec<WriteOutcome>> {
-    let db = db.unchecked_transaction()?;
-    let mut select = db.prepare_cached(
-        "SELECT 1 FROM akt_entities WHERE kind = ? AND key = ? AND epoch >= ? AND sequence >= ?",
-    )?;
-    let mut outcomes = Vec::new();
-    for row in rows {
-        let EntityId { kind, key } = &row.entity;
-        let is_kept = select.exists((&**kind, &**key, int(row.epoch), int(row.sequence)))?;
-        outcomes.push(WriteOutcome::committed_if(is_kept));
-    }
-    Ok(outcomes)
-}
-
 pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutcome>> {
     let mut update = db.prepare_cached(
         "UPDATE akt_entities SET sequence = sequence + 1, last_event = ?5,
