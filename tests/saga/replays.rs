@@ -137,3 +137,33 @@ fn test_kit_replays_after_every_step() {
         assert!(log.count("run") > STEPS);
     });
 }
+
+#[message]
+struct Locking;
+
+impl Saga for Locking {
+    const NAME: &'static str = "Locking";
+    const ALWAYS_REPLAY: bool = true;
+    type Output = u64;
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<u64, String> {
+        static LOCK: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+        let _guard = LOCK.try_lock().unwrap();
+        let mut unlocked = 0;
+        for _ in 0..STEPS {
+            let is_unlocked = |_| async { Ok(LOCK.try_lock().is_ok()) };
+            unlocked += u64::from(ctx.step("probe", is_unlocked).await);
+        }
+        Ok(unlocked)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn kind_that_always_replays_holds_nothing_during_a_step() {
+    let builder = scripted(MemoryStore::new(), 0, WAITS).saga::<Locking>();
+    let node = builder.start().await.unwrap();
+    let saga = node.saga::<Locking>("a");
+    saga.start(Locking).await.unwrap();
+    assert_eq!(soon(saga.result()).await, Ok(STEPS as u64));
+}

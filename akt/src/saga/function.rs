@@ -134,6 +134,9 @@ struct Thread {
 
 impl Thread {
     fn start(kind: &Kind, system: &ActorSystem, id: &str, journal: &Journal) -> Option<Self> {
+        if kind.always_replays {
+            return None;
+        }
         let threads = system.extension_or(|| Threads::new(THREADS));
         let permit = Arc::clone(&threads.0).try_acquire_owned().ok()?;
         let (step_sender, steps) = sync_channel(1);

@@ -87,6 +87,10 @@ pub trait Saga: Schema {
     /// an ID for other work. A change applies to the sagas that start afterwards.
     const STABLE_KEYS: bool = false;
 
+    /// Whether the function is replayed after every step, even once the journal is long. Set this if it
+    /// holds a lock or another resource across a step. A step then takes time in proportion to the journal.
+    const ALWAYS_REPLAY: bool = false;
+
     /// How long a saga that has ended is kept, together with its steps. Its ID can be started again
     /// afterwards. With `None`, only its result is kept, until it is deleted.
     const RETENTION: Option<Duration> = None;

@@ -28,6 +28,7 @@ pub(super) struct Kind {
     pub(super) step_timeout: Duration,
     pub(super) compares_arguments: bool,
     pub(super) has_stable_keys: bool,
+    pub(super) always_replays: bool,
     pub(super) poll: fn(&[u8], &mut SagaCtx) -> Result<Option<Returned>, Obstacle>,
 }
 
@@ -40,6 +41,7 @@ impl Kind {
             step_timeout: S::STEP_TIMEOUT,
             compares_arguments: S::COMPARE_ARGUMENTS,
             has_stable_keys: S::STABLE_KEYS,
+            always_replays: S::ALWAYS_REPLAY,
             poll: |input, ctx| {
                 let checked = ctx.checks_fields.then_some(Difference::InputFields);
                 let input: S = payload::decode("the input", input, checked)?;
