@@ -1,5 +1,7 @@
 //! Adapts a reply of a non-serializable type to one of a serializable type.
 
+use core::any::Any;
+
 use crate::actor::error::AskError;
 use crate::actor::reply::{Handover, Reply, ReplyPort};
 
@@ -30,14 +32,19 @@ impl<T: Send, E: Send, U> ReplyPort<U, E> for Through<T, E, U> {
 }
 
 impl<T: Send + 'static, E: Send + 'static> Reply<T, E> {
-    /// Returns a reply to the same caller that accepts a `U` and converts it with `turn`.
+    /// Returns a reply to the same caller that accepts a `U` and converts it with `turn`,
+    /// unless `U` is `T`.
     #[doc(hidden)]
     #[must_use]
     pub fn through<U: 'static>(self, turn: fn(U) -> T) -> Reply<U, E> {
-        if self.is_some() {
-            Reply::to_port(Box::new(Through { reply: self, turn }))
-        } else {
-            Reply::none()
+        // A user's type that only has the name of a foreign type needs no port.
+        let mut reply = Some(self);
+        if let Some(same) = <dyn Any>::downcast_mut::<Option<Reply<U, E>>>(&mut reply) {
+            return same.take().unwrap_or_else(Reply::none);
+        }
+        match reply {
+            Some(reply) if reply.is_some() => Reply::to_port(Box::new(Through { reply, turn })),
+            _ => Reply::none(),
         }
     }
 }
