@@ -272,7 +272,7 @@ async fn times_are_arguments_and_replies() -> TestResult {
     Ok(())
 }
 
-fn read<T: Wire>(bytes: &[u8], form: Encoding) -> Result<T, DecodeError> {
+pub(super) fn read<T: Wire>(bytes: &[u8], form: Encoding) -> Result<T, DecodeError> {
     match form {
         Encoding::Archived => T::decode(bytes),
         Encoding::Named => T::decode_named(bytes, None),

@@ -21,6 +21,7 @@ mod contracts;
 mod dump;
 mod evolution;
 mod fingerprints;
+mod foreign_types;
 mod generics;
 mod hooks;
 mod keys;
@@ -76,4 +77,14 @@ impl Node {
     fn addr(&self) -> SocketAddr {
         self.remote.local_addr()
     }
+}
+
+/// Reads a file in `tests/compat`. With `AKT_GOLDEN=write`, a missing one is created from `current`.
+fn golden(name: &str, current: &[u8]) -> Vec<u8> {
+    let path = format!("{}/compat/{name}", env!("CARGO_MANIFEST_DIR"));
+    let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
+    if may_write && !std::fs::exists(&path).unwrap() {
+        std::fs::write(&path, current).unwrap();
+    }
+    std::fs::read(path).unwrap()
 }

@@ -5,8 +5,8 @@ use quote::{ToTokens, quote};
 use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 use syn::{
-    Attribute, Data, DeriveInput, Fields, GenericArgument, Generics, Index, LitStr, Meta,
-    MetaNameValue, Path, PathArguments, Type, parse_quote,
+    Attribute, Data, DeriveInput, Fields, Generics, Index, LitStr, Meta, MetaNameValue, Path, Type,
+    parse_quote,
 };
 
 use crate::diagnostic::{Code, Diagnostics};
@@ -19,6 +19,7 @@ use crate::parse::args::{Options, Spec, bad_value};
 use crate::parse::attributes::{conditional, earlier_names, is_named, strip_named};
 use crate::parse::head::{Head, expected};
 use crate::parse::self_type;
+use crate::parse::surrogate::surrogate;
 use crate::span::{around, at, item_of};
 use crate::syntax::{mentions, peeled};
 
@@ -320,38 +321,22 @@ pub(crate) fn self_type(ident: &Ident, generics: &Generics) -> Type {
     parse_quote!(#ident #arguments)
 }
 
-/// Returns `<T as StandIn<…>>` for a type named `SystemTime`, or an `Option` or `Vec` of one. The
-/// standard type cannot implement rkyv's traits. The generated code checks whether the name refers
-/// to it.
-pub(crate) fn surrogate(ty: &Type, akt: &TokenStream) -> Option<TokenStream> {
-    let ty = peeled(ty);
-    let time = time(ty)?;
-    let end = ty.to_token_stream().into_iter().last()?.span();
-    let asked = at(end, quote!(#akt::StandIn<{ #akt::is_time!(#time) }>));
+/// Returns the surrogate of a field's type, in which `Self` is resolved.
+fn field_surrogate(
+    ty: &TokenStream,
+    codec: Option<&TokenStream>,
+    owner: &DeriveInput,
+    akt: &TokenStream,
+) -> Option<TokenStream> {
+    let Some(codec) = codec else {
+        return surrogate(&syn::parse2(ty.clone()).ok()?, &owner.generics, akt);
+    };
     let nothing = TokenStream::new();
-    Some(around(nothing.clone(), &nothing, &quote!(#ty as #asked)))
-}
-
-/// Finds `SystemTime` in a type, ignoring associated types such as `C::SystemTime`.
-fn time(ty: &Type) -> Option<&Type> {
-    let Type::Path(path) = peeled(ty) else {
-        return None;
-    };
-    let last = path.path.segments.last()?;
-    if last.ident == "SystemTime" && last.arguments.is_none() {
-        let mut before = path.path.segments.iter().rev().skip(1);
-        let in_modules = before.all(|part| !part.ident.to_string().starts_with(char::is_uppercase));
-        return (in_modules && path.qself.is_none()).then_some(ty);
-    }
-    let PathArguments::AngleBracketed(list) = &last.arguments else {
-        return None;
-    };
-    match (list.args.first()?, list.args.len()) {
-        (GenericArgument::Type(inner), 1) if last.ident == "Option" || last.ident == "Vec" => {
-            time(inner)
-        }
-        _ => None,
-    }
+    Some(around(
+        nothing.clone(),
+        &nothing,
+        &quote!(#ty as #akt::ViaCodec<#codec>),
+    ))
 }
 
 fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStream) -> Vec<Field> {
@@ -377,21 +362,13 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
         // The codec hides the `Option` from the schema, which would otherwise supply `None`.
         let is_optional = codec.is_some() && is_option(&field.ty);
         let default = default.or(is_optional.then_some(FieldDefault::OfType));
-        let surrogate = match &codec {
-            Some(codec) => {
-                let ty = self_type::resolve(&field.ty, self_ty);
-                let nothing = TokenStream::new();
-                Some(around(
-                    nothing.clone(),
-                    &nothing,
-                    &quote!(#ty as #akt::ViaCodec<#codec>),
-                ))
-            }
-            None => surrogate(&field.ty, akt),
-        };
+        let ty = self_type::resolve(&field.ty, self_ty);
+        // rkyv accepts one wrapper per field, and the user's own type may have a foreign name.
+        let surrogate = field_surrogate(&ty, codec.as_ref(), owner, akt)
+            .filter(|_| codec.is_some() || !has_option("with"));
         let described_ty = match &surrogate {
             Some(surrogate) => item_of(surrogate, &quote!(Sent)),
-            None => self_type::resolve(&field.ty, self_ty),
+            None => ty,
         };
         let (name, member) = match &field.ident {
             Some(ident) => (ident.unraw().to_string(), ident.to_token_stream()),

@@ -21,3 +21,4 @@ pub(crate) mod recovery;
 pub(crate) mod reply;
 pub(crate) mod self_type;
 pub(crate) mod specialization;
+pub(crate) mod surrogate;

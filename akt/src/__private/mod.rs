@@ -44,28 +44,29 @@ pub use crate::remote::{NarrowReference, Reference};
 pub use crate::system::block_on;
 pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
-    CodedResolver, DecodeError, Directly, FieldWriter, GrainKey, HashKey, Json, KeyError,
-    KeyFields, KeyReader, KeyWriter, Lends, Lent, MessageCodec, Method, MethodId, NamedError,
-    NamedReader, NamedWriter, NotRead, NotTime, NotTravelling, Offered, Offers, OrdKey, Protobuf,
-    RequiresSchema, Schema, SchemaWriter, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter,
-    ViaCodec, Wire, assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of,
-    put_coded, resolve_coded, serialize_coded, stable_id, stored_part_of, take_coded, text,
+    CodedResolver, DecodeError, Directly, FieldWriter, ForeignProbe, GenericField, GrainKey,
+    HashKey, Json, KeyError, KeyFields, KeyReader, KeyWriter, Leaf, Lends, Lent, MessageCodec,
+    Method, MethodId, NamedError, NamedReader, NamedWriter, NotForeign, NotRead, NotTravelling,
+    Offered, Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter, StandIn, TravelProbe,
+    Travels, VariantWriter, ViaCodec, Wire, assert_protocol_apart, assert_unique_methods,
+    describe_coded, part_by, part_of, put_coded, resolve_coded, serialize_coded, stable_id,
+    stored_part_of, take_coded, text,
 };
 #[cfg(not(feature = "cluster"))]
 pub use no_grain::{Grain, GrainReference, GrainSpec};
 #[cfg(not(feature = "remote"))]
 pub use no_remote::{NarrowReference, Reference};
 
-/// Evaluates to a constant that is `true` if the type is `std::time::SystemTime`.
+/// Evaluates to a constant that is `true` if the type needs an adapter, as `SystemTime` does.
 #[doc(hidden)]
 #[macro_export]
-macro_rules! __is_time {
+macro_rules! __is_foreign {
     ($ty:ty) => {{
-        use $crate::__private::NotTime as _;
-        $crate::__private::TimeProbe::<$ty>::IS_TIME
+        use $crate::__private::NotForeign as _;
+        $crate::__private::ForeignProbe::<$ty>::IS_FOREIGN
     }};
 }
-pub use __is_time as is_time;
+pub use __is_foreign as is_foreign;
 
 /// The never type `!`, which stable Rust can name only as a return type. It is the reply type of a
 /// method whose reply type is not known yet.

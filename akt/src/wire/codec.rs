@@ -57,8 +57,8 @@ pub enum Encoding {
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
-    note = "add `#[message]` to the type, or use a serializable equivalent: `String` for `Arc<str>`, `u64` for the platform-dependent `usize`, `akt::wire::UnixTime` for a `SystemTime` in a map, in a tuple or behind an alias",
-    note = "for a serde type from another crate, put `#[message(codec = json)]` on the field of a `#[message]` type, and enable akt's `json` feature",
+    note = "add `#[message]` to the type, or use a serializable equivalent: `String` for `Arc<str>`, `u64` for the platform-dependent `usize`, `akt::wire::UnixTime` for a `SystemTime` behind an alias",
+    note = "for a type of uuid, jiff, chrono or rust_decimal, enable akt's feature of that name; for another serde type, put `#[message(codec = json)]` on the field of a `#[message]` type, and enable akt's `json` feature",
     note = "for an error such as `anyhow::Error` or `Box<dyn Error>`, use `akt::actor::ErrorChain`"
 )]
 pub trait Wire: Sized + Send + 'static {

@@ -15,7 +15,7 @@ use crate::wire::{
 };
 
 /// Names the types that serialize a field with the codec `C`, as
-/// [`StandIn`](crate::wire::StandIn) does for a time.
+/// [`StandIn`](crate::wire::StandIn) does for a foreign type.
 pub trait ViaCodec<C> {
     /// The field's type in the schema.
     type Sent;
@@ -30,7 +30,7 @@ impl<T, C> ViaCodec<C> for T {
 
 /// A field of type `T` with the codec `C`. Its schema names only the codec.
 #[derive(Debug)]
-pub struct CodedField<C, T>(T, PhantomData<fn() -> C>);
+pub struct CodedField<C, T>(pub(super) T, PhantomData<fn() -> C>);
 
 impl<C: MessageCodec<T>, T> MessageCodec<Self> for CodedField<C, T> {
     const NAME: &'static str = C::NAME;

@@ -4,6 +4,7 @@
 //! as during a rolling upgrade, they use a self-describing encoding with field names. `#[message]`
 //! implements both, or delegates to a custom codec.
 
+mod adapter;
 mod body;
 mod borrowed;
 mod codec;
@@ -25,6 +26,8 @@ mod tests;
 mod times;
 mod view;
 
+#[cfg(feature = "persistence")]
+pub use adapter::entry::EntryValue;
 pub use borrowed::{Lends, Lent};
 #[cfg(feature = "persistence")]
 pub(crate) use codec::check_codecs;
@@ -69,6 +72,7 @@ pub use view::{Archived, ReadInPlace, View};
 // Support for generated code.
 #[doc(hidden)]
 pub use self::{
+    adapter::{ForeignProbe, Leaf, NotForeign, StandIn, generic_field::GenericField},
     coded::{
         ArchivedCoded, CodedResolver, describe_coded, put_coded, resolve_coded, serialize_coded,
         take_coded,
@@ -81,7 +85,7 @@ pub use self::{
         Arguments, BorrowedDefault, DefaultArgument, FromText, Storable, part_by, stored_part_of,
         text,
     },
-    times::{Carries, NotTime, StandIn, TimeProbe},
+    times::Carries,
     view::{NotRead, Offered, Offers},
 };
 

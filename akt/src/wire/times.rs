@@ -1,30 +1,25 @@
 //! Support for timestamps and `Bytes` in messages.
-//!
-//! The orphan rule prevents implementing rkyv's traits for [`SystemTime`]. `#[message]` therefore
-//! serializes such fields, and lists and options of them, through [`UnixTime`]. `#[handlers]` does
-//! the same for arguments and replies.
 
 use core::hash::{Hash, Hasher};
-use core::marker::PhantomData;
 use core::time::Duration;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use rkyv::rancor::{Fallible, Source};
 use rkyv::time::ArchivedDuration;
-use rkyv::with::{ArchiveWith, DeserializeWith, Map, SerializeWith};
+use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Archive, Deserialize, Place, Serialize};
 
+use crate::wire::adapter::{Adapter, Leaf};
 use crate::wire::{EncodeError, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter};
 
 /// A serializable [`SystemTime`].
 ///
 /// It is sent as the time since the Unix epoch, without leap seconds. Earlier times cannot be sent.
 ///
-/// Message fields, arguments and replies can use `SystemTime` directly, or in an `Option` or `Vec`.
-/// Use this wrapper in maps and tuples, and in place of an alias such as
-/// `use std::time::SystemTime as Moment`. To keep compile times low, the macros check only types
-/// that are spelled `SystemTime`. Your own type with that name still works.
+/// Fields, arguments and replies can use `SystemTime` directly, also inside standard containers.
+/// Use this wrapper where the macros do not see that name: in a type alias, or as the argument of a
+/// generic message or a stream.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -34,10 +29,12 @@ use crate::wire::{EncodeError, NamedError, NamedReader, NamedWriter, Schema, Sch
 /// use akt::prelude::*;
 /// use akt::wire::UnixTime;
 ///
+/// type Visits = BTreeMap<String, UnixTime>;
+///
 /// #[message]
 /// pub struct Log {
 ///     pub begun: SystemTime,
-///     pub seen: BTreeMap<String, UnixTime>,
+///     pub seen: Visits,
 /// }
 ///
 /// let begun = SystemTime::now();
@@ -47,6 +44,17 @@ use crate::wire::{EncodeError, NamedError, NamedReader, NamedWriter, Schema, Sch
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct UnixTime(pub SystemTime);
+
+#[cfg(feature = "persistence")]
+impl UnixTime {
+    /// Returns the nanoseconds since the Unix epoch, which are negative before it.
+    pub(crate) fn as_nanos(self) -> i128 {
+        match self.0.duration_since(UNIX_EPOCH) {
+            Ok(after) => after.as_nanos().cast_signed(),
+            Err(before) => -before.duration().as_nanos().cast_signed(),
+        }
+    }
+}
 
 impl From<SystemTime> for UnixTime {
     fn from(time: SystemTime) -> Self {
@@ -87,7 +95,7 @@ fn read(since: Duration) -> Result<SystemTime, TimeError> {
         .ok_or(TimeError::Late(since.as_secs()))
 }
 
-/// `SystemTime` fields use `with = UnixTime`, because rkyv's `AsUnixTime` panics on overflow.
+/// Unlike rkyv's `AsUnixTime`, this wrapper does not panic on overflow.
 impl ArchiveWith<SystemTime> for UnixTime {
     type Archived = ArchivedDuration;
     type Resolver = Duration;
@@ -147,88 +155,20 @@ impl Schema for UnixTime {
     }
 }
 
-/// Detects whether `T` is [`SystemTime`], since macros see only its name. If the inherent constant
-/// applies, rustc prefers it to the one from [`NotTime`].
-#[derive(Debug)]
-pub struct TimeProbe<T>(PhantomData<fn() -> T>);
+impl Adapter<SystemTime> for Leaf<true> {
+    type Owned = UnixTime;
+    type Borrowed<'a> = UnixTime;
 
-impl TimeProbe<SystemTime> {
-    /// `T` is `SystemTime`.
-    pub const IS_TIME: bool = true;
-}
-
-/// The fallback of [`TimeProbe`] for all other types.
-pub trait NotTime {
-    /// The type is not `SystemTime`.
-    const IS_TIME: bool = false;
-}
-
-impl<T> NotTime for TimeProbe<T> {}
-
-/// Selects the wire type for a type spelled `SystemTime`, or an option or list of it: [`UnixTime`]
-/// if `TIME` is `true`, otherwise the type itself.
-pub trait StandIn<const TIME: bool>: Sized {
-    /// The wire type.
-    type Sent;
-    /// The field adapter. `Own` is the adapter for types that need no conversion.
-    type Writer<Own>;
-
-    /// Converts to the wire type.
-    fn leave(self) -> Self::Sent;
-
-    /// Converts from the wire type.
-    fn back(sent: Self::Sent) -> Self;
-}
-
-impl<T> StandIn<false> for T {
-    type Sent = T;
-    type Writer<Own> = Own;
-
-    fn leave(self) -> T {
-        self
+    fn borrowed(value: &SystemTime) -> UnixTime {
+        UnixTime(*value)
     }
 
-    fn back(sent: T) -> T {
-        sent
-    }
-}
-
-impl StandIn<true> for SystemTime {
-    type Sent = UnixTime;
-    type Writer<Own> = UnixTime;
-
-    fn leave(self) -> UnixTime {
-        UnixTime(self)
+    fn from_owned(owned: UnixTime) -> SystemTime {
+        owned.0
     }
 
-    fn back(sent: UnixTime) -> Self {
-        sent.0
-    }
-}
-
-impl<T: StandIn<true>> StandIn<true> for Option<T> {
-    type Sent = Option<T::Sent>;
-    type Writer<Own> = Map<T::Writer<Own>>;
-
-    fn leave(self) -> Self::Sent {
-        self.map(T::leave)
-    }
-
-    fn back(sent: Self::Sent) -> Self {
-        sent.map(T::back)
-    }
-}
-
-impl<T: StandIn<true>> StandIn<true> for Vec<T> {
-    type Sent = Vec<T::Sent>;
-    type Writer<Own> = Map<T::Writer<Own>>;
-
-    fn leave(self) -> Self::Sent {
-        self.into_iter().map(T::leave).collect()
-    }
-
-    fn back(sent: Self::Sent) -> Self {
-        sent.into_iter().map(T::back).collect()
+    fn put_named(value: &SystemTime, out: &mut NamedWriter<'_>) {
+        UnixTime::put_as(value, out);
     }
 }
 
@@ -264,42 +204,6 @@ impl Carries<SystemTime> for UnixTime {
 
     fn take_as(input: &mut NamedReader<'_>) -> Result<SystemTime, NamedError> {
         read(input.moment()?).map_err(NamedError::new)
-    }
-}
-
-impl<T, W: Carries<T>> Carries<Option<T>> for Map<W> {
-    fn put_as(value: &Option<T>, out: &mut NamedWriter<'_>) {
-        match value {
-            Some(value) => out.some_as(|out| W::put_as(value, out)),
-            None => out.none(),
-        }
-    }
-
-    fn take_as(input: &mut NamedReader<'_>) -> Result<Option<T>, NamedError> {
-        input.option_as(W::take_as)
-    }
-
-    fn missing_as() -> Option<Option<T>> {
-        Some(None)
-    }
-}
-
-impl<T, W: Carries<T>> Carries<Vec<T>> for Map<W> {
-    fn put_as(value: &Vec<T>, out: &mut NamedWriter<'_>) {
-        out.claim::<T>(value.len());
-        out.open_list(value.len());
-        value
-            .iter()
-            .for_each(|value| out.inside(|out| W::put_as(value, out)));
-    }
-
-    fn take_as(input: &mut NamedReader<'_>) -> Result<Vec<T>, NamedError> {
-        let mut values = Vec::new();
-        for _ in 0..input.open_list()? {
-            input.claim::<T>()?;
-            values.push(input.inside(W::take_as)?);
-        }
-        Ok(values)
     }
 }
 

@@ -47,12 +47,12 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let (ok, err) = block.reply_sides(&handler.reply);
     let (constructor, ok) = match streamed(handler) {
         Some(item) => (quote!(streaming), item.to_token_stream()),
-        None => (quote!(new), surrogate::wire_type(akt, &ok)),
+        None => (quote!(new), surrogate::wire_type(block, &ok)),
     };
     let mut types = vec![ok.clone(), err.clone()];
     let mut arguments = TokenStream::new();
     for sent in handler.method.sent() {
-        let ty = surrogate::wire_type(akt, &sent.sent_ty);
+        let ty = surrogate::wire_type(block, &sent.sent_ty);
         let has_default = sent.default.is_some();
         arguments.extend(quote!(.argument::<#ty>(#has_default)));
         types.push(ty);

@@ -1,4 +1,4 @@
-//! Serializes `SystemTime` arguments and replies through a surrogate type.
+//! Serializes arguments and replies with foreign types, such as `SystemTime`, through a surrogate.
 //!
 //! Messages store the declared type, which is converted only for remote calls. The macro detects
 //! candidates by name. An unrelated type with the same name is its own surrogate.
@@ -8,34 +8,38 @@ use quote::quote;
 
 use crate::expand::handlers::context::{Block, sent};
 use crate::model::handlers::Handler;
-use crate::parse::message::surrogate;
+use crate::parse::surrogate::surrogate;
 use crate::span::item_of;
 
 /// Returns the type that represents `ty` on the wire.
-pub(crate) fn wire_type(akt: &TokenStream, ty: &TokenStream) -> TokenStream {
-    sent_for(akt, ty).unwrap_or_else(|| ty.clone())
+pub(crate) fn wire_type(block: &Block<'_>, ty: &TokenStream) -> TokenStream {
+    sent_for(block, ty).unwrap_or_else(|| ty.clone())
 }
 
 /// `<SystemTime as StandIn<…>>`
-fn surrogate_of(akt: &TokenStream, ty: &TokenStream) -> Option<TokenStream> {
-    surrogate(&syn::parse2(ty.clone()).ok()?, akt)
+fn surrogate_of(block: &Block<'_>, ty: &TokenStream) -> Option<TokenStream> {
+    surrogate(
+        &syn::parse2(ty.clone()).ok()?,
+        &block.model.generics,
+        block.akt,
+    )
 }
 
-fn sent_for(akt: &TokenStream, ty: &TokenStream) -> Option<TokenStream> {
-    surrogate_of(akt, ty).map(|surrogate| item_of(&surrogate, &quote!(Sent)))
+fn sent_for(block: &Block<'_>, ty: &TokenStream) -> Option<TokenStream> {
+    surrogate_of(block, ty).map(|surrogate| item_of(&surrogate, &quote!(Sent)))
 }
 
 /// Converts `value` to its wire type.
-pub(crate) fn to_wire(akt: &TokenStream, value: &TokenStream, ty: &TokenStream) -> TokenStream {
-    match surrogate_of(akt, ty) {
+pub(crate) fn to_wire(block: &Block<'_>, value: &TokenStream, ty: &TokenStream) -> TokenStream {
+    match surrogate_of(block, ty) {
         Some(surrogate) => quote!(#surrogate::leave(#value)),
         None => value.clone(),
     }
 }
 
 /// Converts the variable `name` from its wire type.
-fn from_wire(akt: &TokenStream, name: &Ident, ty: &TokenStream) -> TokenStream {
-    match surrogate_of(akt, ty) {
+fn from_wire(block: &Block<'_>, name: &Ident, ty: &TokenStream) -> TokenStream {
+    match surrogate_of(block, ty) {
         Some(surrogate) => quote!(#surrogate::back(#name)),
         None => quote!(#name),
     }
@@ -50,14 +54,14 @@ pub(crate) fn converters(
     let akt = block.akt;
     let (names, types) = sent(handler);
     let (ok, _) = block.reply_sides(&handler.reply);
-    let answer = surrogate_of(akt, &ok);
-    if answer.is_none() && types.iter().all(|ty| surrogate_of(akt, ty).is_none()) {
+    let answer = surrogate_of(block, &ok);
+    if answer.is_none() && types.iter().all(|ty| surrogate_of(block, ty).is_none()) {
         return None;
     }
     let arguments = || names.iter().zip(&types);
-    let to_wire = arguments().map(|(name, ty)| to_wire(akt, &quote!(#name), ty));
-    let back = arguments().map(|(name, ty)| from_wire(akt, name, ty));
-    let from_wire = arguments().map(|(name, ty)| from_wire(akt, name, ty));
+    let to_wire = arguments().map(|(name, ty)| to_wire(block, &quote!(#name), ty));
+    let back = arguments().map(|(name, ty)| from_wire(block, name, ty));
+    let from_wire = arguments().map(|(name, ty)| from_wire(block, name, ty));
     let through = |turn: TokenStream| {
         let answer = answer.as_ref();
         answer.map(|surrogate| quote!(.through(#surrogate::#turn)))
@@ -68,8 +72,8 @@ pub(crate) fn converters(
     let back_reply = &handler;
     // Types without a surrogate are inferred.
     let shown = |ty: Option<TokenStream>| ty.unwrap_or_else(|| quote!(_));
-    let types = types.iter().map(|ty| shown(sent_for(akt, ty)));
-    let ok = shown(sent_for(akt, &ok));
+    let types = types.iter().map(|ty| shown(sent_for(block, ty)));
+    let ok = shown(sent_for(block, &ok));
     let send = quote! {
         |__out, __method, (#(#names,)*), __reply| match #akt::send_call::<#remoting, _, _, _>(
             __out,

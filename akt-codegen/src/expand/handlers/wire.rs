@@ -220,8 +220,8 @@ fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
                 }
                 None => default_value(akt, default),
             };
-            let value = surrogate::to_wire(akt, &value, ty);
-            let ty = surrogate::wire_type(akt, ty);
+            let value = surrogate::to_wire(block, &value, ty);
+            let ty = surrogate::wire_type(block, ty);
             Some(quote! {
                 #name => {
                     let __value: #ty = #value;
@@ -268,8 +268,8 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let wire_method = match surrogate::converters(block, handler, &remoting) {
         None => at(span, quote!(#akt::WireMethod::new::<#remoting>(#method))),
         Some((send, open)) => {
-            let described = types.iter().map(|ty| surrogate::wire_type(akt, ty));
-            let answer = surrogate::wire_type(akt, &ok);
+            let described = types.iter().map(|ty| surrogate::wire_type(block, ty));
+            let answer = surrogate::wire_type(block, &ok);
             let send = at(span, send);
             let open = at(span, open);
             let info = at(span, quote!(#akt::MethodInfo::new::<#remoting,));
@@ -482,7 +482,7 @@ fn wire_types(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
             types.extend([ok, err]);
         }
     }
-    let wire_types = |ty: &TokenStream| surrogate::wire_type(block.akt, ty);
+    let wire_types = |ty: &TokenStream| surrogate::wire_type(block, ty);
     types.iter().map(wire_types).collect()
 }
 

@@ -15,6 +15,7 @@ use crate::expand::{codec, generics};
 use crate::model::message::{Field, Message, Shape, Writer};
 use crate::model::name;
 use crate::parse::attributes::{except, for_rkyv};
+use crate::parse::surrogate::stand_in_arguments;
 use crate::span::{around, field_groups, own};
 use crate::syntax::peeled;
 
@@ -179,11 +180,21 @@ fn rkyv_input(mut input: DeriveInput, model: &Message) -> DeriveInput {
         if described.unbound {
             field.attrs.push(parse_quote!(#[rkyv(omit_bounds)]));
         }
-        if let Some(writer) = named::writer(model, described) {
+        if let Some(writer) = rkyv_wrapper(model, described) {
             field.attrs.push(parse_quote!(#[rkyv(with = #writer)]));
         }
     }
     input
+}
+
+/// Returns the field's `#[rkyv(with = …)]` wrapper, in a form that is valid in the derived bounds.
+fn rkyv_wrapper(model: &Message, field: &Field) -> Option<TokenStream> {
+    if field.unbound || field.surrogate.is_none() {
+        return named::writer(model, field);
+    }
+    let akt = &model.akt;
+    let arguments = stand_in_arguments(&field.ty, &model.generics, akt)?;
+    Some(quote!(#akt::GenericField<#arguments>))
 }
 
 /// Returns `true` for a plain type name that might not resolve, such as `Amount` but not `u64` or

@@ -1,10 +1,14 @@
-//! The JSON codec for serde types: `#[message(codec = json)]`.
+//! The JSON codec for serde types, `#[message(codec = json)]`, and support for `serde_json::Value`.
 
+use rkyv::with::With;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use super::finite::FiniteFloats;
-use crate::wire::{CodecError, Json, MessageCodec, NamedWriter};
+use crate::wire::adapter::{Adapter, ByRef, Leaf};
+use crate::wire::coded::put_by;
+use crate::wire::{CodecError, CodedField, Json, MessageCodec, NamedWriter};
 
 impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     const NAME: &'static str = "json";
@@ -27,5 +31,23 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
 
     fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {
         super::compare::put_comparable(value, out)
+    }
+}
+
+/// A `Value` is serialized like a field with `#[message(codec = json)]`.
+impl Adapter<Value> for Leaf<true> {
+    type Owned = CodedField<Json, Value>;
+    type Borrowed<'a> = ByRef<'a, With<Value, Self::Owned>>;
+
+    fn borrowed(value: &Value) -> Self::Borrowed<'_> {
+        ByRef(With::cast(value))
+    }
+
+    fn from_owned(owned: Self::Owned) -> Value {
+        owned.0
+    }
+
+    fn put_named(value: &Value, out: &mut NamedWriter<'_>) {
+        put_by::<Json, Value>(value, out);
     }
 }

@@ -10,5 +10,7 @@ mod finite;
 mod json;
 #[cfg(feature = "protobuf")]
 mod protobuf;
+#[cfg(any(feature = "chrono", feature = "jiff", feature = "rust_decimal"))]
+mod text;
 #[cfg(feature = "uuid")]
 mod uuid;
