@@ -61,6 +61,7 @@ async fn check_exactly_once(url: &str) {
     projection.skip().await.unwrap();
     assert_eq!(totals(&node).await, (2014, 2006));
     check_queries(&node).await;
+    check_text_parameters(&node, url).await;
     node.shutdown().await;
 }
 
@@ -89,6 +90,41 @@ async fn check_queries(node: &Node) {
     ] {
         let error = projections.query(sql, ()).await.unwrap_err();
         assert_eq!(error.kind(), StoreErrorKind::Rejected, "{sql}: {error}");
+    }
+}
+
+/// Each database understands the parameters as times, numbers and JSON.
+async fn check_text_parameters(node: &Node, url: &str) {
+    let sql = if url.starts_with("postgres") {
+        "SELECT $1 = to_timestamp(-1), $2 = DATE '2030-01-31', $3 = 12.5, $4::jsonb ->> 'a' = 'b',
+            $5 = UUID '00000000000000000000000000000007'"
+    } else {
+        "SELECT unixepoch($1) = -1, date($2) = '2030-01-31', $3 + 0 = 12.5, $4 ->> 'a' = 'b',
+            $5 = '00000000-0000-0000-0000-000000000007'"
+    };
+    let parameters = (
+        std::time::UNIX_EPOCH - std::time::Duration::from_secs(1),
+        jiff::civil::date(2030, 1, 31),
+        rust_decimal::Decimal::new(1250, 2),
+        serde_json::json!({ "a": "b" }),
+        uuid::Uuid::from_u128(7),
+    );
+    let rows = node.projections().query(sql, parameters).await.unwrap();
+    assert_eq!(rows, [vec![Value::from(true); 5]]);
+}
+
+#[test]
+fn timestamps_are_text_of_fixed_width() {
+    // Eight centuries around 1970, at varying times of day.
+    for seconds in (-12_000_000_000..14_000_000_000_i64).step_by(1_000_003) {
+        let time = jiff::Timestamp::new(seconds, 500).unwrap();
+        let expected = Value::from(format!("{time:.9}"));
+        assert_eq!(Value::from(time), expected);
+        assert_eq!(Value::from(std::time::SystemTime::from(time)), expected);
+        assert_eq!(
+            Value::from(chrono::DateTime::from_timestamp(seconds, 500)),
+            expected
+        );
     }
 }
 

@@ -21,6 +21,7 @@ mod projections;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(super) mod schema;
 mod sql;
+mod sql_text;
 #[cfg(feature = "sqlite")]
 pub(super) mod sqlite;
 

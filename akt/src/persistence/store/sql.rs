@@ -31,7 +31,8 @@ impl Statement {
 /// An SQL value.
 ///
 /// PostgreSQL converts a parameter to the type that the statement expects, so text can fill a
-/// `UUID`, `JSONB` or `TIMESTAMPTZ` column. A `bool` is the integer 0 or 1.
+/// `UUID`, `JSONB` or `TIMESTAMPTZ` column. Times, dates, UUIDs, decimals and JSON values convert to
+/// such text. A `bool` is the integer 0 or 1.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value {
     /// `NULL`.
