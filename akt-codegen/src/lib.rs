@@ -183,6 +183,14 @@ pub fn grain_key_derive(item: TokenStream) -> TokenStream {
     }
 }
 
+/// Expands `#[derive(OrderedKey)]`. The output does not include the item.
+pub fn ordered_key_derive(item: TokenStream) -> TokenStream {
+    let mut diagnostics = Diagnostics::new();
+    let model = parse::ordered_key::ordered_key(&item, &mut diagnostics);
+    let expanded = model.as_ref().map(expand::ordered_key::ordered_key);
+    verbatim(diagnostics, expanded.unwrap_or_default())
+}
+
 /// Expands `#[akt::main]` on an async function.
 pub fn main(args: TokenStream, item: TokenStream) -> TokenStream {
     let mut diagnostics = Diagnostics::new();

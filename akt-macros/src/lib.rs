@@ -77,6 +77,17 @@ pub fn grain_key(item: TokenStream) -> TokenStream {
     akt_codegen::grain_key_derive(item.into()).into()
 }
 
+/// Lets a type be the key of a durable map or the value of an index.
+///
+/// A struct must have one field, and sorts as that field does. An enum must have no fields, and sorts
+/// by its discriminants. They are stored, so each variant must declare one, as in `Open = 1`.
+///
+/// If akt has another name in your crate, add `#[ordered_key(crate = path)]`.
+#[proc_macro_derive(OrderedKey, attributes(ordered_key))]
+pub fn ordered_key(item: TokenStream) -> TokenStream {
+    akt_codegen::ordered_key_derive(item.into()).into()
+}
+
 #[doc = include_str!("../docs/main.md")]
 #[proc_macro_attribute]
 pub fn main(args: TokenStream, item: TokenStream) -> TokenStream {

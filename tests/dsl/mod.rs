@@ -29,6 +29,7 @@ mod limits;
 mod meanings;
 mod messages;
 mod options;
+mod ordered_keys;
 mod protocols;
 mod references;
 mod releases;

@@ -31,7 +31,8 @@ codes! {
          generated for the parts that were parsed."
     WRONG_ITEM "AKT0002" "attribute on the wrong kind of item"
         "Apply `#[actor]`, `#[grain]` and `#[message]` to a struct or an enum, `#[handlers]` to \
-         an `impl` block, `#[protocol]` to a trait, and `#[akt::main]` to a function."
+         an `impl` block, `#[protocol]` to a trait, and `#[akt::main]` to a function. Derive \
+         `OrderedKey` for a struct with one field, or an enum with discriminants and no fields."
     UNKNOWN_OPTION "AKT0003" "unknown option"
         "Use one of the options that the error message lists."
     OPTION_TWICE "AKT0004" "duplicate option or attribute"

@@ -15,5 +15,6 @@ pub(crate) mod grain_key;
 pub(crate) mod handlers;
 pub(crate) mod main_fn;
 pub(crate) mod message;
+pub(crate) mod ordered_key;
 pub(crate) mod ref_codec;
 pub(crate) mod reference;

@@ -11,3 +11,4 @@ pub(crate) mod item;
 pub(crate) mod main_fn;
 pub(crate) mod message;
 pub(crate) mod name;
+pub(crate) mod ordered_key;

@@ -17,6 +17,7 @@ pub(crate) mod main_fn;
 pub(crate) mod message;
 pub(crate) mod method;
 pub(crate) mod options;
+pub(crate) mod ordered_key;
 pub(crate) mod recovery;
 pub(crate) mod reply;
 pub(crate) mod self_type;

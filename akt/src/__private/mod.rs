@@ -39,6 +39,8 @@ pub use crate::http::{HttpHandlers, HttpMethod, RequiresPlainData};
 pub use crate::persistence::{
     Apply, Durable, DurableOptions, EventSourced, describe_events, durability, replay_event,
 };
+#[cfg(feature = "persistence")]
+pub use crate::persistence::{OrderedKey, OrderedPrefix};
 #[cfg(feature = "remote")]
 pub use crate::remote::{NarrowReference, Reference};
 pub use crate::system::block_on;

@@ -40,6 +40,7 @@ mod key_record;
 mod keyed;
 pub(crate) mod listing;
 mod measures;
+mod ordered;
 pub(crate) mod polling;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 mod rename;
@@ -56,8 +57,11 @@ mod unchanged;
 #[cfg(any(feature = "cluster", feature = "encryption"))]
 mod undelivered;
 
+#[cfg(feature = "macros")]
+pub use akt_macros::OrderedKey;
 pub use failed_call::FailedCall;
 pub use keyed::KeyedCall;
+pub use ordered::{OrderedBorrow, OrderedKey, OrderedPrefix};
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub use rename::KindRename;
 pub use source::StoreSource;
