@@ -385,6 +385,10 @@ async fn json_round_trips_and_is_checked() {
         ("address", json!("nowhere"), "does not fit"),
         ("extra", json!({ "utf8": "[1]" }), "`extra`"),
         ("tags", Value::Null, "expected an array"),
+        ("plans", json!([{ "Trial": 1 }]), "[0]: `Trial`: `0`: "),
+        ("by_id", json!({ "7": [1, ""] }), r#"`by_id`: "7": [0]: "#),
+        ("by_pair", json!([[[1, 2], 3]]), "`by_pair`: [1,2]: "),
+        ("by_pair", json!([[1]]), "an object or an array of pairs"),
     ] {
         let mut invalid = valid.clone();
         invalid[field] = value;

@@ -17,7 +17,7 @@ use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
 use crate::grain::Grain;
 use crate::persistence::EventSourced;
 use crate::system::ActorSystem;
-use crate::wire::api::{Shape, Shapes};
+use crate::wire::json::{Shape, Shapes};
 use crate::wire::{GrainKey, WireType};
 
 /// Builds an axum router that serves grains and sagas as JSON, and describes them at `openapi.json`.

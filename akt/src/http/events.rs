@@ -27,7 +27,7 @@ use crate::persistence::EventSourced;
 use crate::projection::Feed;
 use crate::system::ActorSystem;
 use crate::wire::WireType;
-use crate::wire::api::{Field, Fields, Integer, Shape};
+use crate::wire::json::{Field, Fields, Integer, Shape};
 
 /// SQL stores number events with signed integers.
 const LAST_EVENT: u64 = i64::MAX.unsigned_abs();

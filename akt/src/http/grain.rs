@@ -20,7 +20,7 @@ use crate::base::time;
 use crate::grain::{Grain, GrainExt};
 use crate::persistence::format::{Envelope, named_call};
 use crate::persistence::key_alias;
-use crate::wire::api::{Field, Fields};
+use crate::wire::json::{Field, Fields};
 use crate::wire::{AlignedBuffer, Encoding, Method};
 
 pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operation {

@@ -13,7 +13,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::problem::Problem;
 use crate::actor::MessageContext;
 use crate::system::ActorSystem;
-use crate::wire::api::{Fields, Integer, Shape};
+use crate::wire::json::{Fields, Integer, Shape};
 use crate::wire::{AlignedBuffer, GrainKey, KeyBytes, Wire};
 
 /// The argument that makes a stream resumable. The `Last-Event-ID` header replaces it.

@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use crate::actor::{AskFault, SendFault, StoreErrorKind, StreamError};
 use crate::base::text::Sanitized;
-use crate::wire::api::InputError;
+use crate::wire::json::InputError;
 
 pub(super) const PROBLEM_JSON: &str = "application/problem+json";
 

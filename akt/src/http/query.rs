@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::problem::Problem;
 use super::request::parse_json;
-use crate::wire::api::{Field, Fields, Json, Shape, Shapes};
+use crate::wire::json::{Field, Fields, Json, Shape, Shapes};
 
 /// Returns the shape of a query parameter that is present. `None` is written by leaving it out.
 pub(super) fn parameter_shape<'a>(shapes: &Shapes, shape: &'a Shape) -> &'a Shape {

@@ -12,7 +12,7 @@ use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::{HTTP_IDEMPOTENCY_KEY_BYTES, HTTP_JSON_DEPTH};
 use crate::persistence::key_alias::HTTP_KEY_PREFIX;
-use crate::wire::api::{Json, Object};
+use crate::wire::json::{Json, Object};
 
 pub(super) const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
 pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";

@@ -19,7 +19,7 @@ use super::problem::{Class, Problem};
 use super::{Api, events, query, request};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
-use crate::wire::api::{Json, Shape};
+use crate::wire::json::{Json, Shape};
 
 type Authenticate = Box<dyn Fn(&Parts) -> Option<Caller> + Send + Sync>;
 
@@ -200,7 +200,7 @@ impl Service {
             Input::Value(shape) => {
                 let body = body.ok_or_else(|| Problem::invalid("", "the body is missing"))?;
                 if let Shape::Message(index) = shapes.resolve(shape)
-                    && let crate::wire::api::Body::Struct(fields) = &shapes.message(*index).body
+                    && let crate::wire::json::Body::Struct(fields) = &shapes.message(*index).body
                 {
                     query::check_unused(fields, &parts.uri, body)?;
                 }

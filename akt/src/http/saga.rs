@@ -13,7 +13,7 @@ use super::problem::{Class, Problem};
 use crate::actor::AskError;
 use crate::base::time;
 use crate::saga::{Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, SignalError};
-use crate::wire::api::{Fields, Shape};
+use crate::wire::json::{Fields, Shape};
 use crate::wire::{Schema, Wire, WireType, stable_id};
 
 /// Whether sagas must exist. The routes share it, so the order of the builder's calls does not matter.

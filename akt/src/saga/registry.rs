@@ -73,7 +73,8 @@ impl ErasedKind {
             ));
         };
         let invalid = |reason: String| format!("invalid signal: {reason}");
-        let encoded = crate::wire::json::parse_as((signal.wire_type)(), value).map_err(invalid)?;
+        let converter = crate::wire::json::Converter::of((signal.wire_type)());
+        let encoded = converter.parse(value).map_err(invalid)?;
         let payload = (signal.reencode)(system, &encoded);
         let payload = payload.map_err(|error| invalid(error.to_string()))?;
         Ok((self.signal)(system, id, name, payload))

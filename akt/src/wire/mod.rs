@@ -47,8 +47,6 @@ pub use key::KeyFields;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use key::UNKNOWN_KEY_FIELDS;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
-#[cfg(feature = "http")]
-pub(crate) use named::api;
 #[cfg(feature = "persistence")]
 pub(crate) use named::inspect;
 #[cfg(any(

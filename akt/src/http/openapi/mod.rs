@@ -12,7 +12,7 @@ use super::problem::{Class, PROBLEM_JSON};
 use super::query::parameter_shape;
 use super::request::{IDEMPOTENCY_KEY, LAST_EVENT_ID_HEADER};
 use crate::base::limits::{GRAIN_KEY_BYTES, HTTP_IDEMPOTENCY_KEY_BYTES};
-use crate::wire::api::{Field, Integer, Shape};
+use crate::wire::json::{Field, Integer, Shape};
 
 type Object = Map<String, Value>;
 

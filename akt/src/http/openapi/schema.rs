@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::Object;
-use crate::wire::api::{Body, Field, Fields, Integer, SAFE_INTEGER, Shape, Shapes, Variant};
+use crate::wire::json::{Body, Field, Fields, Integer, SAFE_INTEGER, Shape, Shapes, Variant};
 
 const PROBLEM: &str = "Problem";
 /// The lowest number that rounds to an infinite `f32`.

@@ -13,7 +13,7 @@ use crate::persistence::entity::first_replayable_event;
 use crate::persistence::format;
 use crate::persistence::store::{Activation, EntityId, Event, PageLimit};
 use crate::wire::inspect::has_redacted_field;
-use crate::wire::json;
+use crate::wire::json::Converter;
 
 /// The stored fields of a grain.
 #[derive(Debug, Clone, PartialEq)]
@@ -46,7 +46,7 @@ pub struct EventView {
 }
 
 fn to_json(stored: &[u8]) -> Result<Value, String> {
-    let shown = json::render_redacted(format::payload(stored)?);
+    let shown = Converter::untyped().render_redacted(format::payload(stored)?);
     shown.ok_or_else(|| "malformed data".to_owned())
 }
 
@@ -232,7 +232,7 @@ impl StoredEntity {
                     return Err(DataError::Changed);
                 }
                 let state = self.unredacted(&row, state.clone()).await?;
-                let value = json::parse_struct(schema.version, &schema.types, &state);
+                let value = Converter::of_struct(schema.version, &schema.types).parse(&state);
                 let value = value.map_err(invalid)?;
                 let value = &format::rewrite(&[], |_, out| out.extend(value));
                 let mut replica = if self.is_event_sourced() {

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::DataError;
-use crate::wire::json::{self, HIDDEN};
+use crate::wire::json::{Converter, HIDDEN};
 
 pub(super) fn has_placeholder(value: &Value) -> bool {
     match value {
@@ -15,8 +15,9 @@ pub(super) fn has_placeholder(value: &Value) -> bool {
 
 /// Replaces the placeholders in `edited` with their values in `current`, which is encoded.
 pub(super) fn restore(edited: &mut Value, current: &[u8]) -> Result<(), DataError> {
-    let shown = json::render_redacted(current).unwrap_or_default();
-    let full = json::render(current).unwrap_or_default();
+    let converter = Converter::untyped();
+    let shown = converter.render_redacted(current).unwrap_or_default();
+    let full = converter.render(current).unwrap_or_default();
     restore_part(edited, &shown, &full).ok_or_else(|| {
         DataError::Invalid(format!(
             "invalid state: a {HIDDEN:?} has no current value at its place, or is in an element of \

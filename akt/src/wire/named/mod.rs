@@ -25,8 +25,6 @@
 //!
 //! Every release must read the output of earlier ones. `tests/dsl/releases` has samples from each.
 
-#[cfg(feature = "http")]
-pub(crate) mod api;
 mod audit;
 mod default;
 #[cfg(feature = "persistence")]

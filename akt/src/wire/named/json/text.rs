@@ -7,8 +7,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::LazyLock;
 
-use serde::Deserialize;
-use serde_json::value::RawValue;
+use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Map, Value};
 
 /// `false` if the application enables the `preserve_order` feature of `serde_json`.
@@ -104,9 +103,10 @@ impl<'a> Iterator for Items<'a> {
         if rest.is_empty() {
             return None;
         }
-        let mut reader = Deserializer::from_str(rest);
-        let item = <&RawValue>::deserialize(&mut reader).ok()?.get();
-        self.0 = rest.get(item.len()..)?;
+        let mut values = Deserializer::from_str(rest).into_iter::<IgnoredAny>();
+        values.next()?.ok()?;
+        let (item, rest) = rest.split_at_checked(values.byte_offset())?;
+        self.0 = rest;
         Some(Json(item))
     }
 }

@@ -1,19 +1,19 @@
-//! Converts the JSON of a request to the named encoding, and names the field that is wrong.
+//! Converts JSON to the named encoding, and names the field that is wrong.
 
+use std::fmt::Display;
+use std::str::FromStr;
 use std::time::{Duration, UNIX_EPOCH};
 
+#[cfg(feature = "http")]
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;
 
-use super::render::END_OF_TIME;
 use super::shape::{Body, Field, Fields, Integer, Shape, Shapes, Variant};
 use super::text::{Entry, Items, Json, Object};
-use crate::wire::named::json::unhex;
+use super::{END_OF_TIME, Form, HEX, SAFE_INTEGER, SOME, UTF8, unhex};
 use crate::wire::named::value::write_count;
 use crate::wire::named::{DEPTH, Tag};
 
-/// The largest magnitude that a JavaScript number holds exactly.
-pub(crate) const SAFE_INTEGER: u64 = (1 << 53) - 1;
 /// The version of a list of arguments.
 const ARGUMENTS: u32 = 1;
 /// The most characters of a request that an error repeats.
@@ -22,7 +22,8 @@ const QUOTED_CHARS: usize = 64;
 /// A value that does not fit its type.
 #[derive(Debug)]
 pub(crate) struct InputError {
-    /// The path to the value, such as `order.items[0].count`. It is empty for the whole input.
+    /// The path to the value, such as `order.items[0].count`. It is empty for the whole input,
+    /// and in the operators' form, whose reason starts with the path.
     pub(crate) field: String,
     pub(crate) reason: String,
 }
@@ -39,15 +40,26 @@ impl InputError {
         Self::new(format!("expected {what}"))
     }
 
-    fn in_field(mut self, name: &str) -> Self {
+    fn after(self, place: impl Display) -> Self {
+        Self::new(format!("{place}: {}", self.reason))
+    }
+
+    fn in_field(mut self, form: Form, name: &str) -> Self {
+        if form == Form::Operator {
+            return self.after(format_args!("`{name}`"));
+        }
         let name: String = name.chars().take(QUOTED_CHARS).collect();
         let needs_dot = !self.field.is_empty() && !self.field.starts_with('[');
         self.field = format!("{name}{}{}", if needs_dot { "." } else { "" }, self.field);
         self
     }
 
-    fn at_index(self, index: usize) -> Self {
-        self.in_field(&format!("[{index}]"))
+    fn at_index(self, form: Form, index: usize) -> Self {
+        let place = format!("[{index}]");
+        match form {
+            Form::Http => self.in_field(form, &place),
+            Form::Operator => self.after(place),
+        }
     }
 }
 
@@ -55,7 +67,6 @@ type Parsed = Result<(), InputError>;
 
 impl Shapes {
     /// Encodes a value.
-    #[cfg(feature = "saga")]
     pub(crate) fn parse(&self, shape: &Shape, value: Json<'_>) -> Result<Vec<u8>, InputError> {
         let mut parser = Parser::new(self);
         parser.value(shape, value).map(|()| parser.out)
@@ -75,6 +86,7 @@ impl Shapes {
 
 struct Parser<'a> {
     shapes: &'a Shapes,
+    form: Form,
     out: Vec<u8>,
     depth: usize,
 }
@@ -83,6 +95,7 @@ impl<'a> Parser<'a> {
     fn new(shapes: &'a Shapes) -> Self {
         Self {
             shapes,
+            form: shapes.form,
             out: Vec::with_capacity(128),
             depth: 0,
         }
@@ -94,11 +107,15 @@ impl<'a> Parser<'a> {
             return Err(InputError::new("the value is nested too deeply"));
         }
         self.depth += 1;
+        let is_http = self.form == Form::Http;
         match shape {
             Shape::Option(_) if value.is_null() => self.tag(Tag::None),
             Shape::Option(inner) => self.some(inner, value)?,
+            Shape::List(..) if !is_http && let Ok(bytes) = marked_bytes(value) => {
+                self.sized(Tag::Bytes, &bytes);
+            }
             Shape::List(item, length) => {
-                let items = array(value, *length)?;
+                let items = array(value, length.filter(|_| is_http))?;
                 self.list(std::iter::repeat(&**item), items)?;
             }
             Shape::Tuple(parts) => self.list(parts.iter(), array(value, Some(parts.len()))?)?,
@@ -112,6 +129,9 @@ impl<'a> Parser<'a> {
                     }
                     Body::Enum(variants) => self.variant(message.version, variants, value)?,
                 }
+            }
+            Shape::Bytes | Shape::Uuid | Shape::Json if !is_http => {
+                self.sized(Tag::Bytes, &marked_bytes(value)?);
             }
             Shape::Json => self.sized(Tag::Bytes, value.to_string().as_bytes()),
             scalar => self.scalar(scalar, &value.shallow())?,
@@ -130,14 +150,7 @@ impl<'a> Parser<'a> {
             }
             Shape::Integer(integer) => self.integer(*integer, value)?,
             Shape::F32 | Shape::F64 => {
-                let mut number = value.as_f64().ok_or_else(expected("a number"))?;
-                #[allow(clippy::cast_possible_truncation, reason = "it rounds to the type")]
-                if matches!(shape, Shape::F32) {
-                    number = f64::from(number as f32);
-                }
-                if !number.is_finite() {
-                    return Err(InputError::expected("a number that fits 32 bits"));
-                }
+                let number = float(self.form, shape, value)?;
                 self.tag(Tag::Float);
                 self.out.extend(number.to_le_bytes());
             }
@@ -153,10 +166,21 @@ impl<'a> Parser<'a> {
                 Tag::Bytes,
                 &text.and_then(uuid).ok_or_else(expected("a UUID"))?,
             ),
+            Shape::Duration if self.form == Form::Operator => {
+                let duration = text.and_then(|text| humantime::parse_duration(text).ok());
+                let duration = duration.ok_or_else(expected(r#"a duration such as "1m 30s""#))?;
+                self.digits(Tag::Duration, duration.as_nanos());
+            }
             Shape::Duration => {
                 let duration = text.and_then(duration);
                 let duration = duration.ok_or_else(expected(r#"a duration such as "1.5s""#))?;
                 self.digits(Tag::Duration, duration.as_nanos());
+            }
+            Shape::Time if self.form == Form::Operator => {
+                let example = r#"a time such as "2030-01-31T12:00:00Z""#;
+                let nanos = text.and_then(utc_time).map(|since| since.as_nanos());
+                let nanos = nanos.or_else(|| text?.parse().ok());
+                self.digits(Tag::Moment, nanos.ok_or_else(expected(example))?);
             }
             Shape::Time => {
                 let example = r#"a time from 1970 to 9999, such as "2030-01-31T12:00:00Z""#;
@@ -164,10 +188,12 @@ impl<'a> Parser<'a> {
                 let since = since.ok_or_else(expected(example))?;
                 self.digits(Tag::Moment, since.as_nanos());
             }
+            #[cfg(feature = "http")]
             Shape::Bytes => {
                 let bytes = text.and_then(|text| BASE64_STANDARD.decode(text).ok());
                 self.sized(Tag::Bytes, &bytes.ok_or_else(expected("a base64 string"))?);
             }
+            Shape::Opaque => return Err(InputError::new("this type cannot be written as JSON")),
             _ if value.is_null() => self.tag(Tag::Nothing),
             _ => return Err(InputError::expected("null")),
         }
@@ -175,47 +201,31 @@ impl<'a> Parser<'a> {
     }
 
     fn integer(&mut self, integer: Integer, value: &Value) -> Parsed {
-        let number = match value {
-            Value::String(text) if integer.is_wide() => Whole::parse(text),
-            Value::Number(number) => Whole::exact(number),
-            _ => None,
+        let number = match self.form {
+            Form::Http => Whole::in_range(integer, value)?,
+            Form::Operator => Whole::of_any_width(integer, value)?,
         };
-        self.whole(integer, number)
-    }
-
-    fn whole(&mut self, integer: Integer, number: Option<Whole>) -> Parsed {
-        match number.filter(|number| number.fits(integer)) {
-            Some(number) if number.is_negative => {
-                self.digits(Tag::Signed, number.magnitude.wrapping_neg());
-            }
-            Some(number) => self.digits(Tag::Unsigned, number.magnitude),
-            None => {
-                let sign = if integer.below > 0 { "-" } else { "" };
-                let mut what =
-                    format!("an integer from {sign}{} to {}", integer.below, integer.max);
-                if integer.is_nonzero {
-                    what.push_str(" other than 0");
-                }
-                if integer.is_wide() {
-                    what.push_str(", as a string if it exceeds 53 bits");
-                }
-                return Err(InputError::expected(&what));
-            }
+        if number.is_negative {
+            self.digits(Tag::Signed, number.magnitude.wrapping_neg());
+        } else {
+            self.digits(Tag::Unsigned, number.magnitude);
         }
         Ok(())
     }
 
     fn some(&mut self, inner: &Shape, value: Json<'_>) -> Parsed {
         self.tag(Tag::Some);
+        if self.form == Form::Operator {
+            return self.value(inner, only(value, SOME).unwrap_or(value));
+        }
         if !self.shapes.is_nullable(inner) {
             return self.value(inner, value);
         }
-        match only_entry(value) {
-            Some(Entry { name, value }) if name == "Some" => self
-                .value(inner, value)
-                .map_err(|error| error.in_field("Some")),
-            _ => Err(InputError::expected(r#"null or {"Some": …}"#)),
-        }
+        let Some(value) = only(value, SOME) else {
+            return Err(InputError::expected(r#"null or {"Some": …}"#));
+        };
+        self.value(inner, value)
+            .map_err(|error| error.in_field(self.form, SOME))
     }
 
     fn list<'s>(&mut self, shapes: impl Iterator<Item = &'s Shape>, items: Items<'_>) -> Parsed {
@@ -223,98 +233,112 @@ impl<'a> Parser<'a> {
         write_count(items.clone().count(), &mut self.out);
         for (index, (item, shape)) in items.zip(shapes).enumerate() {
             self.value(shape, item)
-                .map_err(|error| error.at_index(index))?;
+                .map_err(|error| error.at_index(self.form, index))?;
         }
         Ok(())
     }
 
     fn map(&mut self, key: &Shape, item: &Shape, value: Json<'_>) -> Parsed {
         self.tag(Tag::Map);
-        if !self.shapes.is_object_key(key) {
-            let pairs = array(value, None)?;
-            write_count(pairs.clone().count(), &mut self.out);
-            for (index, pair) in pairs.enumerate() {
-                let mut entry = || {
-                    let mut parts = [key, item].into_iter().zip(array(pair, Some(2))?);
-                    parts.try_for_each(|(shape, part)| self.value(shape, part))
-                };
-                entry().map_err(|error| error.at_index(index))?;
-            }
-            return Ok(());
+        let is_pair = |pair: Json<'_>| array(pair, Some(2)).is_ok();
+        match self.form {
+            Form::Http if self.shapes.is_object_key(key) => self.entries(key, item, object(value)?),
+            Form::Http => self.pairs(key, item, array(value, None)?),
+            Form::Operator => match (value.object(), value.array()) {
+                (Some(given), _) => self.entries(key, item, given),
+                (_, Some(pairs)) if pairs.clone().all(is_pair) => self.pairs(key, item, pairs),
+                _ => Err(InputError::expected("an object or an array of pairs")),
+            },
         }
-        let entries = object(value)?.entries;
-        write_count(entries.len(), &mut self.out);
-        for Entry { name, value } in entries {
-            // A narrow integer is quoted only because it is a key.
-            let number = Whole::parse(&name).filter(|_| !self.shapes.is_string(key));
+    }
+
+    fn pairs(&mut self, key: &Shape, item: &Shape, pairs: Items<'_>) -> Parsed {
+        write_count(pairs.clone().count(), &mut self.out);
+        for (index, pair) in pairs.enumerate() {
+            let mut given =
+                array(pair, Some(2)).map_err(|error| error.at_index(self.form, index))?;
+            let mut parts = [key, item].into_iter().zip(given.clone());
+            let entry = parts.try_for_each(|(shape, part)| self.value(shape, part));
+            entry.map_err(|error| match self.form {
+                Form::Http => error.at_index(self.form, index),
+                Form::Operator => error.after(given.next().unwrap_or(pair)),
+            })?;
+        }
+        Ok(())
+    }
+
+    fn entries(&mut self, key: &Shape, item: &Shape, object: Object<'_>) -> Parsed {
+        // A narrow integer is quoted only because it is a key. Operators may quote any number.
+        let is_number = self.form == Form::Http && !self.shapes.is_string(key);
+        write_count(object.entries.len(), &mut self.out);
+        for Entry { name, value } in object.entries {
+            let number = Whole::parse(&name).filter(|_| is_number);
             let number = number.and_then(|_| name.parse::<i64>().ok());
             let given = number.map_or_else(|| Value::from(&*name), Value::from);
             let entry = self
                 .value(key, Json::new(&given.to_string()))
                 .and_then(|()| self.value(item, value));
-            entry.map_err(|error| error.in_field(&name))?;
+            entry.map_err(|error| match self.form {
+                Form::Http => error.in_field(self.form, &name),
+                Form::Operator => error.after(given),
+            })?;
         }
         Ok(())
     }
 
     fn variant(&mut self, version: u32, variants: &[Variant], value: Json<'_>) -> Parsed {
-        let text = value.string();
-        let entry = only_entry(value);
-        let found = variants.iter().find_map(|variant| {
-            let content = if variant.fields.0.is_empty() {
-                (text.as_deref()? == variant.name).then_some(None)?
-            } else {
-                Some(
-                    entry
-                        .as_ref()
-                        .filter(|entry| entry.name == variant.name)?
-                        .value,
-                )
-            };
-            Some((variant, content))
+        let form = self.form;
+        let bare = value.string().map(|name| Entry {
+            name,
+            value: Json::new("{}"),
         });
-        let Some((variant, content)) = found else {
-            let form = |variant: &Variant| match variant.fields.0.len() {
-                0 => format!(r#""{}""#, variant.name),
-                _ => format!(r#"{{"{}": …}}"#, variant.name),
-            };
-            let forms: Vec<_> = variants.iter().map(form).collect();
-            return Err(InputError::expected(&format!(
-                "one of {}",
-                forms.join(", ")
-            )));
-        };
+        let is_bare = bare.is_some();
+        let unknown = || unknown_variant(form, variants);
+        let given = bare.or_else(|| only_entry(value)).ok_or_else(unknown)?;
+        let variant = variants
+            .iter()
+            .find(|variant| given.name == variant.name)
+            .filter(|variant| form == Form::Operator || variant.fields.0.is_empty() == is_bare)
+            .ok_or_else(unknown)?;
         self.head(Tag::Variant, version);
         self.name(&variant.name);
-        let Some(content) = content else {
-            write_count(0, &mut self.out);
-            return Ok(());
-        };
-        self.fields(&variant.fields, content)
-            .map_err(|error| error.in_field(&variant.name))
+        self.fields(&variant.fields, given.value)
+            .map_err(|error| error.in_field(form, &variant.name))
     }
 
     fn fields(&mut self, fields: &Fields, value: Json<'_>) -> Parsed {
         if let Some(only) = fields.newtype() {
             write_count(1, &mut self.out);
-            return self.field(only, value);
+            return self.field(only, value).map_err(|error| match self.form {
+                Form::Http => error,
+                Form::Operator => error.in_field(self.form, &only.name),
+            });
         }
-        if fields.is_tuple() {
-            let items = array(value, Some(fields.0.len()))?;
-            write_count(fields.0.len(), &mut self.out);
-            for (index, (field, item)) in fields.0.iter().zip(items).enumerate() {
-                self.field(field, item)
-                    .map_err(|error| error.at_index(index))?;
-            }
-            return Ok(());
+        if !fields.is_tuple() {
+            return self.named_fields(fields, &object(value)?);
         }
-        let given = object(value)?;
+        let items = array(value, Some(fields.0.len()))?;
+        write_count(fields.0.len(), &mut self.out);
+        for (index, (field, item)) in fields.0.iter().zip(items).enumerate() {
+            self.field(field, item).map_err(|error| match self.form {
+                Form::Http => error.at_index(self.form, index),
+                Form::Operator => error.in_field(self.form, &field.name),
+            })?;
+        }
+        Ok(())
+    }
+
+    fn named_fields(&mut self, fields: &Fields, given: &Object<'_>) -> Parsed {
+        let form = self.form;
+        // The reader would skip an unknown field, but here it is most likely a typo.
         let is_known = |name: &str| fields.0.iter().any(|field| field.name == name);
         if let Some(unknown) = given.entries.iter().find(|entry| !is_known(&entry.name)) {
-            return Err(InputError::new("unknown field").in_field(&unknown.name));
+            return Err(unknown_field(form, &unknown.name, fields));
         }
         // The type's own reader supplies the defaults.
-        let is_written = |field: &&Field| !field.has_default || given.get(&field.name).is_some();
+        let is_written = |field: &&Field| {
+            (form == Form::Http && !field.has_default) || given.get(&field.name).is_some()
+        };
         write_count(fields.0.iter().filter(is_written).count(), &mut self.out);
         for field in fields.0.iter().filter(is_written) {
             let written = match given.get(&field.name) {
@@ -322,7 +346,7 @@ impl<'a> Parser<'a> {
                 None if field.is_optional() => self.field(field, Json::NULL),
                 None => Err(InputError::new("the field is missing")),
             };
-            written.map_err(|error| error.in_field(&field.name))?;
+            written.map_err(|error| error.in_field(form, &field.name))?;
         }
         Ok(())
     }
@@ -382,6 +406,40 @@ struct Whole {
 }
 
 impl Whole {
+    fn in_range(integer: Integer, value: &Value) -> Result<Self, InputError> {
+        let number = match value {
+            Value::String(text) if integer.is_wide() => Self::parse(text),
+            Value::Number(number) => Self::exact(number),
+            _ => None,
+        };
+        number.filter(|number| number.fits(integer)).ok_or_else(|| {
+            let sign = if integer.below > 0 { "-" } else { "" };
+            let mut what = format!("an integer from {sign}{} to {}", integer.below, integer.max);
+            if integer.is_nonzero {
+                what.push_str(" other than 0");
+            }
+            if integer.is_wide() {
+                what.push_str(", as a string if it exceeds 53 bits");
+            }
+            InputError::expected(&what)
+        })
+    }
+
+    /// Checks only the sign.
+    fn of_any_width(integer: Integer, value: &Value) -> Result<Self, InputError> {
+        if integer.below == 0 {
+            return Ok(Self {
+                is_negative: false,
+                magnitude: number(value, "an integer that is not negative, such as 12")?,
+            });
+        }
+        let signed: i128 = number(value, "an integer, such as -12")?;
+        Ok(Self {
+            is_negative: signed < 0,
+            magnitude: signed.unsigned_abs(),
+        })
+    }
+
     /// Accepts only the canonical form, without `+` or leading zeros.
     fn parse(text: &str) -> Option<Self> {
         let digits = text.strip_prefix('-');
@@ -419,6 +477,62 @@ impl Whole {
     }
 }
 
+fn unknown_variant(form: Form, variants: &[Variant]) -> InputError {
+    let spell = |variant: &Variant| match form {
+        Form::Http if variant.fields.0.is_empty() => format!(r#""{}""#, variant.name),
+        Form::Http => format!(r#"{{"{}": …}}"#, variant.name),
+        Form::Operator => variant.name.clone(),
+    };
+    let known = Vec::from_iter(variants.iter().map(spell)).join(", ");
+    InputError::new(match form {
+        Form::Http => format!("expected one of {known}"),
+        Form::Operator => format!("expected one of the variants {known}"),
+    })
+}
+
+fn unknown_field(form: Form, name: &str, fields: &Fields) -> InputError {
+    if form == Form::Http {
+        return InputError::new("unknown field").in_field(form, name);
+    }
+    let known = Vec::from_iter(fields.0.iter().map(|field| field.name.as_str())).join(", ");
+    InputError::new(format!("unknown field `{name}`; the fields are {known}"))
+}
+
+/// Parses a number, which may be quoted because it is large or the key of an object.
+fn number<T: FromStr>(value: &Value, what: &str) -> Result<T, InputError> {
+    let parsed = match value {
+        Value::String(text) => text.parse().ok(),
+        Value::Number(number) => number.to_string().parse().ok(),
+        _ => None,
+    };
+    parsed.ok_or_else(|| InputError::expected(what))
+}
+
+#[allow(clippy::cast_possible_truncation, reason = "it rounds to the type")]
+fn float(form: Form, shape: &Shape, value: &Value) -> Result<f64, InputError> {
+    let rounded = match (form, shape, value.as_f64()) {
+        (Form::Operator, Shape::F32, _) => return number::<f32>(value, "a number").map(f64::from),
+        (Form::Operator, ..) => return number(value, "a number"),
+        (Form::Http, _, None) => return Err(InputError::expected("a number")),
+        (Form::Http, Shape::F32, Some(given)) => f64::from(given as f32),
+        (Form::Http, _, Some(given)) => given,
+    };
+    if !rounded.is_finite() {
+        return Err(InputError::expected("a number that fits 32 bits"));
+    }
+    Ok(rounded)
+}
+
+/// Parses `{"utf8": "…"}` or `{"hex": "…"}`.
+fn marked_bytes(value: Json<'_>) -> Result<Vec<u8>, InputError> {
+    let bytes = only_entry(value).and_then(|entry| match &*entry.name {
+        UTF8 => Some(entry.value.string()?.into_owned().into_bytes()),
+        HEX => unhex(&entry.value.string()?),
+        _ => None,
+    });
+    bytes.ok_or_else(|| InputError::expected(r#"{"utf8": "…"} or {"hex": "…"}"#))
+}
+
 fn array(value: Json<'_>, length: Option<usize>) -> Result<Items<'_>, InputError> {
     match (value.array(), length) {
         (Some(items), _) if length.is_none_or(|length| items.clone().count() == length) => {
@@ -440,6 +554,12 @@ fn only_entry(value: Json<'_>) -> Option<Entry<'_>> {
     entries.pop().filter(|_| entries.is_empty())
 }
 
+/// Returns the value of an object that has only this key.
+fn only<'a>(value: Json<'a>, key: &str) -> Option<Json<'a>> {
+    let entry = only_entry(value)?;
+    (entry.name == key).then_some(entry.value)
+}
+
 fn uuid(text: &str) -> Option<Vec<u8>> {
     let is_hyphenated = text.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
     unhex(&text.replace('-', "")).filter(|_| is_hyphenated)
@@ -459,17 +579,16 @@ fn duration(text: &str) -> Option<Duration> {
     Some(Duration::new(decimal(seconds, 20)?, nanos))
 }
 
+fn utc_time(text: &str) -> Option<Duration> {
+    let time = humantime::parse_rfc3339(text).ok()?;
+    time.duration_since(UNIX_EPOCH).ok()
+}
+
 /// Parses an RFC 3339 time with any offset, as the time since the Unix epoch.
 fn time(text: &str) -> Option<Duration> {
     let text = text.to_ascii_uppercase();
-    let since_epoch = |utc: &str| {
-        humantime::parse_rfc3339(utc)
-            .ok()?
-            .duration_since(UNIX_EPOCH)
-            .ok()
-    };
     if text.ends_with('Z') {
-        return since_epoch(&text);
+        return utc_time(&text);
     }
     let (local, offset) = text.split_at_checked(text.len().checked_sub("+00:00".len())?)?;
     let (sign, offset) = offset.split_at_checked(1)?;
@@ -477,7 +596,7 @@ fn time(text: &str) -> Option<Duration> {
     let hours = decimal(hours, 2).filter(|hours| *hours < 24)?;
     let minutes = decimal(minutes, 2).filter(|minutes| *minutes < 60)?;
     let offset = Duration::from_secs((hours * 60 + minutes) * 60);
-    let local = since_epoch(&format!("{local}Z"))?;
+    let local = utc_time(&format!("{local}Z"))?;
     match sign {
         "+" => local.checked_sub(offset),
         "-" => local.checked_add(offset),

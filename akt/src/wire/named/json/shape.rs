@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::Form;
 use crate::wire::schema::{Member, Outline, WireType};
 use crate::wire::schema_std::{RESULT, RESULTS};
 
@@ -35,6 +36,8 @@ pub(crate) enum Shape {
     Map(Box<Self>, Box<Self>),
     /// An index into [`Shapes`].
     Message(usize),
+    /// An unknown structure. Operators see it as it is encoded, and cannot write it.
+    Opaque,
 }
 
 /// The range of an integer type.
@@ -105,7 +108,7 @@ pub(crate) struct Fields(pub(crate) Vec<Field>);
 
 impl Fields {
     pub(crate) fn is_tuple(&self) -> bool {
-        self.0.first().is_some_and(|first| first.name == "0")
+        is_tuple(self.0.iter().map(|field| field.name.as_str()))
     }
 
     /// Returns the only field of a tuple, which stands for the whole.
@@ -114,6 +117,12 @@ impl Fields {
             .first()
             .filter(|_| self.is_tuple() && self.0.len() == 1)
     }
+}
+
+/// The fields of a tuple struct are named by their positions.
+pub(super) fn is_tuple<'a>(names: impl ExactSizeIterator<Item = &'a str>) -> bool {
+    let mut names = names.enumerate();
+    names.len() > 0 && names.all(|(index, name)| name.parse() == Ok(index))
 }
 
 #[derive(Debug)]
@@ -143,18 +152,27 @@ impl Field {
 /// The messages that shapes refer to.
 #[derive(Debug, Default)]
 pub(crate) struct Shapes {
+    pub(super) form: Form,
     messages: Vec<Message>,
     /// By Rust name.
     indices: BTreeMap<&'static str, usize>,
 }
 
 impl Shapes {
+    pub(super) fn for_operators() -> Self {
+        Self {
+            form: Form::Operator,
+            ..Self::default()
+        }
+    }
+
     /// Returns the shape of a type, or the name of a part that has no JSON form.
     pub(crate) fn add(&mut self, ty: WireType) -> Result<Shape, &'static str> {
         let outline = ty.outline();
+        let is_http = self.form == Form::Http;
         if outline.is_coded {
             return match outline.codec.as_str() {
-                codec if ADDRESS_CODECS.contains(&codec) => Err(ty.rust_name),
+                codec if is_http && ADDRESS_CODECS.contains(&codec) => Err(ty.rust_name),
                 "json" => Ok(Shape::Json),
                 _ => Ok(Shape::Bytes),
             };
@@ -166,7 +184,7 @@ impl Shapes {
         Ok(match (outline.name.as_str(), outline.parts.as_slice()) {
             ("" | "box" | "view", [inner]) => *add(inner)?,
             ("option", [inner]) => Shape::Option(add(inner)?),
-            ("list" | "boxed list", [item]) if item.rust_name == "u8" => Shape::Bytes,
+            ("list" | "boxed list", [item]) if is_http && item.rust_name == "u8" => Shape::Bytes,
             ("list" | "boxed list" | "set" | "ordered set" | "array", [item]) => {
                 let length = outline.length.and_then(|length| length.try_into().ok());
                 Shape::List(add(item)?, length)
@@ -176,9 +194,27 @@ impl Shapes {
                 let parts = parts.iter().map(|part| self.add(*part));
                 Shape::Tuple(parts.collect::<Result<_, _>>()?)
             }
-            (name, []) => scalar(name).ok_or(ty.rust_name)?,
-            _ => return Err(ty.rust_name),
+            (name, []) if let Some(shape) = scalar(name) => shape,
+            _ if is_http => return Err(ty.rust_name),
+            // They describe their items, but a codec writes them.
+            ("delivery" | "stream", _) => Shape::Bytes,
+            _ => Shape::Opaque,
         })
+    }
+
+    /// Adds a struct that is no wire type itself, such as the stored fields of a grain.
+    pub(super) fn add_struct(&mut self, version: u32, fields: &[(&str, WireType)]) -> Shape {
+        let fields = fields
+            .iter()
+            .map(|(name, ty)| Field::new(name, self.add(*ty).unwrap_or(Shape::Opaque)));
+        let body = Body::Struct(Fields(fields.collect()));
+        self.messages.push(Message {
+            name: String::new(),
+            docs: "",
+            version,
+            body,
+        });
+        Shape::Message(self.messages.len() - 1)
     }
 
     fn add_message(
@@ -256,7 +292,7 @@ impl Shapes {
         variants.collect::<Result<_, _>>().map(Body::Enum)
     }
 
-    #[expect(clippy::indexing_slicing, reason = "only `add` creates indices")]
+    #[expect(clippy::indexing_slicing, reason = "only this type creates indices")]
     pub(crate) fn message(&self, index: usize) -> &Message {
         &self.messages[index]
     }

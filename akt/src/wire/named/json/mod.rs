@@ -1,0 +1,77 @@
+//! Converts between the named encoding and JSON, for HTTP callers and for operators.
+//!
+//! Parsing follows a `Shape`, because JSON does not tell a struct from a map, or a
+//! string from a duration. It only chooses the encoding, and the type's own reader then checks the
+//! value. Rendering follows the encoding's tags, and consults the shape where there is one.
+
+#![cfg_attr(not(feature = "http"), allow(dead_code))]
+
+mod converter;
+mod parse;
+mod render;
+mod shape;
+mod text;
+
+use core::fmt::Write;
+use core::time::Duration;
+
+pub(crate) use converter::Converter;
+#[cfg(feature = "http")]
+pub(crate) use {
+    parse::InputError,
+    shape::{Body, Field, Fields, Integer, Shape, Shapes, Variant},
+    text::{Json, Object},
+};
+
+/// The largest magnitude that a JavaScript number holds exactly.
+pub(crate) const SAFE_INTEGER: u64 = (1 << 53) - 1;
+
+/// Stands for the value of a field that is marked `#[redact]`.
+pub(crate) const HIDDEN: &str = "<redacted>";
+
+/// The start of the year 10000, which RFC 3339 cannot express.
+const END_OF_TIME: Duration = Duration::from_secs(253_402_300_800);
+
+/// The key that marks a `Some` whose content could be taken for `None`.
+const SOME: &str = "Some";
+
+/// The keys that mark bytes in [`Form::Operator`].
+const UTF8: &str = "utf8";
+const HEX: &str = "hex";
+
+/// Selects one of the two released mappings.
+///
+/// | | `Http` | `Operator` |
+/// |---|---|---|
+/// | Quoted integers, `{"Some": …}`, maps as pairs | Depend on the type | Depend on the value |
+/// | Bytes | Base64 | `{"utf8": …}` or `{"hex": …}` |
+/// | Durations | `"90s"` | `"1m 30s"` |
+/// | Infinity | `"Infinity"`, only as output | `"inf"` |
+/// | Times after the year 9999 | Refused | Nanoseconds |
+/// | References | Refused | Bytes |
+/// | Ranges and missing fields | Checked here | Left to the type's reader |
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+enum Form {
+    /// A type has one JSON form, so that OpenAPI can describe it. See `docs/http.md`.
+    #[default]
+    Http,
+    /// Any stored value can be shown, even one that no longer fits its type. See
+    /// `docs/operations.md`.
+    Operator,
+}
+
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().fold(String::new(), |mut text, byte| {
+        let _ = write!(text, "{byte:02x}");
+        text
+    })
+}
+
+pub(crate) fn unhex(text: &str) -> Option<Vec<u8>> {
+    let (pairs, []) = text.as_bytes().as_chunks::<2>() else {
+        return None;
+    };
+    let digit = |byte: u8| char::from(byte).to_digit(16);
+    let byte = |&[high, low]: &[u8; 2]| u8::try_from(digit(high)? * 16 + digit(low)?).ok();
+    pairs.iter().map(byte).collect()
+}

@@ -1,0 +1,284 @@
+//! Converts the named encoding to JSON.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+#[cfg(feature = "http")]
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::{Value, json};
+
+use super::shape::{Body, Field, Shape, Shapes, is_tuple};
+use super::{END_OF_TIME, Form, HEX, HIDDEN, SAFE_INTEGER, SOME, UTF8, hex};
+use crate::wire::named::names::{REDACTED, present};
+use crate::wire::named::value::{Cursor, Record};
+use crate::wire::named::{DEPTH, METADATA_PREFIX, Tag};
+
+/// The shape of a stored part that the current type lacks.
+const OPAQUE: &Shape = &Shape::Opaque;
+
+impl Shapes {
+    /// Returns `None` if the value is malformed or has no JSON form.
+    pub(crate) fn render(&self, shape: &Shape, encoded: &[u8]) -> Option<Value> {
+        Renderer::new(self).all(shape, encoded)
+    }
+}
+
+/// Renders at one position within a value.
+#[derive(Clone, Copy)]
+pub(super) struct Renderer<'a> {
+    shapes: &'a Shapes,
+    depth: usize,
+    hides_redacted: bool,
+}
+
+impl<'a> Renderer<'a> {
+    pub(super) fn new(shapes: &'a Shapes) -> Self {
+        Self {
+            shapes,
+            depth: 0,
+            hides_redacted: false,
+        }
+    }
+
+    pub(super) fn redacting(mut self) -> Self {
+        self.hides_redacted = true;
+        self
+    }
+
+    pub(super) fn all(self, shape: &Shape, encoded: &[u8]) -> Option<Value> {
+        let mut input = Cursor(encoded);
+        self.next(shape, &mut input).filter(|_| input.0.is_empty())
+    }
+
+    fn next(mut self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+        self.depth = (self.depth <= DEPTH).then_some(self.depth + 1)?;
+        let start = input.0;
+        let tag = input.tag()?;
+        if self.shapes.form == Form::Http && !fits(shape, tag) {
+            return None;
+        }
+        match (tag, shape) {
+            (Tag::Some, Shape::Option(inner)) => self.some(inner, input),
+            (Tag::Some, _) => self.some(OPAQUE, input),
+            (Tag::List, _) => self.list(shape, input),
+            (Tag::Map, Shape::Map(key, item)) => self.map(key, item, input),
+            (Tag::Map, _) => self.map(OPAQUE, OPAQUE, input),
+            (Tag::Structure | Tag::Variant, _) => {
+                input.0 = start;
+                self.record(shape, Record::parse(input.value()?)?)
+            }
+            (Tag::Bytes, _) => self.bytes(shape, input.sized()?),
+            _ => scalar(self.shapes.form, shape, tag, input),
+        }
+    }
+
+    fn some(self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+        let inner = self.next(shape, input)?;
+        let is_marked = match self.shapes.form {
+            Form::Http => self.shapes.is_nullable(shape),
+            Form::Operator => inner.is_null() || has_only(&inner, SOME),
+        };
+        Some(if is_marked {
+            json!({ SOME: inner })
+        } else {
+            inner
+        })
+    }
+
+    fn list(self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+        let indices = 0..input.count()?;
+        // A `VecDeque<u8>` is written as a list.
+        if self.shapes.form == Form::Http && matches!(shape, Shape::Bytes) {
+            let bytes = indices.map(|_| {
+                input.tag()?;
+                u8::try_from(input.unsigned()?).ok()
+            });
+            return self.bytes(shape, &bytes.collect::<Option<Vec<_>>>()?);
+        }
+        let items = indices.map(|index| match shape {
+            Shape::List(item, _) => self.next(item, input),
+            Shape::Tuple(parts) => self.next(parts.get(index).unwrap_or(OPAQUE), input),
+            _ => self.next(OPAQUE, input),
+        });
+        items.collect::<Option<_>>().map(Value::Array)
+    }
+
+    fn map(self, key: &Shape, item: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+        let mut entries = Vec::new();
+        for _ in 0..input.count()? {
+            entries.push([self.next(key, input)?, self.next(item, input)?]);
+        }
+        let is_scalar = |[key, _]: &[Value; 2]| key.is_string() || key.is_number();
+        let is_object = match self.shapes.form {
+            Form::Http => self.shapes.is_object_key(key),
+            Form::Operator => entries.iter().all(is_scalar),
+        };
+        if !is_object {
+            return Some(entries.into_iter().map(Vec::from).collect());
+        }
+        let entries = entries.into_iter().map(|[key, value]| match key {
+            Value::String(key) => (key, value),
+            key => (key.to_string(), value),
+        });
+        Some(entries.collect())
+    }
+
+    /// Returns the fields that the type declares for its struct or for this variant.
+    fn declared(self, shape: &Shape, variant: Option<&str>) -> Option<&'a [Field]> {
+        let Shape::Message(index) = shape else {
+            return None;
+        };
+        let fields = match &self.shapes.message(*index).body {
+            Body::Struct(fields) => fields,
+            Body::Enum(variants) => {
+                let name = variant?;
+                &variants.iter().find(|own| own.name == name)?.fields
+            }
+        };
+        Some(fields.0.as_slice())
+    }
+
+    fn record(self, shape: &Shape, record: Record<'_>) -> Option<Value> {
+        let variant = record.variant.map(present);
+        let declared = self.declared(shape, variant);
+        let mut fields = record.fields;
+        match self.shapes.form {
+            Form::Http => {
+                let found = declared?.iter().map(|own| {
+                    let mut stored = fields.iter().copied();
+                    stored.find(|field| present(field.names) == own.name)
+                });
+                fields = found.collect::<Option<_>>()?;
+            }
+            Form::Operator => fields.retain(|field| !field.names.starts_with(METADATA_PREFIX)),
+        }
+        let values = fields.iter().map(|field| {
+            if self.hides_redacted && field.names.contains(REDACTED) {
+                return Some(Value::from(HIDDEN));
+            }
+            let name = present(field.names);
+            let own = declared.and_then(|all| all.iter().find(|own| own.name == name));
+            self.all(own.map_or(OPAQUE, |own| &own.shape), field.value)
+        });
+        let mut values: Vec<_> = values.collect::<Option<_>>()?;
+        let names = || fields.iter().map(|field| present(field.names));
+        let content: Value = if !is_tuple(names()) {
+            names().zip(values).collect()
+        } else if values.len() == 1 {
+            values.pop()?
+        } else {
+            Value::Array(values)
+        };
+        Some(match variant {
+            None => content,
+            Some(variant) if fields.is_empty() => variant.into(),
+            Some(variant) => Value::from_iter([(variant, content)]),
+        })
+    }
+
+    fn bytes(self, shape: &Shape, bytes: &[u8]) -> Option<Value> {
+        match (self.shapes.form, shape) {
+            (Form::Http, Shape::Uuid) => uuid(bytes),
+            (Form::Http, Shape::Json) => serde_json::from_slice(bytes).ok(),
+            #[cfg(feature = "http")]
+            (Form::Http, Shape::Bytes) => Some(BASE64_STANDARD.encode(bytes).into()),
+            (Form::Http, _) => Some(bytes.into()),
+            (Form::Operator, _) => Some(match str::from_utf8(bytes) {
+                Ok(text) if !text.contains('\0') => json!({ UTF8: text }),
+                _ => json!({ HEX: hex(bytes) }),
+            }),
+        }
+    }
+}
+
+/// Returns `true` if a value of this shape can start with this tag.
+fn fits(shape: &Shape, tag: Tag) -> bool {
+    matches!(
+        (shape, tag),
+        (Shape::Unit, Tag::Nothing)
+            | (Shape::Bool, Tag::False | Tag::True)
+            | (Shape::Integer(_), Tag::Unsigned | Tag::Signed)
+            | (Shape::F32 | Shape::F64, Tag::Float)
+            | (Shape::Char, Tag::Character)
+            | (Shape::Text(_), Tag::Text)
+            | (Shape::Duration, Tag::Duration)
+            | (Shape::Time, Tag::Moment)
+            | (Shape::Uuid | Shape::Json, Tag::Bytes)
+            | (Shape::Bytes | Shape::List(..), Tag::Bytes | Tag::List)
+            | (Shape::Option(_), Tag::None | Tag::Some)
+            | (Shape::Tuple(_), Tag::List)
+            | (Shape::Map(..), Tag::Map)
+            | (Shape::Message(_), Tag::Structure | Tag::Variant)
+    )
+}
+
+/// Returns `true` for an object that has only this key.
+fn has_only(value: &Value, key: &str) -> bool {
+    let object = value.as_object();
+    object.is_some_and(|object| object.len() == 1 && object.contains_key(key))
+}
+
+fn scalar(form: Form, shape: &Shape, tag: Tag, input: &mut Cursor<'_>) -> Option<Value> {
+    Some(match tag {
+        Tag::Nothing | Tag::None => Value::Null,
+        Tag::False | Tag::True => (tag == Tag::True).into(),
+        Tag::Unsigned => whole(form, shape, input.unsigned()?),
+        Tag::Signed => whole(form, shape, input.signed()?),
+        Tag::Float => float(form, shape, f64::from_le_bytes(input.array()?))?,
+        Tag::Character => {
+            let number = u32::try_from(input.unsigned()?).ok()?;
+            char::from_u32(number)?.to_string().into()
+        }
+        Tag::Text => input.text()?.into(),
+        Tag::Duration => duration(form, input.duration()?).into(),
+        Tag::Moment => time(form, input.duration()?)?.into(),
+        _ => return None,
+    })
+}
+
+fn whole(form: Form, shape: &Shape, number: impl Copy + ToString + TryInto<i64>) -> Value {
+    let is_wide = matches!(shape, Shape::Integer(integer) if integer.is_wide());
+    let is_quoted = is_wide && form == Form::Http;
+    let narrow: Option<i64> = number.try_into().ok();
+    match narrow {
+        Some(narrow) if !is_quoted && narrow.unsigned_abs() <= SAFE_INTEGER => narrow.into(),
+        _ => number.to_string().into(),
+    }
+}
+
+#[allow(clippy::cast_possible_truncation, reason = "the value was an `f32`")]
+fn float(form: Form, shape: &Shape, number: f64) -> Option<Value> {
+    Some(match (form, number) {
+        (Form::Http, f64::INFINITY) => "Infinity".into(),
+        (Form::Http, f64::NEG_INFINITY) => "-Infinity".into(),
+        _ if !number.is_finite() => number.to_string().into(),
+        // Its shortest form is 0.1, where that of the wider type is 0.10000000149011612.
+        (Form::Http, _) if matches!(shape, Shape::F32) => {
+            (number as f32).to_string().parse::<f64>().ok()?.into()
+        }
+        _ => number.into(),
+    })
+}
+
+fn duration(form: Form, duration: Duration) -> String {
+    if form == Form::Operator {
+        return humantime::format_duration(duration).to_string();
+    }
+    let seconds = format!("{}.{:09}", duration.as_secs(), duration.subsec_nanos());
+    format!("{}s", seconds.trim_end_matches('0').trim_end_matches('.'))
+}
+
+fn time(form: Form, since: Duration) -> Option<String> {
+    match form {
+        Form::Http if since >= END_OF_TIME => None,
+        Form::Operator if since > END_OF_TIME - Duration::from_secs(1) => {
+            Some(since.as_nanos().to_string())
+        }
+        _ => Some(humantime::format_rfc3339(UNIX_EPOCH + since).to_string()),
+    }
+}
+
+fn uuid(bytes: &[u8]) -> Option<Value> {
+    let groups = [0..4, 4..6, 6..8, 8..10, 10..16].map(|group| bytes.get(group).map(hex));
+    let groups: Vec<_> = groups.into_iter().collect::<Option<_>>()?;
+    Some(groups.join("-").into())
+}
