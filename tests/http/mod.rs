@@ -15,3 +15,4 @@ mod sagas;
 mod shutdown;
 mod streams;
 mod tools;
+mod types;

@@ -188,7 +188,7 @@ fn await_balance(akt: &Akt<'_>, name: &str, balance: u64) {
 }
 
 fn shown(akt: &Akt<'_>, name: &str) -> Value {
-    let (_, printed) = akt.run(&format!("data show bank.Account {name} --json"));
+    let (_, printed) = akt.run(&format!("data show bank.Account {name} --json --typed"));
     serde_json::from_str(printed.lines().next().unwrap()).unwrap()
 }
 

@@ -228,11 +228,11 @@ function history(body, grain) {
     const to = last - page * EVENT_ROWS;
     const after = Math.max(0, to - EVENT_ROWS);
     /** @type {Page} */
-    const events = await get("data/events", { kind, key_hex, cursor: after, limit: EVENT_ROWS });
+    const events = await get("data/events", { kind, key_hex, typed: "true", cursor: after, limit: EVENT_ROWS });
     // Large events take several requests.
     for (let cursor = events.next; cursor && Number(cursor) < to; ) {
       /** @type {Page} */
-      const more = await get("data/events", { kind, key_hex, cursor, limit: to - Number(cursor) });
+      const more = await get("data/events", { kind, key_hex, typed: "true", cursor, limit: to - Number(cursor) });
       events.rows.push(...more.rows);
       cursor = more.next;
     }
@@ -260,7 +260,7 @@ function entity(main, signal, params) {
   const refresh = h("button", { onclick: () => dispatchEvent(new HashChangeEvent("hashchange")) }, "Refresh");
   const body = panel(main, { id: "stored-state", title: "State" }, refresh);
   loader(body, async () => {
-    const grain = await get("data/entity", query);
+    const grain = await get("data/entity", { ...query, typed: "true" });
     if (signal.aborted) return [];
     render(name, grain.key);
     if (grain.last_event > 0) {

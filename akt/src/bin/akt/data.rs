@@ -31,6 +31,8 @@ pub(crate) enum DataCommand {
         /// Show the state after this event.
         #[arg(long, value_name = "EVENT")]
         at: Option<u64>,
+        #[command(flatten)]
+        form: ValueForm,
     },
     /// Print nothing, and exit with 0 if a grain has a state or events, or else with 6.
     Exists(Target),
@@ -41,6 +43,8 @@ pub(crate) enum DataCommand {
         /// Start after this event.
         #[arg(long, default_value_t = 0, value_name = "EVENT")]
         after: u64,
+        #[command(flatten)]
+        form: ValueForm,
     },
     /// List the waiting reminders and durable sends of a kind. With --json, print one object per call.
     Calls {
@@ -97,6 +101,20 @@ pub(crate) struct CallTarget {
     call: String,
 }
 
+#[derive(clap::Args)]
+pub(crate) struct ValueForm {
+    /// With --json, print UUIDs as strings and JSON values inline, as the text output does.
+    #[arg(long)]
+    typed: bool,
+}
+
+impl ValueForm {
+    /// Scripts rely on the untyped form of `--json`.
+    fn typed_param(&self, output: Output) -> Option<&'static str> {
+        (self.typed || !output.is_json).then_some("true")
+    }
+}
+
 impl Target {
     fn key_name(&self) -> &'static str {
         if self.hex { "key_hex" } else { "key" }
@@ -121,15 +139,17 @@ pub(crate) async fn run(client: &Client, command: DataCommand, output: Output) -
             let keys = |page: &Value| Vec::from_iter(list(page, "rows").iter().map(key_line));
             return print_pages(client, "data/keys", &params, None, output, keys).await;
         }
-        DataCommand::Show { grain, at } => return show(client, &grain, at, output).await,
+        DataCommand::Show { grain, at, form } => {
+            return show(client, &grain, at, &form, output).await;
+        }
         DataCommand::Exists(grain) => {
             let entity = client.get("data/entity", &grain.params()).await?;
             let exists = entity.get("exists") == Some(&Value::Bool(true));
             return exists.then_some(()).ok_or(Error::Absent);
         }
-        DataCommand::Events { grain, after } => {
+        DataCommand::Events { grain, after, form } => {
             let after = Some(after.to_string());
-            let params = grain.params();
+            let params = [&grain.params()[..], &[("typed", form.typed_param(output))]].concat();
             return print_pages(client, "data/events", &params, after, output, output::table).await;
         }
         DataCommand::Calls { kind, failing } => {
@@ -200,9 +220,16 @@ pub(crate) async fn print_pages(
     .await
 }
 
-async fn show(client: &Client, grain: &Target, at: Option<u64>, output: Output) -> Result {
+async fn show(
+    client: &Client,
+    grain: &Target,
+    at: Option<u64>,
+    form: &ValueForm,
+    output: Output,
+) -> Result {
     let at = at.map(|event| event.to_string());
-    let params = [&grain.params()[..], &[("at", at.as_deref())]].concat();
+    let options = [("at", at.as_deref()), ("typed", form.typed_param(output))];
+    let params = [grain.params(), options].concat();
     let entity = client.get("data/entity", &params).await?;
     output.print(&entity, || describe(&entity))?;
     match entity.get("problem").and_then(Value::as_str) {

@@ -225,7 +225,10 @@ fn scalar(shape: &Shape, direction: Direction) -> Value {
         Shape::Char => json!({ "type": "string", "minLength": 1, "maxLength": 1 }),
         Shape::Text(None) => json!({ "type": "string" }),
         Shape::Text(Some("ip")) => json!({ "anyOf": [formatted("ipv4"), formatted("ipv6")] }),
-        Shape::Text(Some(format)) => formatted(format),
+        Shape::Text(Some(format)) => match example(format) {
+            Some(text) => json!({ "type": "string", "format": format, "examples": [text] }),
+            None => formatted(format),
+        },
         Shape::Uuid => formatted("uuid"),
         Shape::Time => {
             let from_1970 = "^(19[7-9]|[2-9][0-9]{2})[0-9]-";
@@ -235,6 +238,17 @@ fn scalar(shape: &Shape, direction: Direction) -> Value {
         Shape::Bytes => json!({ "type": "string", "format": "byte", "contentEncoding": "base64" }),
         _ => json!({}),
     }
+}
+
+/// Returns an example of a format that JSON Schema does not define.
+fn example(format: &str) -> Option<&'static str> {
+    Some(match format {
+        "time-local" => "12:00:00",
+        "date-time-local" => "2030-01-31T12:00:00",
+        "date-time-zoned" => "2030-01-31T12:00:00+01:00[Europe/Paris]",
+        "decimal" => "-12.50",
+        _ => return None,
+    })
 }
 
 fn integer_number(integer: Integer) -> Value {

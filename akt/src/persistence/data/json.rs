@@ -45,8 +45,8 @@ pub struct EventView {
     pub event: Result<Value, String>,
 }
 
-fn to_json(stored: &[u8]) -> Result<Value, String> {
-    let shown = Converter::untyped().render_redacted(format::payload(stored)?);
+pub(super) fn to_json(converter: &Converter, stored: &[u8]) -> Result<Value, String> {
+    let shown = converter.render_redacted(format::payload(stored)?);
     shown.ok_or_else(|| "malformed data".to_owned())
 }
 
@@ -62,11 +62,12 @@ fn state_view(
     id: &EntityId,
     row: &Activation,
     mut replica: Replica,
+    converter: &Converter,
 ) -> Result<StateView, DataError> {
     let stored = shown_state(row, &mut replica)?;
     Ok(StateView {
         exists: row.snapshot.state.is_some() || row.last_event > row.snapshot.event,
-        state: stored.and_then(|stored| to_json(&stored).ok()),
+        state: stored.and_then(|stored| to_json(converter, &stored).ok()),
         problem: replica.problem,
         last_event: row.last_event,
         version: Version::of(id, row),
@@ -74,15 +75,30 @@ fn state_view(
 }
 
 impl StoredEntity {
+    pub(crate) fn state_converter(&self) -> Converter {
+        let schema = self.kind.types.schema();
+        Converter::of_struct(schema.version, &schema.types)
+    }
+
+    /// With `durable(changes)`, an event is a state.
+    pub(crate) fn event_converter(&self) -> Converter {
+        let event_type = self.kind.types.schema().event_type;
+        event_type.map_or_else(|| self.state_converter(), Converter::of)
+    }
+
     /// Returns the committed state. This runs the kind's factory and its event hook, and no other
     /// hook.
     ///
     /// # Errors
     /// Fails if the store does, or if this node does not host the kind. A corrupt grain is no error.
     pub async fn state(&self) -> Result<StateView, DataError> {
+        self.view(&Converter::untyped()).await
+    }
+
+    pub(crate) async fn view(&self, converter: &Converter) -> Result<StateView, DataError> {
         let view = async {
             let (row, replica) = self.load_current().await?;
-            state_view(&self.id, &row, replica)
+            state_view(&self.id, &row, replica, converter)
         };
         self.kind.run_user_code(view).await
     }
@@ -93,6 +109,14 @@ impl StoredEntity {
     /// Also fails if there is no such event, or if it precedes the snapshot and the earlier events do
     /// not rebuild the state, because some were deleted or the state was replaced.
     pub async fn state_at(&self, event: u64) -> Result<StateView, DataError> {
+        self.view_at(event, &Converter::untyped()).await
+    }
+
+    pub(crate) async fn view_at(
+        &self,
+        event: u64,
+        converter: &Converter,
+    ) -> Result<StateView, DataError> {
         if !self.is_event_sourced() {
             let detail = format!("`{}` is not event sourced", self.id.kind);
             return Err(DataError::Invalid(detail));
@@ -108,7 +132,7 @@ impl StoredEntity {
             } else {
                 self.rebuild(&row, event).await?
             };
-            state_view(&self.id, &row, replica)
+            state_view(&self.id, &row, replica, converter)
         };
         self.kind.run_user_code(view).await
     }
@@ -135,7 +159,8 @@ impl StoredEntity {
         let entity = self.clone();
         paged(after, move |after| {
             let entity = entity.clone();
-            async move { entity.event_page(after, STORE_PAGE).await }
+            let converter = Converter::untyped();
+            async move { entity.event_page(after, STORE_PAGE, &converter).await }
         })
     }
 
@@ -144,13 +169,14 @@ impl StoredEntity {
         &self,
         after: u64,
         count: usize,
+        converter: &Converter,
     ) -> Result<Page<EventView, u64>, DataError> {
         let limit = PageLimit {
             count,
             ..PageLimit::DEFAULT
         };
         self.kind
-            .run_user_code(self.read_event_page(after, limit))
+            .run_user_code(self.read_event_page(after, limit, converter))
             .await
     }
 
@@ -158,6 +184,7 @@ impl StoredEntity {
         &self,
         after: u64,
         limit: PageLimit,
+        converter: &Converter,
     ) -> Result<Page<EventView, u64>, DataError> {
         let store = self.kind.store().await?;
         let events = read(store.event_page(&self.id, after, limit)).await?;
@@ -181,7 +208,7 @@ impl StoredEntity {
         // be older than that attribute.
         let show = |stored: &[u8]| {
             let current = reencode(stored).filter(|current| has_redacted_field(current));
-            to_json(current.as_deref().unwrap_or(stored))
+            to_json(converter, current.as_deref().unwrap_or(stored))
         };
         let view = |event: &Event| EventView {
             number: event.number,
@@ -202,14 +229,15 @@ impl StoredEntity {
         if redacted::has_placeholder(&state) {
             let mut replica = self.load(row, row.last_event).await?;
             let current = shown_state(row, &mut replica)?.unwrap_or_default();
-            redacted::restore(&mut state, format::payload(&current).unwrap_or_default())?;
+            let current = format::payload(&current).unwrap_or_default();
+            state = redacted::restore(&self.state_converter(), &state, current)?;
         }
         Ok(state)
     }
 
     /// Replaces the stored fields, unless the grain's state or events have changed since it had
     /// `version`. `state` has the form that [`state`](Self::state) returns. A field that is still
-    /// `"<redacted>"` keeps its value.
+    /// `"<redacted>"` keeps its value. A `Uuid` can also be a string, and a JSON value can be inline.
     ///
     /// The state counts as that after the last event, even if the shown one ended at a [`Problem`].
     ///
@@ -225,14 +253,13 @@ impl StoredEntity {
         state: &Value,
     ) -> Result<Repaired, DataError> {
         let invalid = |reason| DataError::Invalid(format!("invalid state: {reason}"));
-        let schema = &self.kind.types.schema();
         self.change(&|row, write| {
             Box::pin(self.kind.run_user_code(async move {
                 if Version::of(&self.id, &row) != version {
                     return Err(DataError::Changed);
                 }
                 let state = self.unredacted(&row, state.clone()).await?;
-                let value = Converter::of_struct(schema.version, &schema.types).parse(&state);
+                let value = self.state_converter().parse(&state);
                 let value = value.map_err(invalid)?;
                 let value = &format::rewrite(&[], |_, out| out.extend(value));
                 let mut replica = if self.is_event_sourced() {

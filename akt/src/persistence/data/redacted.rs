@@ -13,12 +13,22 @@ pub(super) fn has_placeholder(value: &Value) -> bool {
     }
 }
 
-/// Replaces the placeholders in `edited` with their values in `current`, which is encoded.
-pub(super) fn restore(edited: &mut Value, current: &[u8]) -> Result<(), DataError> {
-    let converter = Converter::untyped();
-    let shown = converter.render_redacted(current).unwrap_or_default();
-    let full = converter.render(current).unwrap_or_default();
-    restore_part(edited, &shown, &full).ok_or_else(|| {
+/// Returns `edited` with the values of its placeholders in `current`, which is encoded.
+pub(super) fn restore(
+    typed: &Converter,
+    edited: &Value,
+    current: &[u8],
+) -> Result<Value, DataError> {
+    let restore_by = |converter: &Converter| {
+        let shown = converter.render_redacted(current)?;
+        let full = converter.render(current)?;
+        let mut restored = edited.clone();
+        restore_part(&mut restored, &shown, &full)?;
+        Some(restored)
+    };
+    // A request does not say in which form the state was shown.
+    let restored = restore_by(&Converter::untyped()).or_else(|| restore_by(typed));
+    restored.ok_or_else(|| {
         DataError::Invalid(format!(
             "invalid state: a {HIDDEN:?} has no current value at its place, or is in an element of \
              a list that was changed or is not unique; give the value instead"

@@ -20,7 +20,7 @@ use crate::persistence::FailedCall;
 use crate::persistence::data::{CallId, StoredEntity, WaitingCall};
 use crate::persistence::journal::unix_millis;
 use crate::persistence::store::{EntityId, RecordId};
-use crate::wire::json::hex;
+use crate::wire::json::{Converter, hex};
 
 /// A request that filters or checks rows returns a cursor after this long.
 const SCAN_TIME: Duration = Duration::from_millis(500);
@@ -85,11 +85,22 @@ pub(super) struct EntityQuery {
     key: Option<String>,
     key_hex: Option<String>,
     at: Option<u64>,
+    #[serde(default)]
+    typed: bool,
     cursor: Option<u64>,
     limit: Option<usize>,
 }
 
 impl EntityQuery {
+    /// Programs rely on the untyped form, so it is the default.
+    fn converter(&self, typed: impl FnOnce() -> Converter) -> Converter {
+        if self.typed {
+            typed()
+        } else {
+            Converter::untyped()
+        }
+    }
+
     fn find(&self, state: &Shared) -> ApiResult<StoredEntity> {
         let key_hex = self.key_hex.as_deref();
         find_entity(state, &self.kind, self.key.as_deref(), key_hex)
@@ -211,9 +222,10 @@ fn first_rows<T>(columns: &[Column], items: &[T], limit: usize, row: fn(&T) -> V
 pub(super) async fn entity(state: Shared, query: Params<EntityQuery>) -> Reply {
     let query = query?.0;
     let entity = query.find(&state)?;
+    let converter = query.converter(|| entity.state_converter());
     let view = match query.at {
-        Some(event) => entity.state_at(event).await?,
-        None => entity.state().await?,
+        Some(event) => entity.view_at(event, &converter).await?,
+        None => entity.view(&converter).await?,
     };
     let limit = page_rows(query.limit);
     let calls: Vec<_> = entity.calls().take(limit + 1).try_collect().await?;
@@ -239,7 +251,9 @@ pub(super) async fn events(state: Shared, query: Params<EntityQuery>) -> Reply {
     let query = query?.0;
     let limit = page_rows(query.limit);
     let entity = query.find(&state)?;
-    let page = entity.event_page(query.cursor.unwrap_or(0), limit).await?;
+    let converter = query.converter(|| entity.event_converter());
+    let after = query.cursor.unwrap_or(0);
+    let page = entity.event_page(after, limit, &converter).await?;
     let rows = page.items.iter().map(|event| {
         json!({
             "number": event.number,

@@ -14,7 +14,7 @@ pub(crate) struct Converter {
 }
 
 impl Converter {
-    /// Renders by the encoding alone, and parses nothing.
+    /// Renders by the encoding alone, in which a `Uuid` and JSON are bytes. It parses nothing.
     pub(crate) fn untyped() -> Self {
         Self {
             shapes: Shapes::for_operators(),
@@ -22,8 +22,6 @@ impl Converter {
         }
     }
 
-    #[cfg(feature = "saga")]
-    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
     pub(crate) fn of(ty: WireType) -> Self {
         let mut shapes = Shapes::for_operators();
         let root = shapes.add(ty).unwrap_or(Shape::Opaque);

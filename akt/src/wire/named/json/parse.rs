@@ -130,7 +130,8 @@ impl<'a> Parser<'a> {
                     Body::Enum(variants) => self.variant(message.version, variants, value)?,
                 }
             }
-            Shape::Bytes | Shape::Uuid | Shape::Json if !is_http => {
+            Shape::Bytes if !is_http => self.sized(Tag::Bytes, &marked_bytes(value)?),
+            Shape::Uuid | Shape::Json if !is_http && looks_like_bytes(value) => {
                 self.sized(Tag::Bytes, &marked_bytes(value)?);
             }
             Shape::Json => self.sized(Tag::Bytes, value.to_string().as_bytes()),
@@ -178,7 +179,8 @@ impl<'a> Parser<'a> {
             }
             Shape::Time if self.form == Form::Operator => {
                 let example = r#"a time such as "2030-01-31T12:00:00Z""#;
-                let nanos = text.and_then(utc_time).map(|since| since.as_nanos());
+                let since = text.and_then(|text| utc_time(text).or_else(|| time(text)));
+                let nanos = since.map(|since| since.as_nanos());
                 let nanos = nanos.or_else(|| text?.parse().ok());
                 self.digits(Tag::Moment, nanos.ok_or_else(expected(example))?);
             }
@@ -521,6 +523,10 @@ fn float(form: Form, shape: &Shape, value: &Value) -> Result<f64, InputError> {
         return Err(InputError::expected("a number that fits 32 bits"));
     }
     Ok(rounded)
+}
+
+fn looks_like_bytes(value: Json<'_>) -> bool {
+    only_entry(value).is_some_and(|entry| matches!(&*entry.name, UTF8 | HEX))
 }
 
 /// Parses `{"utf8": "…"}` or `{"hex": "…"}`.

@@ -15,6 +15,10 @@ use crate::wire::named::{DEPTH, METADATA_PREFIX, Tag};
 /// The shape of a stored part that the current type lacks.
 const OPAQUE: &Shape = &Shape::Opaque;
 
+/// The deepest JSON value that operators see inline. `serde_json` reads 128 levels, including those
+/// around the value.
+const INLINE_DEPTH: usize = 32;
+
 impl Shapes {
     /// Returns `None` if the value is malformed or has no JSON form.
     pub(crate) fn render(&self, shape: &Shape, encoded: &[u8]) -> Option<Value> {
@@ -28,6 +32,7 @@ pub(super) struct Renderer<'a> {
     shapes: &'a Shapes,
     depth: usize,
     hides_redacted: bool,
+    is_in_key: bool,
 }
 
 impl<'a> Renderer<'a> {
@@ -36,6 +41,7 @@ impl<'a> Renderer<'a> {
             shapes,
             depth: 0,
             hides_redacted: false,
+            is_in_key: false,
         }
     }
 
@@ -75,6 +81,7 @@ impl<'a> Renderer<'a> {
         let inner = self.next(shape, input)?;
         let is_marked = match self.shapes.form {
             Form::Http => self.shapes.is_nullable(shape),
+            Form::Operator if matches!(self.shapes.resolve(shape), Shape::Json) => true,
             Form::Operator => inner.is_null() || has_only(&inner, SOME),
         };
         Some(if is_marked {
@@ -103,9 +110,13 @@ impl<'a> Renderer<'a> {
     }
 
     fn map(self, key: &Shape, item: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+        let keys = Self {
+            is_in_key: true,
+            ..self
+        };
         let mut entries = Vec::new();
         for _ in 0..input.count()? {
-            entries.push([self.next(key, input)?, self.next(item, input)?]);
+            entries.push([keys.next(key, input)?, self.next(item, input)?]);
         }
         let is_scalar = |[key, _]: &[Value; 2]| key.is_string() || key.is_number();
         let is_object = match self.shapes.form {
@@ -177,11 +188,18 @@ impl<'a> Renderer<'a> {
 
     fn bytes(self, shape: &Shape, bytes: &[u8]) -> Option<Value> {
         match (self.shapes.form, shape) {
-            (Form::Http, Shape::Uuid) => uuid(bytes),
+            (_, Shape::Uuid) if bytes.len() == 16 => uuid(bytes),
             (Form::Http, Shape::Json) => serde_json::from_slice(bytes).ok(),
             #[cfg(feature = "http")]
             (Form::Http, Shape::Bytes) => Some(BASE64_STANDARD.encode(bytes).into()),
             (Form::Http, _) => Some(bytes.into()),
+            // As an object's key, the number 1 would read back as the string "1".
+            (Form::Operator, Shape::Json)
+                if !self.is_in_key
+                    && let Some(value) = inline(bytes) =>
+            {
+                Some(value)
+            }
             (Form::Operator, _) => Some(match str::from_utf8(bytes) {
                 Ok(text) if !text.contains('\0') => json!({ UTF8: text }),
                 _ => json!({ HEX: hex(bytes) }),
@@ -209,6 +227,28 @@ fn fits(shape: &Shape, tag: Tag) -> bool {
             | (Shape::Map(..), Tag::Map)
             | (Shape::Message(_), Tag::Structure | Tag::Variant)
     )
+}
+
+/// Parses stored JSON, unless a repair of another field would then change it. A `Value` can reorder
+/// keys and round numbers.
+fn inline(bytes: &[u8]) -> Option<Value> {
+    let value: Value = serde_json::from_slice(bytes).ok()?;
+    let looks_like_bytes = has_only(&value, UTF8) || has_only(&value, HEX);
+    let is_exact = value.to_string().as_bytes() == bytes;
+    (is_exact && !looks_like_bytes && is_portable(&value, 0)).then_some(value)
+}
+
+/// Returns `false` if a client could round a number or refuse the nesting.
+fn is_portable(value: &Value, depth: usize) -> bool {
+    let is_part_portable = |part: &Value| depth < INLINE_DEPTH && is_portable(part, depth + 1);
+    match value {
+        Value::Array(items) => items.iter().all(is_part_portable),
+        Value::Object(fields) => fields.values().all(is_part_portable),
+        Value::Number(number) if !number.is_f64() => number
+            .as_i64()
+            .is_some_and(|number| number.unsigned_abs() <= SAFE_INTEGER),
+        _ => true,
+    }
 }
 
 /// Returns `true` for an object that has only this key.

@@ -20,14 +20,14 @@ pub(crate) enum Shape {
     F32,
     F64,
     Char,
-    /// A string, with its JSON Schema format. The type's own reader checks a network address.
+    /// A string, with its JSON Schema format. The type's own reader checks the format.
     Text(Option<&'static str>),
     Uuid,
     Duration,
     Time,
     /// A byte string, or the output of a codec other than JSON.
     Bytes,
-    /// The output of the JSON codec.
+    /// A `serde_json::Value`, or the output of the JSON codec.
     Json,
     Option(Box<Self>),
     /// The elements, and the length of an array.
@@ -358,6 +358,12 @@ fn scalar(name: &str) -> Option<Shape> {
         "ipv6" => Shape::Text(Some("ipv6")),
         "ip" => Shape::Text(Some("ip")),
         "socket" | "socket v4" | "socket v6" => Shape::Text(Some("socket-address")),
+        "timestamp" => Shape::Text(Some("date-time")),
+        "date" => Shape::Text(Some("date")),
+        "local time" => Shape::Text(Some("time-local")),
+        "local datetime" => Shape::Text(Some("date-time-local")),
+        "zoned datetime" => Shape::Text(Some("date-time-zoned")),
+        "decimal" => Shape::Text(Some("decimal")),
         "uuid" => Shape::Uuid,
         "duration" => Shape::Duration,
         "time" => Shape::Time,
