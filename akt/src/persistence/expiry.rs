@@ -8,13 +8,13 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::future::select;
+use futures_util::future::{join, select};
 
 use super::format::{self, FAILURE_PREFIX, KEY_PREFIX};
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
 use super::key_record::{KeyPages, KeyRecord, Retention, latest_key};
 use super::store::{DueBy, EntityId, IndexedStore, Record, RecordId};
-use super::{FailedCall, StoreError, StoreErrorKind, polling};
+use super::{FailedCall, StoreError, StoreErrorKind, generations, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
 use crate::base::time;
 use crate::dispatch::task;
@@ -144,7 +144,12 @@ impl Journal {
             let runtime = system.runtime();
             let system = system.clone();
             task::spawn_on(runtime, async move {
-                select(pin!(system.terminated()), Box::pin(run(&journal, &system))).await;
+                // A large collection takes long to delete, so it must not hold up the other tasks.
+                let tasks = Box::pin(join(
+                    run(&journal, &system),
+                    generations::run(&journal, &system),
+                ));
+                select(pin!(system.terminated()), tasks).await;
             });
         });
     }

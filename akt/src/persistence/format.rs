@@ -31,6 +31,9 @@ pub(crate) const ENCRYPTION_KIND: &str = "akt.encryption";
 /// The kind of the entities that hold the tasks which delete old records.
 pub(super) const EXPIRY_KIND: &str = "akt.expiry";
 
+/// The kind of the entities that hold the tasks which delete the entries of cleared collections.
+pub(super) const GENERATIONS_KIND: &str = "akt.generations";
+
 /// The kind of the entity that lists the nodes which host durable grains.
 pub(crate) const HOSTS_KIND: &str = "akt.hosts";
 
@@ -45,14 +48,20 @@ pub(super) const SCHEMA_KIND: &str = "akt.schema";
 
 /// The internal kinds whose keys are the names of other kinds.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
-pub(super) const KEYED_BY_KIND: [&str; 4] =
-    [EXPIRY_KIND, SCHEMA_KIND, SWEEP_KIND, SUSPENDED_SAGAS_KIND];
+pub(super) const KEYED_BY_KIND: [&str; 5] = [
+    EXPIRY_KIND,
+    GENERATIONS_KIND,
+    SCHEMA_KIND,
+    SWEEP_KIND,
+    SUSPENDED_SAGAS_KIND,
+];
 
 /// Returns `true` for the kinds that only hold akt's own records, and are never grains.
 pub(crate) fn is_internal_kind(kind: &str) -> bool {
     [
         ENCRYPTION_KIND,
         EXPIRY_KIND,
+        GENERATIONS_KIND,
         HOSTS_KIND,
         SCHEMA_KIND,
         SWEEP_KIND,

@@ -34,6 +34,7 @@ mod epochs;
 pub(crate) mod expiry;
 mod failed_call;
 pub(crate) mod format;
+pub(crate) mod generations;
 pub(crate) mod journal;
 pub(crate) mod key_alias;
 mod key_record;

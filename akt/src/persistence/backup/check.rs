@@ -6,7 +6,7 @@ use tokio::sync::mpsc;
 use super::tables::{Item, Row, Table, TableId};
 use super::{BackupError, Progress, QUEUED_BATCHES, Source, Totals, bytes_of};
 use crate::persistence::format::{self, DELETED, ENCRYPTED, is_internal_kind};
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{ENTRY_PREFIX, EntityId};
 use crate::wire::is_well_formed;
 
 /// The number of damaged values that a report lists.
@@ -30,7 +30,7 @@ pub struct CheckReport {
 pub struct DamagedValue {
     /// Its owner.
     pub entity: EntityId,
-    /// `state`, `event 7` or `waiting call`.
+    /// `state`, `event 7`, `collection entry` or `waiting call`.
     pub place: String,
 }
 
@@ -39,11 +39,13 @@ fn damage(table: &Table, row: &Row) -> Option<DamagedValue> {
     let kind = row.first()?.as_str()?;
     let value = bytes_of(row.last())?;
     let third = row.get(2)?.as_i64();
+    // The fifth column of a record is its name.
+    let is_entry = bytes_of(row.get(4)).is_some_and(|name| name.starts_with(&[ENTRY_PREFIX]));
     let is_checked = match table.id {
         TableId::Entities => true,
         TableId::Events => value != DELETED,
         // The third column is the due time.
-        TableId::Records => third.is_some() && !is_internal_kind(kind),
+        TableId::Records => (third.is_some() || is_entry) && !is_internal_kind(kind),
         _ => false,
     };
     if !is_checked
@@ -57,6 +59,7 @@ fn damage(table: &Table, row: &Row) -> Option<DamagedValue> {
         place: match table.id {
             TableId::Entities => "state".to_owned(),
             TableId::Events => format!("event {}", third?),
+            _ if is_entry => "collection entry".to_owned(),
             _ => "waiting call".to_owned(),
         },
     })

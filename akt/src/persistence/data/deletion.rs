@@ -5,26 +5,70 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt};
 
 use super::expire::{ERASED_EPOCH, is_empty};
-use super::{DataError, StoredEntity, read};
+use super::{DataError, DataStream, Page, StoredEntity, paged, read};
 use crate::actor::StoreError;
 use crate::base::limits::PURGE_RECORDS;
 use crate::persistence::format::{self, SEND_PREFIX};
 use crate::persistence::key_record::{KeyRecord, Retention};
-use crate::persistence::store::{EntityId, Record, Write};
+use crate::persistence::store::{ENTRY_PREFIX, EntityId, PageLimit, Record, RecordRange, Write};
 use crate::persistence::stored_call::StoredCall;
-use crate::persistence::{FailedCall, retired_key, undelivered};
+use crate::persistence::{FailedCall, generations, retired_key, undelivered};
 
 /// The record that says until when the entity has retired keys. It keeps the row from being removed,
 /// because an activation without a row does not look for them.
 pub(super) const RETIRED_UNTIL: &[u8] = b"\0retired";
 
 impl StoredEntity {
-    /// Names that start with a zero byte belong to akt, which needs them as it does the row.
+    /// Returns the records that a purge deletes. Names that start with a zero byte belong to akt, which
+    /// needs them as it does the row.
+    async fn purged_records(&self) -> Result<DataStream<Record>, StoreError> {
+        if self.kind.store().await?.entries().is_none() {
+            return Ok(self.records(1, ENTRY_PREFIX));
+        }
+        // Unlike a scan, this limits the size of the page that reaches the entries.
+        Ok(self.records_in(RecordRange {
+            entity: self.id.clone(),
+            start: Bytes::from_static(&[1]),
+            end: Bytes::from_static(&[ENTRY_PREFIX + 1]),
+            is_reversed: false,
+            limit: PageLimit::DEFAULT,
+        }))
+    }
+
+    pub(super) fn records_in(&self, range: RecordRange) -> DataStream<Record> {
+        let kind = self.kind.clone();
+        paged(range, move |range: RecordRange| {
+            let kind = kind.clone();
+            async move {
+                let store = generations::entry_store(kind.store().await?)?;
+                let page = read(store.range(range.clone())).await?;
+                Ok(Page {
+                    next: range.after(&page),
+                    items: page.records,
+                })
+            }
+        })
+    }
+
+    /// Makes a write that deletes the state also schedule the deletion of all entries.
+    pub(super) async fn with_entry_deletion(&self, mut write: Write) -> Result<Write, DataError> {
+        let store = &*self.kind.journal.connect().await?.unencrypted;
+        let tasks = generations::deletion_tasks(store, &self.id).await?;
+        write.put.extend(tasks);
+        Ok(write)
+    }
+
     pub(super) async fn with_purge(&self, write: Write) -> Result<Write, DataError> {
         let mut write = self.with_deletion(write);
-        let mut records = self.records(1, u8::MAX - 1).take(PURGE_RECORDS);
+        let mut records = self.purged_records().await?.take(PURGE_RECORDS);
         let mut retired_until = None;
+        let mut has_entries = false;
         while let Some(record) = records.try_next().await? {
+            // Entries sort after all other records.
+            if record.name.starts_with(&[ENTRY_PREFIX]) {
+                has_entries = true;
+                break;
+            }
             if let Some(retired) = self.retired(&record, write.time) {
                 retired_until = retired_until.max(retired.due);
                 write.put.push(retired);
@@ -33,6 +77,9 @@ impl StoredEntity {
                 .put
                 .extend(self.failure_notice(&record, write.time).await?);
             write.delete.push(record.name);
+        }
+        if has_entries || write.delete.len() == PURGE_RECORDS {
+            write = self.with_entry_deletion(write).await?;
         }
         if let Some(time) = retired_until {
             write.put.push(Record {
@@ -50,7 +97,7 @@ impl StoredEntity {
     pub(crate) async fn prepare_erasure(&self) -> Result<(), DataError> {
         let prepare: &super::repair::Prepare<'_> = &|_, mut write| {
             Box::pin(async move {
-                let mut records = self.records(1, u8::MAX - 1);
+                let mut records = self.records(1, ENTRY_PREFIX - 1);
                 while write.delete.len() < PURGE_RECORDS
                     && let Some(record) = records.try_next().await?
                 {

@@ -330,6 +330,7 @@ impl StoredKind {
                 delete: write.delete,
                 ..entity.with_deletion(entity.empty_write(&row))
             };
+            write = entity.with_entry_deletion(write).await?;
         }
         match entity.commit(write).await {
             // If the row is unchanged, its key is newer: an erasure was interrupted, or the store was

@@ -64,17 +64,20 @@ impl StoredEntity {
     /// Fails if the store does, or if nothing was ever stored for the grain.
     pub async fn reset(&self) -> Result<Repaired, DataError> {
         self.change(&|row, write| {
-            Box::pin(ready(if row.sequence == 0 {
-                Err(self.not_stored())
-            } else {
-                Ok(self.with_deletion(write))
-            }))
+            Box::pin(async move {
+                if row.sequence == 0 {
+                    return Err(self.not_stored());
+                }
+                self.with_entry_deletion(self.with_deletion(write)).await
+            })
         })
         .await
     }
 
     /// Deletes the state, the events, the reminders, the waiting durable sends, the failed calls and
     /// the idempotency keys, except that those of transactions are kept until they expire. A row with the key and its counters remains.
+    ///
+    /// Collections are empty at once, and their entries are deleted in the background.
     ///
     /// The sender of a waiting `send_durable_or` or saga step is told that its call failed.
     ///

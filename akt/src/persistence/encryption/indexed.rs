@@ -5,12 +5,26 @@ use std::collections::{BTreeSet, HashMap};
 use bytes::Bytes;
 
 use super::cipher::Place;
+use super::keyring::Keys;
 use super::store::{Encrypted, Reader, generation_of, key_of, or_reason};
 use crate::persistence::StoreError;
 use crate::persistence::journal::indexed;
 use crate::persistence::store::{
     DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, Store, StoreFuture,
 };
+
+pub(super) fn decrypt_with(keys: &Keys, records: &mut [Record]) {
+    for run in records.chunk_by_mut(|a, b| a.entity == b.entity) {
+        let reader = run.first().map(|record| Reader::new(keys, &record.entity));
+        for (record, reader) in run.iter_mut().zip(reader.iter().cycle()) {
+            let decrypted = reader.decrypt(Place::Record(&record.name), &record.data);
+            // An unreadable due record stays encrypted, because its entity writes it back.
+            if decrypted.is_ok() || record.due.is_none() {
+                record.data = or_reason(decrypted);
+            }
+        }
+    }
+}
 
 impl Encrypted {
     /// Decrypts records. The data of an erased one is empty.
@@ -20,16 +34,7 @@ impl Encrypted {
     ) -> Result<Vec<Record>, StoreError> {
         let owners = records.iter().map(|record| record.entity.clone()).collect();
         let keys = self.encryption.load(&owners).await?;
-        for run in records.chunk_by_mut(|a, b| a.entity == b.entity) {
-            let reader = run.first().map(|record| Reader::new(&keys, &record.entity));
-            for (record, reader) in run.iter_mut().zip(reader.iter().cycle()) {
-                let decrypted = reader.decrypt(Place::Record(&record.name), &record.data);
-                // An unreadable due record stays encrypted, because its entity writes it back.
-                if decrypted.is_ok() || record.due.is_none() {
-                    record.data = or_reason(decrypted);
-                }
-            }
-        }
+        decrypt_with(&keys, &mut records);
         Ok(records)
     }
 }

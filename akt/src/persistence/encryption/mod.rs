@@ -5,6 +5,7 @@
 //! only the key store, and destroying a data key erases its entity, also from backups of the store.
 
 mod cipher;
+mod entries;
 mod indexed;
 mod inspect;
 mod key_store;

@@ -25,11 +25,11 @@ use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::{unavailable, unix_millis};
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
+    Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
     ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
-use crate::persistence::{listing, retired_key};
+use crate::persistence::{generations, listing, retired_key};
 use crate::wire::stable_id;
 
 /// The record that holds the generation of an entity's data, unless it is 0.
@@ -178,6 +178,8 @@ impl Encrypted {
         write.put.extend(retired);
         let notices = self.erasure_notices(&write, key.generation).await?;
         write.put.extend(notices);
+        let tasks = generations::deletion_tasks(&*self.inner, entity).await?;
+        write.put.extend(tasks);
         found.sequence += 1;
         let is_committed = self.inner.commit(vec![write]).await? == [WriteOutcome::Committed];
         if is_committed && sends > 0 {
@@ -425,6 +427,10 @@ impl Store for Encrypted {
             let events = self.inner.event_page(entity, after, limit).await?;
             self.decrypt_events(events).await
         })
+    }
+
+    fn entries(&self) -> Option<&dyn EntryStore> {
+        self.inner.entries().map(|_| self as _)
     }
 
     fn projections(&self) -> &dyn ProjectionStore {

@@ -8,7 +8,7 @@ use crate::actor::StoreError;
 use crate::persistence::encryption::Place;
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::renamed_keys;
-use crate::persistence::store::{EntityId, Statement, Value};
+use crate::persistence::store::{ENTRY_PREFIX, EntityId, Statement, Value};
 use crate::persistence::stored_call::{Callback, ReplyTo, Requester, StoredCall};
 use crate::wire::inspect::{Composite, scalar};
 use crate::wire::stable_id;
@@ -170,6 +170,8 @@ impl KindRename {
         let record = match table {
             Table::States => self.check_saga(entity, value).map(|()| None)?,
             Table::Events => None,
+            // An entry has a user's type, even if it also decodes as a call.
+            Table::Records if bytes(row, 2).starts_with(&[ENTRY_PREFIX]) => None,
             Table::Records => match renamed_keys::mark_record(entity, bytes(row, 2), value) {
                 Some(key) => Some(key),
                 None => self.redirect_reply(value)?,

@@ -74,7 +74,7 @@ pub struct KindUsage {
     pub entities: u64,
     /// The number of events, including expired ones.
     pub events: u64,
-    /// The number of idempotency keys, reminders, durable sends and failed calls.
+    /// The number of idempotency keys, reminders, durable sends, failed calls and entries of collections.
     pub records: u64,
     /// The size of all states, events and records.
     pub bytes: u64,

@@ -1,15 +1,16 @@
 //! The [`Store`] trait and its data types.
 //!
 //! A store keeps three things per entity: a row with its epoch, sequence and snapshot; its events;
-//! and named records, which hold idempotency keys, reminders and durable sends. All values are
+//! and named records, which hold idempotency keys, reminders, durable sends and entries. All values are
 //! opaque bytes. Times are milliseconds since the Unix epoch, and all numbers fit an `i64`.
 //!
 //! The offsets of projections are in a [`ProjectionStore`]. A store should also be an
-//! [`IndexedStore`] and an [`InspectableStore`].
+//! [`IndexedStore`], an [`EntryStore`] and an [`InspectableStore`].
 //!
 //! Check an implementation with [`conformance::check`].
 
 pub mod conformance;
+mod entries;
 mod indexed;
 mod inspect;
 pub(crate) mod manifest;
@@ -31,6 +32,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+pub use self::entries::{ENTRY_PREFIX, EntryStore, RangeRemoval, RecordPage, RecordRange};
 pub use self::indexed::{DueBy, IndexedStore, Loaded, RecordId};
 use self::inspect::FIRST_NAME;
 pub(crate) use self::inspect::epoch_floor;
@@ -139,6 +141,12 @@ pub trait Store: Send + Sync + 'static {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>>;
 
+    /// Returns the operations of durable collections, if this store has them. A store that wraps
+    /// another should pass this call on.
+    fn entries(&self) -> Option<&dyn EntryStore> {
+        None
+    }
+
     /// Returns the offsets of this store's projections.
     fn projections(&self) -> &dyn ProjectionStore;
 
@@ -227,7 +235,7 @@ pub struct Activation {
     pub snapshot: Snapshot,
     /// The number of the latest event, even if it was deleted, or 0.
     pub last_event: u64,
-    /// The records that have no due time, in any order.
+    /// The records that have no due time, in any order. An [`EntryStore`] omits [entries](ENTRY_PREFIX).
     pub records: Vec<Record>,
 }
 

@@ -1,5 +1,6 @@
 //! Tests that a [`Store`] meets the contract of the trait.
 
+mod entries;
 mod indexed;
 mod inspect;
 mod pages;
@@ -45,6 +46,9 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
     }
     if let Some(other) = other.inspectable() {
         Box::pin(inspect::check(store, other)).await?;
+    }
+    if let Some(other) = other.entries() {
+        Box::pin(entries::check(store, other)).await?;
     }
     Box::pin(pages::check(store)).await?;
     arbitrary_bytes(store).await
@@ -349,7 +353,8 @@ async fn arbitrary_bytes(store: &dyn Store) -> Checked {
             index
         };
         let put = vec![Record {
-            name: noise(GRAIN_KEY_BYTES + 25),
+            // A random first byte could make it an entry.
+            name: [&b"n"[..], &noise(GRAIN_KEY_BYTES + 24)].concat().into(),
             ..record(id, "", None)
         }];
         writes.push(Write {

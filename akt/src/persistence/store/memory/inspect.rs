@@ -121,7 +121,7 @@ impl InspectableStore for MemoryStore {
             data.entities
                 .range(after.entity.clone()..)
                 .take_while(|(id, _)| id.kind == after.entity.kind)
-                .flat_map(|(_, stored)| stored.records.values())
+                .flat_map(|(_, stored)| stored.records_except_entries())
                 .map(|stored| &stored.record)
                 .filter(|record| record.due.is_some() && record.id() > *after)
                 .take(limit)

@@ -1,5 +1,6 @@
 //! An in-memory store with fault injection.
 
+mod entries;
 mod indexed;
 mod inspect;
 mod projections;
@@ -15,8 +16,9 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
-    ProjectionStore, Record, SliceRange, Store, StoreFuture, StoredProjection, Write, WriteOutcome,
+    Activation, Claimed, ENTRY_PREFIX, EntityId, EntryStore, Event, IndexedStore, InspectableStore,
+    PageLimit, ProjectionStore, Record, SliceRange, Store, StoreFuture, StoredProjection, Write,
+    WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{POSTGRES_POOL_SIZE, STORE_BATCH_BYTES};
@@ -84,6 +86,11 @@ struct Stored {
 }
 
 impl Stored {
+    fn records_except_entries(&self) -> impl Iterator<Item = &StoredRecord> {
+        let records = self.records.values();
+        records.take_while(|stored| stored.record.name.first() < Some(&ENTRY_PREFIX))
+    }
+
     fn accepts(&self, write: &Write) -> bool {
         self.row.epoch == write.epoch
             && self.row.sequence == write.sequence
@@ -226,7 +233,7 @@ impl Data {
 
     fn records(&self, id: &EntityId) -> impl Iterator<Item = &StoredRecord> {
         let entity = self.entities.get(id).into_iter();
-        entity.flat_map(|entity| entity.records.values())
+        entity.flat_map(Stored::records_except_entries)
     }
 
     fn remove(&mut self, id: &EntityId, name: &Bytes) -> Option<StoredRecord> {
@@ -350,7 +357,7 @@ impl Store for MemoryStore {
                     stored.row.epoch = floor;
                 }
                 stored.row.epoch += 1;
-                let records = stored.records.values().map(|stored| &stored.record);
+                let records = stored.records_except_entries().map(|stored| &stored.record);
                 let records = records
                     .filter(|record| record.due.is_none())
                     .cloned()
@@ -433,6 +440,10 @@ impl Store for MemoryStore {
             }
             events
         })
+    }
+
+    fn entries(&self) -> Option<&dyn EntryStore> {
+        Some(self)
     }
 
     fn projections(&self) -> &dyn ProjectionStore {

@@ -9,6 +9,7 @@ mod commit;
 mod connection;
 mod connector;
 pub(in crate::persistence) mod dump;
+mod entries;
 mod environment;
 mod error;
 mod indexed;
@@ -50,7 +51,7 @@ use self::slices::LockedSlices;
 use self::vacuum::VacuumCheck;
 use super::schema::Schema;
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
+    Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
     ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome, int,
 };
 use crate::actor::StoreError;
@@ -263,9 +264,10 @@ impl Store for PostgresStore {
             SELECT kind, key, w.epoch, sequence, last_event, state_event, state
             FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch)
             JOIN akt_entities USING (kind, key)";
+        // The bound is `ENTRY_PREFIX`.
         const RECORDS: &str = "
             SELECT kind, key, name, data, due FROM unnest($1::text[], $2::bytea[]) w (kind, key)
-            JOIN akt_records USING (kind, key) WHERE due IS NULL";
+            JOIN akt_records USING (kind, key) WHERE name < decode('fe', 'hex') AND due IS NULL";
         Box::pin(async move {
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
             sorted.sort_unstable();
@@ -374,6 +376,10 @@ impl Store for PostgresStore {
                 .query_map(SELECT, &[&kind, slices, after, to, &limit, &bytes], convert)
                 .await
         })
+    }
+
+    fn entries(&self) -> Option<&dyn EntryStore> {
+        (self.revisions == Revisions::Complete).then_some(self)
     }
 
     fn projections(&self) -> &dyn ProjectionStore {

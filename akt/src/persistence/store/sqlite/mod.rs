@@ -1,6 +1,7 @@
 //! The embedded store: connections and transactions.
 
 pub(in crate::persistence) mod dump;
+mod entries;
 mod indexed;
 mod inspect;
 #[cfg(feature = "encryption")]
@@ -22,7 +23,7 @@ use tokio::sync::Mutex;
 
 use super::schema::Schema;
 use super::{
-    Activation, Claimed, EntityId, Event, IndexedStore, InspectableStore, PageLimit,
+    Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
     ProjectionStore, Record, SliceRange, Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
@@ -312,6 +313,10 @@ impl Store for SqliteStore {
         let kind = Arc::<str>::from(kind);
         let ranges = ranges.to_vec();
         self.read(move |db| queries::slice_events(db, &kind, &ranges, limit))
+    }
+
+    fn entries(&self) -> Option<&dyn EntryStore> {
+        Some(self)
     }
 
     fn projections(&self) -> &dyn ProjectionStore {

@@ -68,8 +68,10 @@ pub(super) fn activate(db: &Connection, entity: &EntityId) -> Result<Activation>
          WHERE kind = ? AND key = ?",
     )?;
     let mut activation = select.query_row(id, activation)?;
+    // The bound is `ENTRY_PREFIX`.
     let mut records = db.prepare_cached(
-        "SELECT name, data, due FROM akt_records WHERE kind = ? AND key = ? AND due IS NULL",
+        "SELECT name, data, due FROM akt_records
+         WHERE kind = ? AND key = ? AND name < x'fe' AND due IS NULL",
     )?;
     activation.records = records
         .query_map(id, |row| record(entity, row))?
