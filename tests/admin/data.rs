@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use akt::admin::{Admin, AdminBuilder, AdminError};
 use akt::persistence::store::{EntityId, Snapshot, Write};
-use akt::persistence::{Fault, MemoryStore, Store};
+use akt::persistence::{DurableMap, Fault, MemoryStore, Store};
 use akt::prelude::*;
 use akt::projection::{Feed, OnError, Projection};
 use akt::saga::{Saga, SagaCtx};
@@ -500,5 +500,78 @@ fn saga_page_signals_cancels_and_links_to_children() {
     browser.click("#saga-steps dd a");
     browser.click("#saga-cancel");
     browser.expect("#saga-steps", "canceled");
+    assert_eq!(browser.errors(), Vec::<Value>::new());
+}
+
+#[grain(key = u64, name = "shop.Catalog", durable)]
+#[derive(Default)]
+struct Catalog {
+    prices: DurableMap<String, u64>,
+}
+
+#[handlers]
+impl Catalog {
+    #[handler]
+    pub async fn fill(&mut self) {
+        self.prices.insert(MARKUP.into(), 0).await;
+        for cents in 1..25 {
+            self.prices.insert(format!("tea-{cents:02}"), cents).await;
+        }
+    }
+}
+
+fn catalog() -> Shop {
+    let runtime = akt_tests::support::threads(1);
+    let store = MemoryStore::new();
+    let builder = node(&store, with_tokens()).grain::<Catalog>();
+    let node = runtime.block_on(async {
+        let node = builder.start().await.unwrap();
+        node.grain::<Catalog>(1).fill().await.unwrap();
+        node
+    });
+    let api = Api(node.admin().unwrap().local_addr().unwrap());
+    Shop {
+        node,
+        store,
+        api,
+        runtime,
+    }
+}
+
+#[test]
+fn entries_are_paged_in_both_directions() {
+    let shop = catalog();
+    let grain = shop.read("entity?kind=shop.Catalog&key=1").json();
+    assert_eq!(grain["collections"], json!({ "prices": 25 }));
+    let path = "entries?kind=shop.Catalog&key=1&field=prices";
+    for (reverse, rest) in [(false, [23, 24]), (true, [1, 0])] {
+        let path = format!("{path}&limit=23&reverse={reverse}");
+        let first = shop.read(&path).json();
+        let cursor = first["next"].as_str().unwrap();
+        let second = shop.read(&format!("{path}&cursor={cursor}")).json();
+        assert_eq!(column(&second["rows"], "value"), json!(rest));
+        assert!(second["next"].is_null());
+    }
+    assert_eq!(shop.read(&format!("{path}&cursor=x")).status, 400);
+    assert_eq!(shop.read(&path.replace("prices", "other")).status, 404);
+    assert_eq!(shop.api.try_get(&format!("data/{path}")).status, 401);
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn browses_a_collection_by_page() {
+    let browser = Browser::start();
+    let shop = catalog();
+    browser.open(&shop.node.admin().unwrap().dashboard_url().unwrap());
+    browser.click("nav a[href='#data']");
+    browser.enter("#data-token", READ);
+    browser.expect("#stored-kinds", "shop.Catalog");
+    browser.eval("location.hash = '#data?kind=shop.Catalog&key=1'");
+    browser.expect("#entries-prices", "<img");
+    browser.screenshot("entries");
+    browser.click("#entries-prices .pager button:last-child");
+    browser.expect("#entries-prices tbody tr:first-child", "tea-20");
+    browser.click("#reverse-prices");
+    browser.expect("#entries-prices tbody tr:first-child", "tea-24");
     assert_eq!(browser.errors(), Vec::<Value>::new());
 }

@@ -48,6 +48,7 @@ mod snapshots;
 mod sqlite_urls;
 mod stash;
 mod state;
+mod stored_collections;
 mod stored_schema;
 mod stores;
 mod transaction_chains;

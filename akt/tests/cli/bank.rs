@@ -251,6 +251,8 @@ fn run(dir: &Path, target: &str, execute: impl Fn(&str)) {
     akt.expect("data show bank.Account ada --at 1", 0, "\"balance\": 100");
     let events = "data events bank.Account ada --after 1";
     akt.expect(events, 0, r#"{"Withdrawn":{"amount":30}}"#);
+    let entries = "data entries bank.Account ada balance --reverse";
+    akt.expect(entries, 1, "has no collection \"balance\"");
     check_tokens(&akt);
     drop(bank);
 

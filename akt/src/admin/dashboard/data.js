@@ -10,6 +10,7 @@ import { pager, table } from "./table.js";
 
 const PAGE_ROWS = 50;
 const EVENT_ROWS = 20;
+const ENTRY_ROWS = 20;
 
 /** @type {(view: string, params: Record<string, unknown>) => string} */
 export function href(view, params) {
@@ -249,6 +250,25 @@ function history(body, grain) {
 }
 
 /**
+ * Shows a durable map or log, a page at a time.
+ * @param {Element} main
+ * @param {AbortSignal} signal
+ * @param {Row} grain
+ * @param {string} field
+ */
+function collection(main, signal, { kind, key_hex, collections }, field) {
+  const reverse = h("input", { id: `reverse-${field}`, type: "checkbox", onchange: () => restart() });
+  const body = panel(main, { id: `entries-${field}`, title: field, hint: `Length: ${count(collections[field])}` }, h("label.check", {}, reverse, "Last first"));
+  /** @type {(row: Row, column: Column) => Child} */
+  const custom = (row, { key }) =>
+    key === "key" ? h("span.path", {}, row.key)
+      : row.error ? h("span.bad-text", {}, row.error) : h("span.path.wrap", {}, JSON.stringify(row.value));
+  const restart = paged(body, signal,
+    (cursor) => get("data/entries", { kind, key_hex, field, reverse: reverse.checked, cursor, limit: ENTRY_ROWS }),
+    (page) => table({ ...page, columns: page.columns.filter(({ key }) => key !== "error") }, { custom, empty: "No entries" }));
+}
+
+/**
  * @param {Element} main
  * @param {AbortSignal} signal
  * @param {URLSearchParams} params
@@ -268,6 +288,7 @@ function entity(main, signal, params) {
       const hint = grain.is_event_sourced ? "Select an event to see the state after it." : "";
       history(panel(main, { id: "stored-events", title: "Events", span: 7, hint }), grain);
     }
+    for (const field of Object.keys(grain.collections ?? {})) collection(main, signal, grain, field);
     render(panel(main, { id: "stored-calls", title: "Reminders and sends" }), table(grain.calls, { custom: callCell, empty: "Nothing is waiting" }));
     if (grain.failed_calls.rows.length > 0) {
       const failed = panel(main, { id: "stored-failures", title: "Failed calls", hint: "Their handlers returned an error." });

@@ -46,6 +46,16 @@ pub(crate) enum DataCommand {
         #[command(flatten)]
         form: ValueForm,
     },
+    /// List the entries of a durable map or log. With --json, print one object per entry.
+    Entries {
+        #[command(flatten)]
+        grain: Target,
+        /// The field that holds the collection.
+        field: String,
+        /// Start at the last entry.
+        #[arg(long)]
+        reverse: bool,
+    },
     /// List the waiting reminders and durable sends of a kind. With --json, print one object per call.
     Calls {
         /// The kind's name.
@@ -152,6 +162,11 @@ pub(crate) async fn run(client: &Client, command: DataCommand, output: Output) -
             let params = [&grain.params()[..], &[("typed", form.typed_param(output))]].concat();
             return print_pages(client, "data/events", &params, after, output, output::table).await;
         }
+        DataCommand::Entries {
+            grain,
+            field,
+            reverse,
+        } => return entries(client, &grain, &field, reverse, output).await,
         DataCommand::Calls { kind, failing } => {
             let failing = failing.then_some("true");
             let params = [("kind", Some(&*kind)), ("failing", failing)];
@@ -175,6 +190,21 @@ pub(crate) async fn run(client: &Client, command: DataCommand, output: Output) -
         DataCommand::Purge(grain) => (grain, json!({ "action": "purge" })),
     };
     repair(client, &grain, change, output).await
+}
+
+async fn entries(
+    client: &Client,
+    grain: &Target,
+    field: &str,
+    is_reversed: bool,
+    output: Output,
+) -> Result {
+    let own = [
+        ("field", Some(field)),
+        ("reverse", is_reversed.then_some("true")),
+    ];
+    let params = [grain.params(), own].concat();
+    print_pages(client, "data/entries", &params, None, output, output::table).await
 }
 
 fn key_line(row: &Value) -> String {
@@ -250,6 +280,10 @@ fn describe(entity: &Value) -> Vec<String> {
         ("Last event", "last_event"),
     ] {
         lines.push(format!("{label:<12}{}", field(entity, key)));
+    }
+    let collections = entity.get("collections").and_then(Value::as_object);
+    for (name, len) in collections.into_iter().flatten() {
+        lines.push(format!("Collection  {name}, length {len}"));
     }
     let state = entity.get("state").unwrap_or(&Value::Null);
     lines.push(String::new());

@@ -35,7 +35,7 @@ impl StoredEntity {
         }))
     }
 
-    pub(super) fn records_in(&self, range: RecordRange) -> DataStream<Record> {
+    fn records_in(&self, range: RecordRange) -> DataStream<Record> {
         let kind = self.kind.clone();
         paged(range, move |range: RecordRange| {
             let kind = kind.clone();

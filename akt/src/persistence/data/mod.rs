@@ -6,8 +6,13 @@
 #![cfg_attr(not(feature = "admin"), allow(dead_code))]
 
 mod calls;
+mod collections;
 mod deletion;
+#[cfg(feature = "json")]
+mod entries;
 mod expire;
+#[cfg(feature = "json")]
+mod headers;
 #[cfg(feature = "json")]
 mod json;
 mod load;
@@ -26,6 +31,10 @@ use futures_util::FutureExt;
 use futures_util::stream::{self, BoxStream, StreamExt, TryStreamExt};
 
 pub use self::calls::{CallId, WaitingCall};
+#[cfg(feature = "admin")]
+pub(crate) use self::entries::EntryQuery;
+#[cfg(feature = "json")]
+pub use self::entries::EntryView;
 pub(crate) use self::expire::Expiry;
 #[cfg(feature = "json")]
 pub use self::json::{EventView, StateView};

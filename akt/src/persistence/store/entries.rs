@@ -60,12 +60,17 @@ impl RecordRange {
     /// Returns the rest of the range, unless `page` was its last.
     pub(crate) fn after(mut self, page: &RecordPage) -> Option<Self> {
         let last = page.records.last().filter(|_| page.is_cut)?;
-        if self.is_reversed {
-            self.end = last.name.clone();
-        } else {
-            self.start = [&*last.name, &[0]].concat().into();
-        }
+        self.skip_through(&last.name);
         Some(self)
+    }
+
+    /// Makes the next page begin with the record that follows `name`.
+    pub(crate) fn skip_through(&mut self, name: &[u8]) {
+        if self.is_reversed {
+            self.end = Bytes::copy_from_slice(name);
+        } else {
+            self.start = [name, &[0]].concat().into();
+        }
     }
 }
 

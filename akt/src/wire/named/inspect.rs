@@ -79,6 +79,14 @@ impl<'a> Composite<'a> {
     }
 }
 
+#[cfg(all(feature = "cluster", feature = "json"))]
+impl Field<'_> {
+    /// Returns `true` if the fields have a current or former name in common.
+    pub(crate) fn shares_name(&self, other: &Field<'_>) -> bool {
+        meet(self.names, other.names)
+    }
+}
+
 /// The result of [`Composite::overlaid_with`].
 pub(crate) struct Overlay {
     pub(crate) encoded: Vec<u8>,

@@ -2,6 +2,7 @@
 //!
 //! They need a kind's types, so they cover the kinds that this node hosts.
 
+mod entries;
 mod read;
 mod repair;
 #[cfg(feature = "saga")]
@@ -38,6 +39,7 @@ pub(super) fn routes(state: &Arc<State>) -> Router<Arc<State>> {
         .route("/keys", get(read::keys))
         .route("/entity", get(read::entity))
         .route("/events", get(read::events))
+        .route("/entries", get(entries::list))
         .route("/calls", get(read::calls))
         .route("/check", get(read::check))
         .route_layer(reader);

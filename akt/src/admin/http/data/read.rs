@@ -25,8 +25,8 @@ use crate::wire::json::{Converter, hex};
 /// A request that filters or checks rows returns a cursor after this long.
 const SCAN_TIME: Duration = Duration::from_millis(500);
 
-type Reply = ApiResult<Json<Value>>;
-type Params<T> = Result<Query<T>, QueryRejection>;
+pub(super) type Reply = ApiResult<Json<Value>>;
+pub(super) type Params<T> = Result<Query<T>, QueryRejection>;
 
 const KEY: Column = Column::new("key", "Key", Format::Text);
 
@@ -107,7 +107,7 @@ impl EntityQuery {
     }
 }
 
-fn page_rows(limit: Option<usize>) -> usize {
+pub(super) fn page_rows(limit: Option<usize>) -> usize {
     limit.unwrap_or(ADMIN_RECENT_ROWS).clamp(1, ADMIN_PAGE_ROWS)
 }
 
@@ -239,6 +239,7 @@ pub(super) async fn entity(state: Shared, query: Params<EntityQuery>) -> Reply {
         "is_event_sourced": entity.is_event_sourced(),
         "at": query.at,
         "state": view.state,
+        "collections": view.collections,
         "problem": view.problem.as_ref().map(ToString::to_string),
         "problem_event": view.problem.and_then(|problem| problem.event),
         "calls": first_rows(call_columns, &calls, limit, call_row),

@@ -95,6 +95,7 @@ impl StoredKind {
                 schema: self.types.schema(),
                 renames: renames.unwrap_or_default(),
                 suspects_all: is_unchanged,
+                reads_all_entries: matches!(extent, Extent::Everything),
             };
             problem = self.value_problem(&check, extent).await?;
         }

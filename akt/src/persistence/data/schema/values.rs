@@ -2,9 +2,11 @@
 
 use super::record::PossibleRename;
 use crate::actor::{StoreErrorKind, StoredSchema};
+use crate::persistence::data::collections::StoredCollection;
 use crate::persistence::data::{DataError, StoredEntity, read};
 use crate::persistence::format;
-use crate::persistence::store::{Activation, PageLimit, Snapshot};
+use crate::persistence::generations::entry_store;
+use crate::persistence::store::{Activation, PageLimit, Record, RecordRange, Snapshot};
 use crate::wire::{NamedError, NamedReader, UnknownFields, is_well_formed, read_noting_missing};
 
 /// Why a well-formed value does not fit its type.
@@ -24,16 +26,65 @@ pub(super) struct ValueCheck {
     pub(super) renames: Vec<PossibleRename>,
     /// The store does not show what has changed, so any field may have been renamed.
     pub(super) suspects_all: bool,
+    /// Otherwise, only the first and the last page of a collection are read.
+    pub(super) reads_all_entries: bool,
 }
 
 impl ValueCheck {
     /// Describes the first value of `entity` that does not fit.
     pub(super) async fn run(&self, entity: &StoredEntity) -> Result<Option<String>, DataError> {
         let row = entity.row().await?;
-        match self.state(entity, &row.snapshot).await? {
-            Some(problem) => Ok(Some(problem)),
-            None => self.events(entity, &row).await,
+        if let Some(problem) = self.state(entity, &row.snapshot).await? {
+            return Ok(Some(problem));
         }
+        if entity.kind.types.options().has_collections {
+            let mut replica = entity.load(&row, row.snapshot.event).await?;
+            let collections = StoredCollection::all(replica.grain.fields());
+            for collection in &collections {
+                if let Some(problem) = self.entries(entity, collection).await? {
+                    return Ok(Some(problem));
+                }
+            }
+        }
+        self.events(entity, &row).await
+    }
+
+    async fn entries(
+        &self,
+        entity: &StoredEntity,
+        collection: &StoredCollection,
+    ) -> Result<Option<String>, DataError> {
+        let Some(prefix) = &collection.prefix else {
+            return Ok(None);
+        };
+        let store = entry_store(entity.kind.store().await?)?;
+        let mut next = Some(RecordRange::with_prefix(entity.id.clone(), prefix));
+        while let Some(range) = next {
+            let page = read(store.range(range.clone())).await?;
+            let problem = page
+                .records
+                .iter()
+                .find_map(|entry| self.entry(collection, entry));
+            if problem.is_some() || range.is_reversed {
+                return Ok(problem);
+            }
+            next = range.after(&page).map(|rest| RecordRange {
+                is_reversed: !self.reads_all_entries,
+                ..rest
+            });
+        }
+        Ok(None)
+    }
+
+    fn entry(&self, collection: &StoredCollection, entry: &Record) -> Option<String> {
+        let name = collection.name;
+        let Some(key) = collection.key_text(entry) else {
+            return Some(format!("`{name}` has a key that does not fit its type"));
+        };
+        let mut decode = collection.types.read;
+        let mismatch = self.compare(&entry.data, &mut decode)?;
+        let key = if collection.is_redacted { "…" } else { &key };
+        Some(format!("{name}[{key}]: {mismatch}"))
     }
 
     async fn state(
