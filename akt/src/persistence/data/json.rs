@@ -1,13 +1,15 @@
 //! Shows an entity's state and events as JSON, and replaces its state from JSON.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use serde_json::Value;
 
+use super::collections::StoredCollection;
 use super::load::Replica;
-use super::redacted;
 use super::{DataError, DataStream, Page, Problem, Repaired, StoredEntity, Version, paged, read};
+use super::{headers, redacted};
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::entity::first_replayable_event;
 use crate::persistence::format;
@@ -24,6 +26,9 @@ pub struct StateView {
     /// The fields, with `"<redacted>"` for those that are marked `#[redact]`. With a `problem`, this is the state before the failing event, or the snapshot as
     /// it is stored, or `None` if that is malformed.
     pub state: Option<Value>,
+    /// The length of each durable map and log, by field. In `state`, they appear as `"<collection>"`;
+    /// see [`StoredEntity::entries`]. It is empty with a `problem`.
+    pub collections: BTreeMap<&'static str, u64>,
     /// Why the grain cannot be loaded.
     pub problem: Option<Problem>,
     /// The number of the grain's latest event, or 0.
@@ -53,8 +58,10 @@ pub(super) fn to_json(converter: &Converter, stored: &[u8]) -> Result<Value, Str
 /// Returns the state that is shown: the replica's, or the snapshot if that cannot be loaded.
 fn shown_state(row: &Activation, replica: &mut Replica) -> Result<Option<Bytes>, DataError> {
     Ok(match &replica.problem {
-        Some(Problem { event: None, .. }) => row.snapshot.state.clone(),
-        _ => Some(format::encode_state(replica.grain.fields())?),
+        Some(Problem { event: None, .. }) => row.snapshot.state.as_ref().map(headers::hide),
+        _ => Some(headers::hide(&format::encode_state(
+            replica.grain.fields(),
+        )?)),
     })
 }
 
@@ -65,7 +72,12 @@ fn state_view(
     converter: &Converter,
 ) -> Result<StateView, DataError> {
     let stored = shown_state(row, &mut replica)?;
+    let collections = match replica.problem {
+        None => StoredCollection::all(replica.grain.fields()),
+        Some(_) => Vec::new(),
+    };
     Ok(StateView {
+        collections: collections.iter().map(|it| (it.name, it.len)).collect(),
         exists: row.snapshot.state.is_some() || row.last_event > row.snapshot.event,
         state: stored.and_then(|stored| to_json(converter, &stored).ok()),
         problem: replica.problem,
@@ -241,6 +253,8 @@ impl StoredEntity {
     ///
     /// The state counts as that after the last event, even if the shown one ended at a [`Problem`].
     ///
+    /// Collections keep their entries.
+    ///
     /// An event-sourced grain gets a snapshot and keeps its events. Projections do not see the
     /// change, and the snapshot is never again rebuilt from the events.
     ///
@@ -262,6 +276,7 @@ impl StoredEntity {
                 let value = self.state_converter().parse(&state);
                 let value = value.map_err(invalid)?;
                 let value = &format::rewrite(&[], |_, out| out.extend(value));
+                let value = &self.with_headers(&row, value)?;
                 let mut replica = if self.is_event_sourced() {
                     self.replica()?
                 } else {
@@ -274,7 +289,7 @@ impl StoredEntity {
                 if let Some(state) = &mut state {
                     self.snapshots(&replica.carried).complete_replaced(state)?;
                 }
-                Ok(self.with_state(write, state)?)
+                self.with_dropped_collections(&row, &replica, self.with_state(write, state)?)
             }))
         })
         .await
