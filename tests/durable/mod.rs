@@ -16,6 +16,7 @@ mod faults;
 mod first_writes;
 pub mod fixtures;
 mod gate;
+mod index_stores;
 mod keys;
 mod locks;
 mod lost_keys;

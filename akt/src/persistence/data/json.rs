@@ -88,7 +88,7 @@ fn state_view(
 
 impl StoredEntity {
     pub(crate) fn state_converter(&self) -> Converter {
-        let schema = self.kind.types.schema();
+        let schema = self.shown_schema();
         Converter::of_struct(schema.version, &schema.types)
     }
 

@@ -14,6 +14,7 @@ use std::fmt;
 use bytes::{Buf, Bytes};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::digest::{SHA256, digest};
+use ring::hmac;
 use ring::rand::SystemRandom;
 
 use crate::persistence::format::ENCRYPTED;
@@ -129,6 +130,15 @@ impl DataKey {
 
     pub(super) fn generate(generation: u32) -> Result<Self, StoreError> {
         random().map(|bytes| Self { generation, bytes })
+    }
+
+    /// Derives the key with which indexed values are hashed.
+    pub(super) fn index_key(&self) -> hmac::Key {
+        let own = hmac::Key::new(hmac::HMAC_SHA256, &self.bytes);
+        hmac::Key::new(
+            hmac::HMAC_SHA256,
+            hmac::sign(&own, b"akt index key").as_ref(),
+        )
     }
 
     /// Expands the key, which makes it about 16 times as large.

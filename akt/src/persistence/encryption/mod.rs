@@ -15,6 +15,7 @@ mod rename;
 #[cfg(feature = "cluster")]
 mod replies;
 mod return_address;
+mod secondary;
 mod store;
 
 use std::collections::HashMap;

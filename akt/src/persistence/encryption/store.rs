@@ -10,7 +10,7 @@
 //! A value that cannot be decrypted is replaced by the reason, which fails only its own entity.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
@@ -26,7 +26,8 @@ use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::{unavailable, unix_millis};
 use crate::persistence::store::{
     Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
-    ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome,
+    ProjectionStore, Record, SecondaryIndexStore, SliceRange, Snapshot, Store, StoreFuture, Write,
+    WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 use crate::persistence::{generations, listing, retired_key};
@@ -56,6 +57,8 @@ pub(super) struct Encrypted {
     pub(super) inner: Arc<dyn Store>,
     pub(super) encryption: Encryption,
     pub(super) clock: Arc<WallClock>,
+    /// Set by [`check_keys`](Self::check_keys).
+    pub(super) index_key: OnceLock<ring::hmac::Key>,
 }
 
 impl Encrypted {
@@ -68,6 +71,7 @@ impl Encrypted {
             inner,
             encryption,
             clock,
+            index_key: OnceLock::new(),
         }
     }
 
@@ -129,6 +133,9 @@ impl Encrypted {
         }
         found.epoch |= u64::from(key.generation) << EPOCH_BITS;
         self.encryption.note_loaded(entity, &key);
+        if &*entity.kind == ENCRYPTION_KIND && entity.key.is_empty() {
+            self.index_key.get_or_init(|| key.index_key());
+        }
         Ok(is_current)
     }
 
@@ -238,6 +245,7 @@ impl Encrypted {
             return Err(WriteOutcome::Conflict);
         }
         write.epoch &= (1 << EPOCH_BITS) - 1;
+        self.hash_index_updates(&mut write);
         let cipher = key.cipher();
         if let Some(Snapshot {
             state: Some(state),
@@ -468,6 +476,10 @@ impl Store for Encrypted {
             let records = self.inner.due(entity, now, limit).await?;
             self.decrypt_records(records).await
         })
+    }
+
+    fn secondary_indexes(&self) -> Option<&dyn SecondaryIndexStore> {
+        self.inner.secondary_indexes().map(|_| self as _)
     }
 
     fn claim<'a>(

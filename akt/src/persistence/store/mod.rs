@@ -21,6 +21,7 @@ pub(super) mod postgres;
 mod projections;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(super) mod schema;
+mod secondary;
 mod sql;
 mod sql_text;
 #[cfg(feature = "sqlite")]
@@ -42,6 +43,11 @@ pub(crate) use self::projections::{ERASURE_RECORD, positions};
 pub use self::projections::{
     EntityHistory, History, Positions, ProjectionChange, ProjectionStore, ProjectionWrite,
     SaveOutcome, SliceRange, StoredProjection,
+};
+pub(crate) use self::secondary::INDEX_VALUE_BYTES;
+pub use self::secondary::{
+    FillOutcome, FillValue, IndexChange, IndexFill, IndexId, IndexRow, IndexScan, IndexState,
+    IndexUpdate, ScannedIndex, SecondaryIndexStore, StoredIndex, ValueRange,
 };
 pub use self::sql::{Parameters, Statement, Value};
 use super::StoreError;
@@ -181,6 +187,12 @@ pub trait Store: Send + Sync + 'static {
         limit: usize,
     ) -> StoreFuture<'a, Claimed>;
 
+    /// Returns the indexes that find entities by value, if this store has them. A store that wraps
+    /// another should pass this call on.
+    fn secondary_indexes(&self) -> Option<&dyn SecondaryIndexStore> {
+        None
+    }
+
     /// Destroys the key of `entity`, deletes its data and supersedes its activation. Only an
     /// encrypted store can do this, so the default fails.
     fn erase<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, ()> {
@@ -271,6 +283,8 @@ pub struct Write {
     /// Replaces the value that [`IndexedStore::load`] returns: a few counters, which spare an
     /// activation from reading its records. Other stores ignore it.
     pub summary: Option<Bytes>,
+    /// One entry for each index that the writer maintains. See [`SecondaryIndexStore`].
+    pub indexes: Vec<IndexUpdate>,
     /// The data key that the entity must still have, in an encrypted store.
     pub(crate) key_id: Option<KeyId>,
 }
@@ -297,6 +311,7 @@ impl Write {
             require: Vec::new(),
             time: 0,
             summary: None,
+            indexes: Vec::new(),
             key_id: None,
         }
     }
@@ -326,7 +341,8 @@ impl Write {
 pub enum WriteOutcome {
     /// The write is durable.
     Committed,
-    /// The epoch, the sequence or a [required](Write::require) record did not match, and nothing was changed.
+    /// The epoch, the sequence or a [required](Write::require) record did not match, or a
+    /// [unique value](IndexChange::Claim) is taken. Nothing was changed.
     Conflict,
     /// An encrypted store cannot use a key that the write needs, and nothing was changed.
     NoKey,

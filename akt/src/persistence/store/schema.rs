@@ -3,6 +3,9 @@
 //! A schema has a *version* and a *revision*. A node refuses a version that it does not know, so
 //! raising the version locks out earlier releases. A revision only adds things that earlier
 //! releases can ignore, and a node accepts any. `docs/persistence.md` has the rules for both.
+//!
+//! The tables of secondary indexes are neither, and each store creates them with its first index. Their
+//! triggers would slow applications without indexes, and an export refuses a revision that it does not know.
 
 use crate::actor::{StoreError, StoreErrorKind};
 

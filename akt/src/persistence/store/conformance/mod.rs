@@ -5,6 +5,7 @@ mod indexed;
 mod inspect;
 mod pages;
 mod projections;
+mod secondary;
 mod transactions;
 
 use bytes::Bytes;
@@ -51,7 +52,8 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
         Box::pin(entries::check(store, other)).await?;
     }
     Box::pin(pages::check(store)).await?;
-    arbitrary_bytes(store).await
+    arbitrary_bytes(store).await?;
+    Box::pin(secondary::check(store, other)).await
 }
 
 async fn activate(store: &dyn Store, id: &EntityId) -> Checked<Activation> {

@@ -111,6 +111,7 @@ impl InspectableStore for MemoryStore {
                 });
                 if data.entities.get(&id).is_some_and(is_unused) && !has_expired_events {
                     data.entities.remove(&id);
+                    data.indexes.remove_entity(&id);
                 }
             }
         })

@@ -4,6 +4,7 @@ mod entries;
 mod indexed;
 mod inspect;
 mod projections;
+mod secondary;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -64,6 +65,7 @@ struct Data {
     projections: BTreeMap<String, StoredProjection>,
     /// Kind, wake time, entity key and record name.
     wakes: BTreeSet<(Arc<str>, u64, Bytes, Bytes)>,
+    indexes: secondary::Indexes,
     commits: u64,
     /// The number of records that were put so far.
     puts: u64,
@@ -260,16 +262,17 @@ impl Data {
             let stored = self.entities.get(&write.entity);
             stored.is_some_and(|stored| stored.accepts(write))
         };
-        if !writes.iter().all(matches) {
+        if !writes.iter().all(matches) || !self.indexes.accept(writes) {
             return WriteOutcome::Conflict;
         }
         for write in writes {
             self.apply(write);
+            self.indexes.apply(write);
         }
         WriteOutcome::Committed
     }
 
-    fn apply(&mut self, write: &Write) -> WriteOutcome {
+    fn apply(&mut self, write: &Write) {
         let kind = Arc::clone(&write.entity.kind);
         let slice = write.entity.slice();
         let read = self.read_by_all(&kind, slice);
@@ -281,7 +284,7 @@ impl Data {
             ..
         }) = stored.filter(|stored| stored.accepts(write))
         else {
-            return WriteOutcome::Conflict;
+            return;
         };
         row.sequence += 1;
         row.last_event = write.last_event;
@@ -322,7 +325,6 @@ impl Data {
                 ordinal: self.puts,
             });
         }
-        WriteOutcome::Committed
     }
 }
 
@@ -381,7 +383,10 @@ impl Store for MemoryStore {
         self.write(move |data| {
             let is_host = writes.iter().any(|write| &*write.entity.kind == HOSTS_KIND);
             data.commits += u64::from(!is_host);
-            writes.iter().map(|write| data.apply(write)).collect()
+            writes
+                .chunks(1)
+                .map(|write| data.apply_all(write))
+                .collect()
         })
     }
 
@@ -472,6 +477,10 @@ impl Store for MemoryStore {
                 .cloned()
                 .collect()
         })
+    }
+
+    fn secondary_indexes(&self) -> Option<&dyn super::SecondaryIndexStore> {
+        Some(self)
     }
 
     fn claim<'a>(

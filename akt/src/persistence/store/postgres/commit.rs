@@ -3,7 +3,7 @@
 //! Values are bound as one array per column. The text depends only on which kinds of change the
 //! batch contains, so a connection prepares a bounded number of variants.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio_postgres::types::ToSql;
@@ -25,6 +25,8 @@ const SLICE_LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 struct Statement<'a> {
     text: String,
     is_batch: bool,
+    /// Whether the statement uses the tables of [secondary indexes](super::secondary).
+    checks_indexes: bool,
     parameters: Vec<Box<dyn ToSql + Send + Sync + 'a>>,
 }
 
@@ -135,11 +137,34 @@ async fn execute(
     groups: &[Group],
     slice_timeout: Option<Duration>,
 ) -> Result<Vec<WriteOutcome>, StoreError> {
+    let tables = &pool.database.index_tables;
+    let has_updates = writes.iter().any(|write| !write.indexes.is_empty());
+    let mut checks_indexes = tables.are_known() || (has_updates && tables.find(pool).await?);
+    loop {
+        match run_statement(pool, writes, groups, slice_timeout, checks_indexes).await {
+            // If any index is left, the trigger makes it stale.
+            Err(error) if checks_indexes && tables.forget_after(&error) => checks_indexes = false,
+            result => return result,
+        }
+    }
+}
+
+async fn run_statement(
+    pool: &Pool,
+    writes: &[Write],
+    groups: &[Group],
+    slice_timeout: Option<Duration>,
+    checks_indexes: bool,
+) -> Result<Vec<WriteOutcome>, StoreError> {
     let mut statement = Statement {
         is_batch: writes.len() > 1,
+        checks_indexes,
         ..Statement::default()
     };
     statement.update_entities(writes, groups);
+    if checks_indexes {
+        statement.mark_missed_indexes(writes);
+    }
     if writes.iter().any(|write| !write.events.is_empty()) {
         statement.append_events(writes, slice_timeout);
     }
@@ -151,6 +176,15 @@ async fn execute(
         .any(|write| !write.put.is_empty() || !write.delete.is_empty())
     {
         statement.write_records(writes);
+    }
+    if checks_indexes
+        && writes
+            .iter()
+            .flat_map(Write::changed_indexes)
+            .next()
+            .is_some()
+    {
+        statement.write_index_values(writes);
     }
     statement.text += " SELECT ARRAY (SELECT i FROM accepted)";
     let parameters: Vec<_> = statement
@@ -192,8 +226,128 @@ impl<'a> Statement<'a> {
             self.parameters.push(Box::new(values.pop()));
             return format!("${number}::{ty}");
         }
+        format!("unnest({})", self.bind_array(values, ty))
+    }
+
+    fn bind_array(&mut self, values: Vec<impl ToSql + Send + Sync + 'a>, ty: &str) -> String {
         self.parameters.push(Box::new(values));
-        format!("unnest(${number}::{ty}[])")
+        format!("${}::{ty}[]", self.parameters.len())
+    }
+
+    /// Returns what a write needs apart from its epoch and sequence. The server evaluates this before it locks a row.
+    fn preconditions(&mut self, writes: &'a [Write], groups: &[Group]) -> String {
+        let mut condition = self.has_required_records(writes);
+        if self.checks_indexes {
+            condition +=
+                " AND (SELECT set_config('akt.checks_indexes', 'on', true)) IS NOT NULL AND ";
+            condition += &self.gets_unique_values(writes, groups);
+        }
+        condition
+    }
+
+    /// Returns a condition for the writes whose claimed values are free, or are released by their transaction.
+    fn gets_unique_values(&mut self, writes: &'a [Write], groups: &[Group]) -> String {
+        let claims: Vec<_> = writes.iter().flat_map(Write::unique_claims).collect();
+        if claims.is_empty() {
+            return "true".to_owned();
+        }
+        let kinds = self.bind_array(
+            Vec::from_iter(claims.iter().map(|claim| claim.kind)),
+            "text",
+        );
+        let names = self.bind_array(
+            Vec::from_iter(claims.iter().map(|claim| claim.name)),
+            "text",
+        );
+        let values = self.bind_array(
+            Vec::from_iter(claims.iter().map(|claim| claim.value)),
+            "bytea",
+        );
+        let transaction_of = |index: i32| {
+            let group = usize::try_from(index)
+                .ok()
+                .and_then(|index| groups.get(index));
+            group.map_or(i64::from(index), |group| int(group.number))
+        };
+        // The statement cannot see its own rows, so only one claim of each value may proceed. Choosing it
+        // by transaction keeps two transactions from refusing each other.
+        let mut ranked: Vec<_> = each(writes, Write::unique_claims).collect();
+        ranked.sort_by_key(|(index, _, _)| transaction_of(*index));
+        let mut first_writers = BTreeMap::new();
+        for (index, _, claim) in ranked {
+            first_writers.entry(claim).or_insert(index);
+        }
+        let mut writers = Vec::new();
+        let mut numbers = Vec::new();
+        let mut repeats = Vec::new();
+        for (index, _, claim) in each(writes, Write::unique_claims) {
+            writers.push(index);
+            numbers.push(transaction_of(index));
+            repeats.push(first_writers.get(&claim) != Some(&index));
+        }
+        let writers = self.bind_array(writers, "int");
+        let numbers = self.bind_array(numbers, "bigint");
+        let repeats = self.bind_array(repeats, "boolean");
+        let released = table!(self, for (index, write, update) in each(writes, Write::changed_indexes) =>
+            number: bigint = transaction_of(index),
+            kind: text = &*write.entity.kind,
+            name: text = &*update.name,
+            key: bytea = &*write.entity.key
+        );
+        format!(
+            "w.i <> ALL (ARRAY (
+                SELECT i FROM unnest(
+                    {writers}, {numbers}, {repeats}, {kinds}, {names}, akt_claim_values({kinds}, {names}, {values})
+                ) c (i, number, is_repeated, kind, name, holder)
+                WHERE is_repeated OR holder IS NOT NULL AND (number, kind, name, holder) NOT IN (SELECT * FROM {released})
+            ))"
+        )
+    }
+
+    /// Makes each index stale unless all writes that change a state of its kind maintain it.
+    fn mark_missed_indexes(&mut self, writes: &'a [Write]) {
+        let mut by_kind = BTreeMap::<&'a str, Vec<&'a str>>::new();
+        for write in writes.iter().filter(|write| write.changes_state()) {
+            by_kind
+                .entry(&*write.entity.kind)
+                .or_insert_with(|| write.indexes.iter().map(|update| &*update.name).collect())
+                .retain(|name| write.index_change(name).is_some());
+        }
+        let changed = self.bind_array(Vec::from_iter(by_kind.keys().copied()), "text");
+        let mut kinds = Vec::new();
+        let mut names = Vec::new();
+        for (kind, maintained) in by_kind {
+            names.extend(maintained);
+            kinds.resize(names.len(), kind);
+        }
+        let kinds = self.bind_array(kinds, "text");
+        let names = self.bind_array(names, "text");
+        self.text += &format!(
+            ", missed AS (
+                UPDATE akt_indexes SET state = 'stale' WHERE kind = ANY ({changed}) AND state <> 'stale'
+                    AND (kind, name) NOT IN (SELECT unnest({kinds}), unnest({names}))
+            )"
+        );
+    }
+
+    fn write_index_values(&mut self, writes: &'a [Write]) {
+        let rows = table!(self, for (index, write, update) in each(writes, Write::changed_indexes) =>
+            i: int = index,
+            kind: text = &*write.entity.kind,
+            name: text = &*update.name,
+            key: bytea = &*write.entity.key,
+            sequence: bigint = int(write.sequence),
+            value: bytea = update.change.value().map(|bytes| &**bytes)
+        );
+        // `OFFSET 0` keeps the order of the entities, in which a build locks these rows too.
+        self.text += &format!(
+            ", index_values AS (
+                INSERT INTO akt_index_values SELECT x.id, key, sequence + 1, value FROM {rows}, LATERAL (
+                    SELECT id FROM akt_indexes WHERE (kind, name) = (w.kind, w.name) OFFSET 0
+                ) x WHERE {IS_ACCEPTED}
+                ON CONFLICT (index_id, key) DO UPDATE SET sequence = excluded.sequence, value = excluded.value
+            )"
+        );
     }
 
     /// Returns a condition for the writes whose required records exist.
@@ -226,14 +380,14 @@ impl<'a> Statement<'a> {
             number: bigint = int(group.number),
             size: bigint = int(group.writes)
         );
-        let has_records = self.has_required_records(writes);
+        let may_apply = self.preconditions(writes, groups);
         format!(
             "WITH complete AS MATERIALIZED (
                 SELECT unnest(array_agg(i)) AS i FROM {rows}, LATERAL (
                     SELECT FROM akt_entities e
                     WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
                     FOR NO KEY UPDATE
-                ) locked WHERE {has_records} GROUP BY number, size HAVING count(*) = size
+                ) locked WHERE {may_apply} GROUP BY number, size HAVING count(*) = size
             )"
         )
     }
@@ -241,7 +395,7 @@ impl<'a> Statement<'a> {
     fn update_entities(&mut self, writes: &'a [Write], groups: &[Group]) {
         let mut complete = String::new();
         let may_apply = if groups.is_empty() {
-            self.has_required_records(writes)
+            self.preconditions(writes, groups)
         } else {
             complete = self.lock_complete_groups(writes, groups);
             "(w.i IN (SELECT i FROM complete)) IS TRUE".to_owned()

@@ -27,6 +27,7 @@ mod pool;
 mod pooler;
 mod projections;
 pub(in crate::persistence) mod rename;
+mod secondary;
 mod settings;
 mod slices;
 mod tls;
@@ -162,6 +163,11 @@ impl PostgresStore {
         if self.revisions == Revisions::Complete {
             ensure_index(&self.writers, indexed::ORDER).await?;
         }
+        self.writers
+            .database
+            .index_tables
+            .find(&self.writers)
+            .await?;
         let rows = self.writers.query("SELECT id FROM akt_meta", &[]).await?;
         self.id = rows.first().map_or(0, |row| number(row, 0));
         Ok(())
@@ -412,6 +418,10 @@ impl Store for PostgresStore {
                 .await?;
             Ok(rows.iter().map(record).collect())
         })
+    }
+
+    fn secondary_indexes(&self) -> Option<&dyn super::SecondaryIndexStore> {
+        Some(self)
     }
 
     fn claim<'a>(

@@ -15,6 +15,7 @@ use super::error::{caused_by, classify, is_full};
 use super::namespace::Namespace;
 use super::password::Password;
 use super::polls::Polls;
+use super::secondary::IndexTables;
 use super::settings::{PoolMode, PoolSettings, Settings};
 use super::transaction::Transaction;
 use crate::actor::{StoreError, StoreErrorKind};
@@ -72,6 +73,7 @@ pub(super) struct Database {
     compression: Option<&'static str>,
     pub(super) budget: Budget,
     pub(super) polls: Polls,
+    pub(super) index_tables: IndexTables,
 }
 
 /// One job's access to the connections. Its limit keeps the job from occupying all of them.
@@ -143,6 +145,7 @@ impl Database {
             namespace: namespace.map_err(StoreError::unwritten)?,
             compression: lz4.is_ok_and(|rows| !rows.is_empty()).then_some(USE_LZ4),
             polls: Polls::new(),
+            index_tables: IndexTables::default(),
         });
         if let Some(timeout) = database.pool_settings().idle_timeout {
             task::spawn(close_idle_connections(Arc::downgrade(&database), timeout));

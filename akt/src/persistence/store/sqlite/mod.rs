@@ -12,6 +12,7 @@ mod projections;
 mod queries;
 mod read_only;
 pub(in crate::persistence) mod rename;
+mod secondary;
 mod url;
 
 use std::path::{Path, PathBuf};
@@ -275,7 +276,7 @@ impl Store for SqliteStore {
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        self.write(move |db| queries::commit(db, &writes))
+        self.write(move |db| queries::commit(db, writes))
     }
 
     fn commit_transactions(
@@ -339,6 +340,10 @@ impl Store for SqliteStore {
     ) -> StoreFuture<'a, Vec<Record>> {
         let entity = entity.clone();
         self.read(move |db| queries::due(db, &entity, now, limit))
+    }
+
+    fn secondary_indexes(&self) -> Option<&dyn super::SecondaryIndexStore> {
+        Some(self)
     }
 
     fn claim<'a>(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rusqlite::{Connection, OptionalExtension, Result, Row};
 
+use super::secondary;
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::persistence::store::{
     Activation, Claimed, EntityId, Event, PageLimit, Record, SliceRange, Snapshot, Write,
@@ -79,13 +80,34 @@ pub(super) fn activate(db: &Connection, entity: &EntityId) -> Result<Activation>
     Ok(activation)
 }
 
-pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutcome>> {
-    let mut update = db.prepare_cached(
-        "UPDATE akt_entities SET sequence = sequence + 1, last_event = ?5,
+fn has_index_updates(writes: &[Write]) -> bool {
+    writes.iter().any(|write| !write.indexes.is_empty())
+}
+
+pub(super) fn commit(db: &Connection, writes: Vec<Write>) -> Result<Vec<WriteOutcome>> {
+    if has_index_updates(&writes) {
+        return commit_transactions(db, writes.into_iter().map(|write| vec![write]).collect());
+    }
+    write_entities(db, &writes, false)
+}
+
+/// Unless the caller `checks_indexes`, a trigger makes the indexes of each changed entity stale.
+fn write_entities(
+    db: &Connection,
+    writes: &[Write],
+    checks_indexes: bool,
+) -> Result<Vec<WriteOutcome>> {
+    let checked = if checks_indexes {
+        "checked_sequence = sequence + 1,"
+    } else {
+        ""
+    };
+    let mut update = db.prepare_cached(&format!(
+        "UPDATE akt_entities SET sequence = sequence + 1, last_event = ?5, {checked}
              state_event = coalesce(?6, state_event), state = iif(?6 IS NULL, state, ?7),
              summary = coalesce(?8, summary)
-         WHERE kind = ?1 AND key = ?2 AND epoch = ?3 AND sequence = ?4",
-    )?;
+         WHERE kind = ?1 AND key = ?2 AND epoch = ?3 AND sequence = ?4"
+    ))?;
     let mut outcomes = Vec::new();
     let mut slices = BTreeMap::<_, Vec<_>>::new();
     for write in writes {
@@ -121,7 +143,7 @@ pub(super) fn commit(db: &Connection, writes: &[Write]) -> Result<Vec<WriteOutco
     Ok(outcomes)
 }
 
-/// The caller holds the write lock, so a row that matches here also matches in `commit`.
+/// The caller holds the write lock, so a row that matches here also matches in `write_entities`.
 pub(super) fn commit_transactions(
     db: &Connection,
     transactions: Vec<Vec<Write>>,
@@ -131,6 +153,8 @@ pub(super) fn commit_transactions(
     )?;
     let mut outcomes = Vec::new();
     let mut accepted = Vec::new();
+    let checks_indexes =
+        transactions.iter().any(|writes| has_index_updates(writes)) && secondary::has_tables(db)?;
     for writes in transactions {
         let mut all_match = true;
         for write in &writes {
@@ -138,14 +162,14 @@ pub(super) fn commit_transactions(
             all_match &= select.exists((&**kind, &**key, int(write.epoch), int(write.sequence)))?;
             all_match &= has_required_records(db, write)?;
         }
-        if all_match {
+        if all_match && (!checks_indexes || secondary::apply(db, &writes)?) {
             accepted.extend(writes);
             outcomes.push(WriteOutcome::Committed);
         } else {
             outcomes.push(WriteOutcome::Conflict);
         }
     }
-    commit(db, &accepted)?;
+    write_entities(db, &accepted, checks_indexes)?;
     Ok(outcomes)
 }
 

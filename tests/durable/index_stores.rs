@@ -1,0 +1,243 @@
+//! Stored indexes under the writers and tools that do not maintain them, and under encryption.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore, SqliteKeyStore};
+use akt::persistence::store::IndexState::{Complete, Stale};
+use akt::persistence::store::{
+    EntityId, IndexChange, IndexId, IndexScan, IndexUpdate, ScannedIndex, Snapshot, ValueRange,
+    Write, WriteOutcome,
+};
+use akt::persistence::{KindRename, MemoryStore, Store, StoreErrorKind, StoreSource, backup};
+use bytes::Bytes;
+
+use crate::durable::postgres::{connect, database};
+
+const EMAIL: &str = "a@example.com";
+
+fn by_email() -> IndexId {
+    IndexId::new("User", "email")
+}
+
+fn sqlite_url(path: &Path) -> String {
+    format!("sqlite:{}", path.display())
+}
+
+async fn open(url: &str) -> Arc<dyn Store> {
+    StoreSource::from(url).open().await.unwrap()
+}
+
+async fn complete_index(store: &dyn Store) {
+    let indexes = store.secondary_indexes().unwrap();
+    indexes.begin_build(by_email(), 1).await.unwrap();
+    assert!(
+        indexes
+            .finish_build(by_email(), 1, Bytes::new())
+            .await
+            .unwrap()
+    );
+}
+
+async fn claim(store: &dyn Store, key: &'static str) -> WriteOutcome {
+    let id = EntityId::new("User", key);
+    let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let mut write = Write::new(id, row.epoch, row.sequence);
+    write.snapshot = Some(Snapshot {
+        state: Some(row.sequence.to_string().into()),
+        event: 0,
+    });
+    write.indexes.push(IndexUpdate {
+        name: by_email().name,
+        change: IndexChange::Claim(EMAIL.into()),
+    });
+    store.commit(vec![write]).await.unwrap()[0]
+}
+
+async fn find(store: &dyn Store) -> ScannedIndex {
+    let scan = IndexScan::new(by_email(), ValueRange::Equal(EMAIL.into()), 9);
+    store
+        .secondary_indexes()
+        .unwrap()
+        .scan_index(scan)
+        .await
+        .unwrap()
+}
+
+async fn write_sample(store: &dyn Store) {
+    complete_index(store).await;
+    assert_eq!(claim(store, "a").await, WriteOutcome::Committed);
+}
+
+async fn check_sample(store: &dyn Store) {
+    let found = find(store).await;
+    assert_eq!(found.state, Complete);
+    assert_eq!(found.rows[0].key, "a");
+    assert_eq!(found.rows[0].value, EMAIL);
+    assert_eq!(claim(store, "b").await, WriteOutcome::Conflict);
+}
+
+async fn execute(url: &str, sql: &str) {
+    match url.strip_prefix("sqlite:") {
+        Some(path) => rusqlite::Connection::open(path)
+            .unwrap()
+            .execute_batch(sql)
+            .unwrap(),
+        None => connect(url).await.batch_execute(sql).await.unwrap(),
+    }
+}
+
+async fn check_other_writers(url: &str, copy: &str) {
+    write_sample(&*open(url).await).await;
+    let store = open(url).await;
+    // Like a commit of akt 0.1.2, each update assigns the state.
+    let update =
+        |columns: &str| format!("UPDATE akt_entities SET sequence = sequence + 1, {columns}");
+    execute(url, &update("state = state")).await;
+    check_sample(&*store).await;
+
+    for deletion in [
+        update("state = NULL"),
+        "DELETE FROM akt_entities".to_owned(),
+    ] {
+        execute(url, &deletion).await;
+        let found = find(&*store).await;
+        assert_eq!(found.state, Complete);
+        assert!(found.rows.is_empty());
+        assert_eq!(claim(&*store, "a").await, WriteOutcome::Committed);
+    }
+    for change in ["state = key", "state = state, last_event = 1"] {
+        execute(url, &update(change)).await;
+        assert_eq!(find(&*store).await.state, Stale);
+        write_sample(&*store).await;
+    }
+
+    // A node has started on the empty target.
+    let target = open(copy).await;
+    complete_index(&*target).await;
+    backup::copy(url, copy, |_| {}).await.unwrap();
+    assert_eq!(find(&*target).await.state, Stale);
+
+    KindRename::new("User", "Member").run(url).await.unwrap();
+    assert!(find(&*store).await.rows.is_empty());
+    KindRename::new("Member", "User").run(url).await.unwrap();
+    assert_eq!(find(&*store).await.state, Stale);
+}
+
+#[tokio::test]
+async fn sqlite_detects_other_writers() {
+    let folder = tempfile::tempdir().unwrap();
+    let url = |name: &str| sqlite_url(&folder.path().join(name));
+    Box::pin(check_other_writers(&url("store.db"), &url("copy.db"))).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_detects_other_writers() {
+    let url = database("index_writers").await;
+    let copy = database("index_copy").await;
+    Box::pin(check_other_writers(&url, &copy)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn role_without_privileges_keeps_writing() {
+    let url = database("index_roles").await;
+    let owner = open(&url).await;
+    let create = "DROP ROLE IF EXISTS index_app; CREATE ROLE index_app LOGIN PASSWORD 'app';
+        GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO index_app";
+    execute(&url, create).await;
+    let server = url.rsplit_once('@').unwrap().1;
+    let app = open(&format!("postgres://index_app:app@{server}")).await;
+    let refused = app
+        .secondary_indexes()
+        .unwrap()
+        .begin_build(by_email(), 1)
+        .await;
+    assert_eq!(refused.unwrap_err().kind(), StoreErrorKind::Config);
+
+    complete_index(&*owner).await;
+    write_sample(&*app).await;
+    check_sample(&*app).await;
+
+    execute(
+        &url,
+        "REVOKE ALL ON akt_indexes, akt_index_values FROM index_app",
+    )
+    .await;
+    assert_eq!(claim(&*app, "a").await, WriteOutcome::Committed);
+    assert_eq!(find(&*owner).await.state, Stale);
+}
+
+#[tokio::test]
+async fn hashes_survive_rotation_but_not_erasure() {
+    let plain = Arc::new(MemoryStore::new());
+    write_sample(&*plain).await;
+    let keys = MemoryKeyStore::new();
+    let encryption = |byte: u8| Encryption::new(MasterKey::new([byte; 32]), keys.clone());
+    let store = encryption(1).wrap(plain.clone()).await.unwrap();
+    assert_eq!(
+        find(&*store).await.state,
+        Stale,
+        "the old index has no hashes"
+    );
+    let indexes = store.secondary_indexes().unwrap();
+    let old = indexes.indexes("User").await.unwrap().remove(0);
+    assert!(
+        indexes
+            .drop_index(IndexId::new("User", old.name), 9)
+            .await
+            .unwrap()
+    );
+    assert!(find(&*plain).await.rows.is_empty());
+
+    write_sample(&*store).await;
+    let all = ValueRange::Between {
+        from: Bytes::new(),
+        to: None,
+    };
+    let scan = IndexScan::new(IndexId::new("User", "#email"), all, 9);
+    let stored = plain.secondary_indexes().unwrap().scan_index(scan).await;
+    assert_eq!(stored.unwrap().rows[0].value.len(), 32);
+
+    let both = encryption(2).also_accept(MasterKey::new([1; 32]));
+    both.rotate().await.unwrap();
+    let store = encryption(2).wrap(plain).await.unwrap();
+    check_sample(&*store).await;
+    store.erase(&EntityId::new("User", "a")).await.unwrap();
+    assert_eq!(claim(&*store, "b").await, WriteOutcome::Committed);
+    assert_eq!(find(&*store).await.state, Complete);
+}
+
+async fn open_encrypted(path: &Path) -> Arc<dyn Store> {
+    let keys = SqliteKeyStore::open(path).await.unwrap();
+    let store = open(&sqlite_url(path)).await;
+    Encryption::new(MasterKey::new([1; 32]), keys)
+        .wrap(store)
+        .await
+        .unwrap()
+}
+
+#[tokio::test]
+async fn golden_file_loads() {
+    const GOLDEN: &str = "compat/indexes-1.sqlite";
+    let folder = tempfile::tempdir().unwrap();
+    if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") && !Path::new(GOLDEN).exists()
+    {
+        let path = folder.path().join("new.db");
+        write_sample(&*open_encrypted(&path).await).await;
+        execute(&sqlite_url(&path), &format!("VACUUM INTO '{GOLDEN}'")).await;
+    }
+    let path = folder.path().join("golden.db");
+    std::fs::copy(GOLDEN, &path).unwrap();
+    check_sample(&*open_encrypted(&path).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn golden_dump_loads() {
+    let url = database("index_golden").await;
+    let dump = std::fs::read_to_string("compat/indexes-1.sql").unwrap();
+    execute(&url, &dump).await;
+    check_sample(&*open(&url).await).await;
+}
