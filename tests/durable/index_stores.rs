@@ -202,11 +202,14 @@ async fn hashes_survive_rotation_but_not_erasure() {
 
     let both = encryption(2).also_accept(MasterKey::new([1; 32]));
     both.rotate().await.unwrap();
-    let store = encryption(2).wrap(plain).await.unwrap();
+    let store = encryption(2).wrap(plain.clone()).await.unwrap();
     check_sample(&*store).await;
+    let before = plain.backup();
     store.erase(&EntityId::new("User", "a")).await.unwrap();
     assert_eq!(claim(&*store, "b").await, WriteOutcome::Committed);
     assert_eq!(find(&*store).await.state, Complete);
+    plain.restore(&before);
+    assert!(find(&*store).await.rows.is_empty());
 }
 
 async fn open_encrypted(path: &Path) -> Arc<dyn Store> {

@@ -15,7 +15,7 @@ use crate::persistence::store::{
 
 impl Encrypted {
     /// Returns the upper bits of the epochs of those entities that were erased, by key.
-    async fn epoch_offsets(
+    pub(super) async fn epoch_offsets(
         &self,
         entities: Vec<EntityId>,
     ) -> Result<HashMap<Bytes, u64>, StoreError> {

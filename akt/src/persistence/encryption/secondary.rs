@@ -3,15 +3,16 @@
 //! The HMAC key is derived from the data key of the store's marker, so rotating the master key changes
 //! no hash. A hash also covers its kind and index, so equal values in different indexes look unrelated.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ring::hmac;
 
-use super::store::{EPOCH_BITS, Encrypted};
+use super::store::{EPOCH_BITS, Encrypted, key_of};
 use crate::persistence::store::{
-    FillOutcome, IndexChange, IndexFill, IndexId, IndexScan, ScannedIndex, SecondaryIndexStore,
-    StoreFuture, StoredIndex, ValueRange, Write,
+    EntityId, FillOutcome, IndexChange, IndexFill, IndexId, IndexRow, IndexScan, ScannedIndex,
+    SecondaryIndexStore, Store, StoreFuture, StoredIndex, ValueRange, Write,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 
@@ -47,6 +48,34 @@ impl Encrypted {
         }
         context.update(value);
         Bytes::copy_from_slice(context.sign().as_ref())
+    }
+
+    /// Deletes the data of the entities in `rows` whose keys were destroyed, and returns `true` if there
+    /// were any. A restore or an interrupted erasure leaves such entries behind.
+    async fn finish_erasures(&self, kind: &str, rows: &[IndexRow]) -> Result<bool, StoreError> {
+        let entities: BTreeSet<_> = rows
+            .iter()
+            .map(|row| EntityId::new(kind, row.key.clone()))
+            .collect();
+        let keys = self.encryption.load(&entities).await?;
+        let generation =
+            |entity: &EntityId| key_of(&keys, entity).map_or(0, |key| u64::from(key.generation));
+        let mut erased = Vec::from_iter(entities);
+        erased.retain(|entity| generation(entity) > 0);
+        if erased.is_empty() {
+            return Ok(false);
+        }
+        let offsets = self.epoch_offsets(erased.clone()).await?;
+        erased.retain(|entity| {
+            let stored = offsets
+                .get(&entity.key)
+                .map_or(0, |offset| offset >> EPOCH_BITS);
+            stored < generation(entity)
+        });
+        if erased.is_empty() {
+            return Ok(false);
+        }
+        self.activate(erased).await.map(|_| true)
     }
 
     pub(super) fn hash_index_updates(&self, write: &mut Write) {
@@ -88,7 +117,12 @@ impl SecondaryIndexStore for Encrypted {
             }
             scan.values = ValueRange::Equal(hash);
             scan.index = inner_id(scan.index);
-            let mut found = self.inner_indexes()?.scan_index(scan).await?;
+            let mut found = loop {
+                let found = self.inner_indexes()?.scan_index(scan.clone()).await?;
+                if !self.finish_erasures(&scan.index.kind, &found.rows).await? {
+                    break found;
+                }
+            };
             for row in &mut found.rows {
                 row.value = value.clone();
             }
