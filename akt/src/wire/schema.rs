@@ -204,6 +204,14 @@ impl WireType {
         schema.outline.unwrap_or_default()
     }
 
+    /// Returns `true` if the type has a field with one of `names`: `title|item`.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn has_field(self, names: &str) -> bool {
+        self.outline().members.iter().any(|member| {
+            matches!(member, Member::Field(own, _) if names.split('|').any(|name| name == own))
+        })
+    }
+
     /// Returns the fields at any depth, as `Type::field` or `Type::Variant::field`.
     #[cfg(all(feature = "cluster", feature = "persistence"))]
     pub(crate) fn nested_fields(self) -> Vec<String> {

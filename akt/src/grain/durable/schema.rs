@@ -133,6 +133,9 @@ impl GrainsBuilder {
             return Ok(());
         }
         let attempt = Box::pin(async {
+            for kind in &kinds {
+                kind.check_entry_store().await?;
+            }
             check_once(system, &kinds).await?;
             // After a failure, `record` tries again.
             drop(record_once(system, &kinds).await);

@@ -12,9 +12,9 @@ use crate::wire::{Carries, NamedError, NamedReader, NamedWriter, Schema, SchemaW
 /// once.
 pub struct Part<T> {
     pub(crate) visit: fn(&mut SchemaWriter),
-    pub(super) put: fn(&T, &mut NamedWriter<'_>),
-    pub(super) take: fn(&mut NamedReader<'_>) -> Result<T, NamedError>,
-    pub(super) missing: fn() -> Option<T>,
+    pub(crate) put: fn(&T, &mut NamedWriter<'_>),
+    pub(crate) take: fn(&mut NamedReader<'_>) -> Result<T, NamedError>,
+    pub(crate) missing: fn() -> Option<T>,
 }
 
 impl<T> fmt::Debug for Part<T> {
@@ -44,22 +44,27 @@ pub const fn part_of<T: Schema>() -> Part<T> {
     }
 }
 
-/// The bound on a stored field of a durable actor. It exists for its diagnostic.
+/// The bound on a stored field of a durable actor. Unlike `Schema`, it includes durable collections.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be stored",
     label = "a durable actor stores this field",
     note = "mark a client, connection or cache `#[transient]`; each activation then creates it anew",
     note = "to store the value, add `#[message]` to its type, or put `#[message(codec = json)]` on the field of a serde type"
 )]
-pub trait Storable: Schema {}
+pub trait Storable: Sized {
+    /// The functions for such a field.
+    const PART: Part<Self>;
+}
 
 #[diagnostic::do_not_recommend]
-impl<T: Schema> Storable for T {}
+impl<T: Schema> Storable for T {
+    const PART: Part<Self> = part_of();
+}
 
 /// Like [`part_of`], for a stored field of a durable actor.
 #[must_use]
 pub const fn stored_part_of<T: Storable>() -> Part<T> {
-    part_of()
+    T::PART
 }
 
 /// Returns the functions for a field that is serialized through `W`.

@@ -256,7 +256,7 @@ impl<'a> NamedReader<'a> {
     }
 
     /// Takes the next value without decoding it.
-    #[cfg(feature = "saga")]
+    #[cfg(feature = "persistence")]
     pub(crate) fn encoded_value(&mut self) -> Result<&'a [u8], NamedError> {
         let value = super::value::Cursor(self.rest).value();
         self.raw(value.ok_or_else(NamedError::broken)?.len())
@@ -451,11 +451,16 @@ impl<'a> NamedReader<'a> {
         self.count()
     }
 
+    /// Reads a map header and returns the entry count.
+    pub(crate) fn open_map(&mut self) -> Result<usize, NamedError> {
+        self.expect(Tag::Map)?;
+        self.count()
+    }
+
     pub(crate) fn map<K: Schema, V: Schema>(&mut self) -> Result<Vec<(K, V)>, NamedError> {
         let start = self.mark();
-        self.expect(Tag::Map)?;
         let mut entries: Vec<(K, V)> = Vec::new();
-        for _ in 0..self.count()? {
+        for _ in 0..self.open_map()? {
             self.claim::<(K, V)>()?;
             entries.push((self.value()?, self.value()?));
         }
@@ -496,6 +501,33 @@ impl<'a> NamedReader<'a> {
             audit: None,
             ..*self
         }
+    }
+
+    /// Returns a reader that stays at the current position.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn fork(&self) -> Self {
+        Self {
+            audit: self.audit,
+            ..self.ahead()
+        }
+    }
+
+    /// Reads a field of the next struct, which another reader has already audited.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn field_if<T>(
+        &self,
+        names: &str,
+        is_wanted: &dyn Fn(&[u8]) -> bool,
+        part: &Part<T>,
+    ) -> Result<Option<T>, NamedError> {
+        let Ok(mut parts) = self.ahead().structure(self.version()?) else {
+            return Ok(None);
+        };
+        parts.audit = self.audit;
+        let value = parts.find(names).filter(|value| is_wanted(value));
+        let read = value.map(|value| parts.read(value, part.take));
+        read.transpose().map_err(|error| error.within(names))
     }
 
     /// Returns the sender's version of the next value without consuming it.

@@ -77,6 +77,14 @@ async fn first_keys(store: &dyn Store, kind: &str) -> Result<Vec<Bytes>, StoreEr
 }
 
 impl StoredKind {
+    /// Fails with [`StoreErrorKind::Config`] if the store cannot hold the kind's collections.
+    pub(crate) async fn check_entry_store(&self) -> Result<(), StoreError> {
+        if self.types.options().has_collections {
+            crate::persistence::generations::entry_store(self.store().await?)?;
+        }
+        Ok(())
+    }
+
     /// Fails with [`StoreErrorKind::Config`] if the running code would misread stored data.
     pub(crate) async fn check_schema(&self, extent: Extent) -> Result<(), StoreError> {
         let kind = self.types.name();
