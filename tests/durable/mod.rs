@@ -5,6 +5,8 @@ mod backup;
 mod clocks;
 mod cluster;
 mod coded_arguments;
+mod collection_upgrades;
+mod collections;
 mod concurrent_commits;
 mod data;
 mod deletion;

@@ -74,6 +74,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
 /// Generates the assignments to the fields of `DurableOptions`.
 fn options(durable: &Durable) -> TokenStream {
     let has_events = durable.events.is_some();
+    let collections = super::collections::options(durable);
     let has_window = durable
         .numbers
         .iter()
@@ -83,7 +84,7 @@ fn options(durable: &Durable) -> TokenStream {
         ("has_idempotency_window", has_window),
         ("check_arguments", durable.check_arguments),
         ("has_complete_history", durable.has_complete_history),
-        ("has_transient_fields", durable.has_transient_fields),
+        ("has_transient_fields", !durable.transient.is_empty()),
     ];
     let flags = flags.iter().filter(|(_, is_set)| *is_set);
     let flags = flags.map(|(name, _)| format_ident!("{name}"));
@@ -96,6 +97,7 @@ fn options(durable: &Durable) -> TokenStream {
     let ttl =
         ttl.map(|ttl| quote!(__options.idempotency_ttl = ::core::option::Option::Some(#ttl);));
     quote! {
+        #collections
         __options.has_events = #has_events;
         #(__options.#flags = true;)*
         #(#numbers)*

@@ -6,6 +6,7 @@
 pub(crate) mod actor;
 pub(crate) mod behavior;
 pub(crate) mod codec;
+mod collections;
 pub(crate) mod contract;
 pub(crate) mod contract_stub;
 mod durable;

@@ -39,7 +39,7 @@ pub(crate) struct Durable {
     pub(crate) idempotency_ttl: Option<DurationLit>,
     pub(crate) check_arguments: bool,
     pub(crate) has_complete_history: bool,
-    pub(crate) has_transient_fields: bool,
+    pub(crate) transient: Vec<super::message::Field>,
     /// The struct without its transient fields. It is stored as this message would be.
     pub(crate) state: super::message::Message,
 }

@@ -84,15 +84,14 @@ pub(crate) fn durable(
         return None;
     };
     let mut state = message::with_options(options, akt.clone(), item, diagnostics)?;
-    let mut has_transient_fields = false;
+    let mut transient = Vec::new();
     if let Shape::Struct(fields) = &mut state.shape {
         let mut declared = data.fields.iter();
-        fields.retain(|_| {
-            !declared
+        transient.extend(fields.extract_if(.., |_| {
+            declared
                 .next()
                 .is_some_and(|field| is_transient(field, diagnostics))
-        });
-        has_transient_fields = fields.len() < data.fields.len();
+        }));
         fields
             .iter_mut()
             .for_each(|field| field.writer = Writer::Stored);
@@ -104,7 +103,7 @@ pub(crate) fn durable(
         idempotency_ttl,
         check_arguments,
         has_complete_history,
-        has_transient_fields,
+        transient,
         state,
     })
 }

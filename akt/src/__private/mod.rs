@@ -36,6 +36,10 @@ pub use crate::grain::{Grain, GrainReference, GrainSpec};
 #[cfg(feature = "http")]
 pub use crate::http::{HttpHandlers, HttpMethod, RequiresPlainData};
 #[cfg(feature = "persistence")]
+pub use crate::persistence::collections::{
+    CollectionProbe, NotCollection, check_recorded_field, check_transient_field,
+};
+#[cfg(feature = "persistence")]
 pub use crate::persistence::{
     Apply, Durable, DurableOptions, EventSourced, describe_events, durability, replay_event,
 };

@@ -118,7 +118,7 @@ fn write(
     let mut buffer = AlignedBuffer::with_limit(limit).with_purpose(purpose);
     buffer.reserve(SMALL_VALUE_BYTES);
     match write(&mut buffer) {
-        Ok(()) => Ok([&[VERSION], buffer.as_slice()].concat().into()),
+        Ok(()) => Ok(from_payload(buffer.as_slice())),
         Err(EncodeError::TooLarge { bytes, .. }) => Err(StoreError::too_large(format!(
             "{what} too large ({bytes} bytes, limit {limit})"
         ))),
@@ -133,12 +133,20 @@ pub(crate) fn encode(value: &impl Wire) -> Result<Bytes, StoreError> {
 pub(crate) fn encode_with(
     encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
 ) -> Result<Bytes, StoreError> {
-    write(
-        "event or message",
-        DURABLE_RECORD_BYTES,
-        Purpose::Storage,
-        encode,
-    )
+    encode_as("event or message", encode)
+}
+
+/// Like [`encode_with`], but an error calls the value `what`.
+pub(super) fn encode_as(
+    what: &str,
+    encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+) -> Result<Bytes, StoreError> {
+    write(what, DURABLE_RECORD_BYTES, Purpose::Storage, encode)
+}
+
+/// Returns the stored form of a value in the named encoding.
+pub(super) fn from_payload(payload: &[u8]) -> Bytes {
+    [&[VERSION], payload].concat().into()
 }
 
 /// Returns a value that fails to decode, with `reason`.

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | choose a store | [`StoreSource`] |
 //! | emit events; delete state | [`Ctx::emit`](crate::actor::Ctx::emit), [`Ctx::delete_state`](crate::actor::Ctx::delete_state) |
+//! | store many entries in one grain | [`DurableMap`], [`DurableLog`] |
 //! | retry a call safely | [`Call::idempotency_key`](crate::actor::Call::idempotency_key) |
 //! | send durably; set reminders (feature `cluster`) | `Ctx::send_durable`, `Ctx::reminder` |
 //! | encrypt the store; erase an entity (feature `encryption`) | `encryption` |
@@ -24,6 +25,7 @@
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub mod backup;
 mod batch;
+pub(crate) mod collections;
 #[cfg(feature = "cluster")]
 pub mod data;
 pub(crate) mod digest;
@@ -60,6 +62,7 @@ mod undelivered;
 
 #[cfg(feature = "macros")]
 pub use akt_macros::OrderedKey;
+pub use collections::{DurableLog, DurableMap};
 pub use failed_call::FailedCall;
 pub use keyed::KeyedCall;
 pub use ordered::{OrderedBorrow, OrderedKey, OrderedPrefix};

@@ -56,6 +56,7 @@ pub trait Apply<E>: EventSourced {
 pub struct DurableOptions {
     pub has_events: bool,
     pub records_changes: bool,
+    pub has_collections: bool,
     pub snapshot_every: u64,
     pub snapshot_version: u64,
     pub has_complete_history: bool,
@@ -73,6 +74,7 @@ impl DurableOptions {
     pub const DEFAULT: Self = Self {
         has_events: false,
         records_changes: false,
+        has_collections: false,
         snapshot_every: limits::SNAPSHOT_EVERY,
         snapshot_version: 1,
         has_complete_history: false,

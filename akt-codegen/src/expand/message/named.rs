@@ -7,6 +7,7 @@ use syn::spanned::Spanned;
 use syn::{Expr, ExprLit, Lit};
 
 use crate::diagnostic::{Code, source};
+use crate::expand::collections;
 use crate::model::message::{Field, FieldDefault, Message, Shape, Variant, Writer};
 use crate::model::name;
 use crate::span::{at, item_of};
@@ -262,8 +263,18 @@ fn take(model: &Message, field: &Field) -> TokenStream {
             quote!(::core::option::Option::Some(|| -> #ty { #value }))
         }
     };
-    let part = part(model, field);
+    let part = reading_part(model, field);
     quote!(__parts.part(#name, #default, #part)?)
+}
+
+/// Like [`part`], but lets a durable map also read a plain one.
+fn reading_part(model: &Message, field: &Field) -> TokenStream {
+    let part = part(model, field);
+    if !matches!(field.writer, Writer::Stored) {
+        return part;
+    }
+    let probe = collections::probe(model, field);
+    quote!(#probe::with_migration(#part))
 }
 
 /// Generates `save` and `load` for a durable actor, of which `model` has only the stored fields.
@@ -292,18 +303,30 @@ pub(crate) fn stored_fields(model: &Message) -> TokenStream {
         let now = at(before.span(), quote!(::core::convert::From::from(__before)));
         let swap =
             each(&|_, member| quote!(::core::mem::swap(&mut self.#member, &mut __now.#member)));
+        let carry_over = each(&|field, member| {
+            let probe = collections::probe(model, field);
+            let names = field.names();
+            let part = reading_part(model, field);
+            quote!(#probe::carry_over::<#before>(&mut self.#member, &__stored, #names, #part)?)
+        });
         let follows = follows(model, before);
         quote! {
             #follows
             if __input.version()? < #version {
+                let __stored = __input.fork();
                 let __before = <#before as #akt::Schema>::take(__input)?;
                 let mut __now: Self = #now;
                 #swap
+                #carry_over
                 return ::core::result::Result::Ok(());
             }
         }
     });
+    let import = collections::import(model);
+    let list = collections::list(model);
     quote! {
+        #list
+
         fn save(&self, __out: &mut #akt::NamedWriter<'_>) {
             __out.structure(#version, |__parts| { #put });
         }
@@ -312,6 +335,7 @@ pub(crate) fn stored_fields(model: &Message) -> TokenStream {
             &mut self,
             __input: &mut #akt::NamedReader<'_>,
         ) -> ::core::result::Result<(), #akt::NamedError> {
+            #import
             #upcast
             let mut __parts = __input.structure(#version)?;
             #discard

@@ -636,6 +636,10 @@ impl Turn {
         if polled.is_ready() {
             *self.pending() = None;
         }
+        #[cfg(feature = "persistence")]
+        if polled.is_pending() && self.vtable().is_durable() {
+            return self.cancel_after_failed_read();
+        }
         polled
     }
 

@@ -37,6 +37,10 @@ pub trait StoredState: Send {
     /// Fails if the input does not match the fields.
     fn load(&mut self, input: &mut NamedReader<'_>) -> Result<(), NamedError>;
 
+    /// Adds the durable collections among the fields to a list of the persistence layer.
+    #[doc(hidden)]
+    fn list_collections(&self, _found: &mut dyn Any) {}
+
     /// Decodes an event and applies it.
     ///
     /// # Errors
@@ -259,6 +263,9 @@ pub(crate) trait Gate: Any + Send + Sync {
 
     /// Notes that a stored call waits for a behavior state, so that later ones can overtake it.
     fn note_deferred(self: Arc<Self>);
+
+    /// Returns the error of a read for which the running step would wait forever.
+    fn failed_read(&self) -> Option<StoreError>;
 
     /// Ends the step and queues its changes. After an error, the step must be rolled back.
     fn commit(

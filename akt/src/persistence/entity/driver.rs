@@ -259,7 +259,10 @@ impl Entity {
         }
     }
 
-    async fn complete_and_write(&self, mut pending: PendingWrite) -> Result<(), StoreError> {
+    pub(super) async fn complete_and_write(
+        &self,
+        mut pending: PendingWrite,
+    ) -> Result<(), StoreError> {
         self.complete_with(&mut pending, self.epoch_commit())
             .await?;
         if let Some(role) = self.role_in_shared_commit(&pending.write) {

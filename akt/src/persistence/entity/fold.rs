@@ -15,8 +15,10 @@ impl Entity {
         fields: &mut dyn StoredState,
         access: Access,
     ) -> Result<Option<Snapshot>, StoreError> {
-        self.fold(fields, access)
+        self.stage_entries(fields, access)
+            .and_then(|()| self.fold(fields, access))
             .and_then(|new| new.map(|new| self.snapshots().complete(new)).transpose())
+            .inspect(|new| new.iter().for_each(|new| self.drop_generations(new)))
             .and_then(|snapshot| self.record_change(snapshot))
             .map_err(|error| self.named(&error))
     }

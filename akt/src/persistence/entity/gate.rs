@@ -211,6 +211,14 @@ impl Gate for Entity {
         }
     }
 
+    fn failed_read(&self) -> Option<StoreError> {
+        if !self.options.has_collections {
+            return None;
+        }
+        let open = &self.state.lock().open;
+        open.error.clone().filter(|_| open.has_failed_read)
+    }
+
     fn note_unstored_stash(&self) {
         let record = self.state.lock().open.record.clone();
         if let Some(Ok(call)) = record.map(|record| StoredCall::decode(&record.data)) {

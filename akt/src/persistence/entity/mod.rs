@@ -37,6 +37,8 @@
 mod admission;
 mod changes;
 mod driver;
+mod entry_reads;
+mod entry_writes;
 mod failures;
 mod fold;
 mod gate;

@@ -22,6 +22,8 @@ pub(super) struct Open {
     /// No other step may run until this one is written.
     pub(super) blocks_next: bool,
     pub(super) error: Option<StoreError>,
+    /// `error` is that of a read, so the handler cannot continue.
+    pub(super) has_failed_read: bool,
     pub(super) before: Option<Bytes>,
     /// The due record that the step handles.
     pub(super) record: Option<Box<Record>>,
@@ -44,6 +46,7 @@ impl Open {
         is_rebuild: false,
                         blocks_next: false,
                         error: None,
+                        has_failed_read: false,
                         before: None,
                         record: None,
                         refusal: None,

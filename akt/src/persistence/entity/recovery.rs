@@ -121,6 +121,9 @@ impl Entity {
             let waiting = Box::pin(self.waiting_records(1)).await?;
             self.state.lock().inbox.is_deleted = waiting.is_empty();
         }
+        if self.options.has_collections {
+            Box::pin(self.open_collections(&stored.snapshot, fields)).await?;
+        }
         if has_overdue {
             Box::pin(self.read_overdue()).await;
         }

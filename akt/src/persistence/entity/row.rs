@@ -1,6 +1,6 @@
 //! What an activation knows about its entity's row in the store.
 
-use crate::persistence::store::{Activation, EntityId, KeyId, Write};
+use crate::persistence::store::{Activation, EntityId, KeyId, RecordPage, Write};
 
 /// Lower than any epoch in a store.
 pub(super) const NO_ROW: u64 = 0;
@@ -55,6 +55,11 @@ impl Row {
     /// Returns `true` if `stored` is the result of the first load since this activation's last.
     pub(super) fn precedes(self, stored: &Activation) -> bool {
         stored.epoch == self.epoch + 1
+    }
+
+    /// Returns `true` if `page` shows the row as this activation has had it since `earlier`.
+    pub(super) fn has_produced(self, page: &RecordPage, earlier: Self) -> bool {
+        page.epoch == self.epoch && (earlier.sequence..=self.sequence).contains(&page.sequence)
     }
 
     /// Continues under an epoch that this activation has raised itself.

@@ -17,6 +17,7 @@ use crate::base::limits::DURABLE_STATE_BYTES;
 use crate::base::panic::{catch, discard};
 use crate::base::text::Sanitized;
 use crate::persistence::DurableOptions;
+use crate::persistence::collections::prefixes_in;
 use crate::persistence::format::{self, rejected};
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{EntityId, PageLimit, Snapshot, Store};
@@ -32,8 +33,37 @@ const SNAPSHOT_VERSION: &str = "akt.snapshot_version";
 /// What an activation carries from the state that it loaded to those that it saves.
 #[derive(Default, Clone)]
 pub(in crate::persistence) struct Carried {
-    unknown: Option<Box<UnknownFields>>,
+    extras: Option<Box<Extras>>,
     origin: Origin,
+}
+
+/// What most states do not have.
+#[derive(Default, Clone)]
+struct Extras {
+    unknown: Option<Box<UnknownFields>>,
+    /// The prefixes of the collections in the latest state that was loaded or saved.
+    generations: Vec<Bytes>,
+}
+
+impl Carried {
+    pub(super) fn generations(&self) -> &[Bytes] {
+        self.extras
+            .as_ref()
+            .map(|it| it.generations.as_slice())
+            .unwrap_or_default()
+    }
+
+    pub(super) fn set_generations(&mut self, generations: Vec<Bytes>) {
+        if self.extras.is_some() || !generations.is_empty() {
+            self.extras.get_or_insert_default().generations = generations;
+        }
+    }
+
+    fn set_unknown(&mut self, unknown: Option<Box<UnknownFields>>) {
+        if self.extras.is_some() || unknown.is_some() {
+            self.extras.get_or_insert_default().unknown = unknown;
+        }
+    }
 }
 
 /// What an event-sourced state was built from.
@@ -183,10 +213,11 @@ impl<'a> Snapshots<'a> {
             self.carried.lock().origin = Origin::of(snapshot);
             return Ok(snapshot.event);
         };
+        self.carried.lock().set_generations(prefixes_in(state));
         if !self.options.has_events {
             let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
             let unknown = format::read(state, load).map_err(|failure| failure.of("state"))?;
-            self.carried.lock().unknown = unknown;
+            self.carried.lock().set_unknown(unknown);
             return Ok(snapshot.event);
         }
 
@@ -380,10 +411,9 @@ impl<'a> Snapshots<'a> {
     ) -> Result<Snapshot, StoreError> {
         match &mut snapshot.state {
             None => {
-                *self.carried.lock() = Carried {
-                    unknown: None,
-                    origin: Origin::Event(snapshot.event + 1),
-                };
+                let mut carried = self.carried.lock();
+                carried.set_unknown(None);
+                carried.origin = Origin::Event(snapshot.event + 1);
             }
             Some(state) if self.options.has_events => self.add_metadata(state),
             Some(state) => self.add_unknown_fields(state)?,
@@ -418,7 +448,7 @@ impl<'a> Snapshots<'a> {
 
     fn add_unknown_fields(&self, state: &mut Bytes) -> Result<(), StoreError> {
         let mut carried = self.carried.lock();
-        let Some(unknown) = &mut carried.unknown else {
+        let Some(unknown) = carried.extras.as_mut().and_then(|it| it.unknown.as_mut()) else {
             return Ok(());
         };
         // A rollback ends the activation, and an abort restores a copy, so the fields can be updated already.

@@ -8,6 +8,7 @@ mod trace;
 mod vtable;
 
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use self::abort::{Savepoint, Stage};
@@ -512,6 +513,25 @@ impl Turn {
             session.open = None;
         }
         Ok(committed?)
+    }
+
+    /// Drops the parked future and rolls its step back, if it has failed to read a collection.
+    pub(super) fn cancel_after_failed_read(&mut self) -> Poll<Outcome> {
+        let Some(error) = self
+            .session()
+            .and_then(|session| session.gate.failed_read())
+        else {
+            return Poll::Pending;
+        };
+        if !error.is_transient() {
+            let path = self.base().log_path();
+            log::error(&path, Some(&error), "failed to read a durable collection");
+        }
+        let fault = AskFault::Store(error.clone());
+        let parked = self.pending().take();
+        refused(fault.clone(), || drop(parked));
+        self.roll_back(Some(fault));
+        Poll::Ready(Err(error.into()))
     }
 
     /// Rolls back the running step, if there is one.

@@ -1,0 +1,152 @@
+//! What the state holds for a collection.
+//!
+//! A header is an enum variant with a name that no Rust type can have. So code that expects another
+//! type refuses it, and code without the field keeps it as an unknown one.
+//!
+//! | Field | Contents |
+//! |---|---|
+//! | `prefix` | The start of the names of its records, if it has any. An entry's ordered key follows it |
+//! | `len`, `next` | The number of entries, and the next position of a log |
+//! | `key_format` | Shows that the key type has changed |
+//! | `inline` | The changes that no step has taken, if there are any: initial or migrated entries |
+
+use bytes::Bytes;
+
+use super::raw::RawCollection;
+use crate::persistence::format;
+use crate::persistence::generations::PREFIX_BYTES;
+use crate::persistence::store::ENTRY_PREFIX;
+use crate::wire::inspect::Composite;
+use crate::wire::{EncodeError, NamedError, NamedReader, NamedWriter, part_of};
+
+pub(super) const MAP: &str = "akt.DurableMap";
+pub(super) const LOG: &str = "akt.DurableLog";
+
+const VERSION: u32 = 1;
+
+fn parse(value: &[u8]) -> Option<Composite<'_>> {
+    Composite::parse(value).filter(|header| matches!(header.variant, Some(MAP | LOG)))
+}
+
+pub(crate) fn is_header(value: &[u8]) -> bool {
+    parse(value).is_some()
+}
+
+fn is_prefix(prefix: &[u8]) -> bool {
+    prefix.len() == PREFIX_BYTES && prefix.starts_with(&[ENTRY_PREFIX])
+}
+
+/// Returns the prefixes of the headers in a stored state, including those in unknown fields.
+pub(crate) fn prefixes_in(state: &[u8]) -> Vec<Bytes> {
+    let state = format::payload(state).ok().and_then(Composite::parse);
+    let fields = state.into_iter().flat_map(|state| state.fields);
+    fields
+        .filter_map(|field| format::read_note::<Vec<u8>>(&parse(field.value)?, "prefix"))
+        .filter(|prefix| is_prefix(prefix))
+        .map(Bytes::from)
+        .collect()
+}
+
+pub(super) fn write(raw: &RawCollection, name: &str, key_format: &str, out: &mut NamedWriter<'_>) {
+    let contents = raw.0.lock();
+    if let Some(error) = &contents.error {
+        out.fail(EncodeError::Failed(error.detail().clone()));
+    }
+    out.variant(VERSION, name, |fields| {
+        fields.write("prefix", |out| match &contents.prefix {
+            Some(prefix) => out.bytes(prefix),
+            None => out.none(),
+        });
+        fields.write("len", |out| out.unsigned(contents.len.into()));
+        fields.write("next", |out| out.unsigned(contents.next.into()));
+        fields.write("key_format", |out| out.text(key_format));
+        let count = contents.staged().len();
+        if count == 0 {
+            return;
+        }
+        fields.write("inline", |out| {
+            out.open_map(count);
+            for change in contents.staged() {
+                out.bytes(&change.key);
+                match change.value.as_deref().map(format::payload) {
+                    Some(Ok(value)) => out.some_as(|out| out.raw(value)),
+                    _ => out.none(),
+                }
+            }
+        });
+    });
+}
+
+/// Reads a header. Any other value is a plain collection, whose entries `migrate` adds.
+pub(super) fn read(
+    input: &mut NamedReader<'_>,
+    name: &str,
+    key_format: &str,
+    migrate: fn(&mut NamedReader<'_>, &RawCollection) -> Result<(), NamedError>,
+) -> Result<RawCollection, NamedError> {
+    let value = input.encoded_value()?;
+    let raw = RawCollection::default();
+    // A reader of its own keeps the fields of the entries out of the state's unknown fields.
+    NamedReader::read_stored(value, &mut |input| match parse(value) {
+        None => migrate(input, &raw),
+        Some(header) if header.variant == Some(name) => {
+            read_fields(input, name, key_format, &raw)?;
+            header
+                .field("inline")
+                .map_or(Ok(()), |inline| read_inline(inline, &raw))
+        }
+        Some(_) => Err(NamedError::new(
+            "a `DurableMap` and a `DurableLog` cannot replace each other",
+        )),
+    })?;
+    raw.staged_bytes().map_err(NamedError::new)?;
+    Ok(raw)
+}
+
+fn read_fields(
+    input: &mut NamedReader<'_>,
+    name: &str,
+    key_format: &str,
+    raw: &RawCollection,
+) -> Result<(), NamedError> {
+    let (_, mut fields) = input.variant(VERSION, &[name])?;
+    let prefix = fields.part("prefix", None, part_of::<Option<Vec<u8>>>())?;
+    if !prefix.as_deref().is_none_or(is_prefix) {
+        return Err(NamedError::new("malformed collection header"));
+    }
+    let mut contents = raw.0.lock();
+    contents.has_records = prefix.is_some();
+    contents.prefix = prefix.map(Bytes::from);
+    contents.len = fields.part("len", None, part_of::<u64>())?;
+    contents.next = fields.part("next", None, part_of::<u64>())?;
+    let stored = fields.part("key_format", None, part_of::<String>())?;
+    if contents.len > 0 && stored != key_format {
+        return Err(NamedError::new(format_args!(
+            "the stored keys are `{stored}`, not `{key_format}`; copy the entries to a new field"
+        )));
+    }
+    Ok(())
+}
+
+fn read_inline(inline: &[u8], raw: &RawCollection) -> Result<(), NamedError> {
+    NamedReader::read_stored(inline, &mut |input| {
+        for _ in 0..input.open_map()? {
+            let key = input.bytes()?;
+            let value = input.option_as(NamedReader::encoded_value)?;
+            raw.0
+                .lock()
+                .stage(key.into(), value.map(format::from_payload));
+        }
+        Ok(())
+    })
+}
+
+/// Takes an element of a plain collection as it is encoded, which keeps its unknown fields.
+pub(super) fn take_element(
+    input: &mut NamedReader<'_>,
+    mut check: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
+) -> Result<Bytes, NamedError> {
+    let value = input.encoded_value()?;
+    NamedReader::read_stored(value, &mut check)?;
+    Ok(format::from_payload(value))
+}

@@ -1,0 +1,278 @@
+//! A collection of encoded keys and values.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+
+use super::cache::Cache;
+use super::scan::{Entry, KeyRange};
+use crate::actor::StoreError;
+use crate::actor::durable::StepNumber;
+use crate::base::rng::Rng;
+use crate::persistence::entity::Entity;
+use crate::persistence::store::ENTRY_PREFIX;
+
+/// With its prefix, an encoded key of this size fits a record's name.
+pub(super) const KEY_BYTES: usize = 1024;
+
+/// Counted per entry, so that a size limit also bounds their number.
+const OVERHEAD: usize = 128;
+
+pub(super) fn entry_size(key: &[u8], value: Option<&Bytes>) -> usize {
+    key.len() + value.map_or(0, Bytes::len) + OVERHEAD
+}
+
+/// Returns the value, or else fails the running step and never completes.
+pub(super) async fn or_cancel<T>(result: Result<T, StoreError>) -> T {
+    let error = match result {
+        Ok(value) => return value,
+        Err(error) => error,
+    };
+    Entity::cancel_running_step(error).await;
+    std::future::pending().await
+}
+
+/// A clone refers to the same contents. No user code runs under the lock.
+#[derive(Default, Clone)]
+pub(crate) struct RawCollection(pub(super) Arc<Mutex<Contents>>);
+
+#[derive(Default)]
+pub(super) struct Contents {
+    /// Starts the names of the records. It is chosen when the first ones are written.
+    pub(super) prefix: Option<Bytes>,
+    /// Until this is set, `changes` has all entries.
+    pub(super) has_records: bool,
+    pub(super) len: u64,
+    /// The position of a log's next entry.
+    pub(super) next: u64,
+    /// The latest change of each key, until it is known to be committed.
+    changes: BTreeMap<Bytes, Change>,
+    /// The keys whose changes no step has taken yet.
+    staged: BTreeSet<Bytes>,
+    cache: Cache,
+    /// Why a change could not be staged. It fails the step.
+    pub(super) error: Option<StoreError>,
+}
+
+struct Change {
+    /// `None` removes the entry.
+    value: Option<Bytes>,
+    /// The step that has taken the change.
+    step: Option<StepNumber>,
+}
+
+/// The current value of a key. `None` if it has no entry.
+pub(crate) struct KeyState {
+    pub(crate) key: Bytes,
+    pub(crate) value: Option<Bytes>,
+}
+
+/// The changes that one step makes to one collection.
+pub(crate) struct StepEntries {
+    pub(crate) prefix: Bytes,
+    pub(crate) changes: Vec<KeyState>,
+    step: StepNumber,
+    collection: RawCollection,
+}
+
+impl StepEntries {
+    /// Tells the collection that it can now read these changes from the store.
+    pub(crate) fn confirm(self) {
+        let mut contents = self.collection.0.lock();
+        contents.has_records = true;
+        for KeyState { key, .. } in &self.changes {
+            if contents.changes.get(key).and_then(|change| change.step) == Some(self.step) {
+                contents.changes.remove(key);
+            }
+        }
+        // An emptied tree keeps its root node, which an idle grain does not need.
+        if contents.changes.is_empty() {
+            contents.changes = BTreeMap::new();
+        }
+    }
+}
+
+/// What a collection knows about a range without the store.
+struct Known {
+    keys: Vec<KeyState>,
+    /// Set if the store may have more entries.
+    prefix: Option<Bytes>,
+}
+
+impl Contents {
+    /// Records a change. The caller must update the length and the cache.
+    pub(super) fn stage(&mut self, key: Bytes, value: Option<Bytes>) {
+        self.staged.insert(key.clone());
+        self.changes.insert(key, Change { value, step: None });
+    }
+
+    pub(super) fn staged(&self) -> impl ExactSizeIterator<Item = KeyState> {
+        self.staged.iter().map(|key| KeyState {
+            key: key.clone(),
+            value: self.changes.get(key).and_then(|it| it.value.clone()),
+        })
+    }
+
+    /// Returns the value, unless the entry cannot be stored.
+    fn accept(&mut self, key: &[u8], value: Result<Bytes, StoreError>) -> Option<Bytes> {
+        let error = match value {
+            Ok(value) if key.len() <= KEY_BYTES => return Some(value),
+            Ok(_) => StoreError::too_large(format!(
+                "map key too large ({} bytes, limit {KEY_BYTES})",
+                key.len()
+            )),
+            Err(error) => error,
+        };
+        self.error.get_or_insert(error);
+        None
+    }
+
+    fn known(&self, range: &KeyRange) -> Known {
+        if self.cache.entries() == self.len {
+            let keys = range.select(self.cache.values(), Option::clone);
+            return Known { keys, prefix: None };
+        }
+        Known {
+            keys: range.select(&self.changes, |change| change.value.clone()),
+            prefix: self.prefix.clone().filter(|_| self.has_records),
+        }
+    }
+}
+
+impl RawCollection {
+    pub(crate) fn len(&self) -> u64 {
+        self.0.lock().len
+    }
+
+    pub(crate) fn prefix(&self) -> Option<Bytes> {
+        self.0.lock().prefix.clone()
+    }
+
+    pub(super) fn next_position(&self) -> u64 {
+        self.0.lock().next
+    }
+
+    /// Gives up the prefix. The entity deletes the records once the state no longer has it.
+    pub(super) fn clear(&mut self) {
+        let next = self.next_position();
+        // The confirmations of earlier steps must not reach the new contents.
+        *self = Self::default();
+        self.0.lock().next = next;
+    }
+
+    /// Appends to a log, and returns the position.
+    pub(super) fn push(&self, value: Result<Bytes, StoreError>) -> u64 {
+        let position = self.next_position();
+        self.insert_unread(super::values::encode_key(&position), value);
+        self.0.lock().next += 1;
+        position
+    }
+
+    /// Sets the value of a key that has no record, and is not in the cache.
+    pub(super) fn insert_unread(&self, key: Bytes, value: Result<Bytes, StoreError>) {
+        let mut contents = self.0.lock();
+        if let Some(value) = contents.accept(&key, value) {
+            let is_new = !contents.changes.contains_key(&key);
+            contents.len += u64::from(is_new);
+            contents.stage(key, Some(value));
+        }
+    }
+
+    /// Sets the value of a key that has just been read.
+    pub(super) fn insert(&self, key: Bytes, value: Result<Bytes, StoreError>, is_new: bool) {
+        let mut contents = self.0.lock();
+        if let Some(value) = contents.accept(&key, value) {
+            contents.len += u64::from(is_new);
+            contents.cache.put(&key, Some(value.clone()));
+            contents.stage(key, Some(value));
+        }
+    }
+
+    /// Removes an entry that has just been read.
+    pub(super) fn remove(&self, key: Bytes) {
+        let mut contents = self.0.lock();
+        contents.len = contents.len.saturating_sub(1);
+        contents.cache.put(&key, None);
+        contents.stage(key, None);
+    }
+
+    pub(super) async fn remove_range(&self, range: KeyRange) -> usize {
+        let entries = self.scan(range).await;
+        let count = entries.len();
+        for entry in entries {
+            self.remove(entry.key);
+        }
+        count
+    }
+
+    pub(super) fn get<'a>(&'a self, key: &'a Bytes) -> BoxFuture<'a, Option<Bytes>> {
+        Box::pin(async move {
+            {
+                let contents = self.0.lock();
+                let changed = contents.changes.get(key).map(|change| &change.value);
+                if let Some(value) = changed.or_else(|| contents.cache.values().get(key)) {
+                    return value.clone();
+                }
+            }
+            let entry = self.scan(KeyRange::only(key)).await.pop();
+            if entry.is_none() {
+                self.0.lock().cache.put(key, None);
+            }
+            entry.map(|entry| entry.value)
+        })
+    }
+
+    pub(super) fn scan(&self, range: KeyRange) -> BoxFuture<'_, Vec<Entry>> {
+        Box::pin(async move {
+            if range.is_empty() {
+                return Vec::new();
+            }
+            // A change may be confirmed and forgotten after the store has read its page, so the changes
+            // are copied first. None is added meanwhile, because the caller borrows the collection.
+            let known = self.0.lock().known(&range);
+            let entries = or_cancel(range.read(known.keys, known.prefix).await).await;
+            let mut contents = self.0.lock();
+            for entry in &entries {
+                contents.cache.put(&entry.key, Some(entry.value.clone()));
+            }
+            entries
+        })
+    }
+
+    /// Returns the size of the changes that no step has taken. Fails if one cannot be stored.
+    pub(crate) fn staged_bytes(&self) -> Result<usize, StoreError> {
+        let contents = self.0.lock();
+        let size = |change: KeyState| entry_size(&change.key, change.value.as_ref());
+        let bytes = contents.staged().map(size).sum();
+        contents.error.clone().map_or(Ok(bytes), Err)
+    }
+
+    /// Takes those changes for the write of `step`. Reads use them until they are confirmed.
+    pub(crate) fn take_staged(&self, step: StepNumber) -> Option<StepEntries> {
+        let mut contents = self.0.lock();
+        let changes: Vec<_> = contents.staged().collect();
+        if changes.is_empty() {
+            return None;
+        }
+        for key in std::mem::take(&mut contents.staged) {
+            if let Some(change) = contents.changes.get_mut(&key) {
+                change.step = Some(step);
+            }
+        }
+        Some(StepEntries {
+            prefix: contents.prefix.get_or_insert_with(new_prefix).clone(),
+            changes,
+            step,
+            collection: self.clone(),
+        })
+    }
+}
+
+/// A counter would start again when the state is deleted, while its old records may still exist.
+fn new_prefix() -> Bytes {
+    let random = || Rng::from_os().next_u64().to_be_bytes();
+    [&[ENTRY_PREFIX][..], &random(), &random()].concat().into()
+}

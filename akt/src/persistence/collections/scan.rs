@@ -1,0 +1,183 @@
+//! Reads a range of keys by merging the uncommitted changes with the store's pages.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+use bytes::Bytes;
+
+use super::raw::{KEY_BYTES, KeyState, entry_size};
+use crate::actor::StoreError;
+use crate::persistence::entity::Entity;
+use crate::persistence::store::{EntityId, RecordRange};
+
+/// The limit of one result. A shorter one would look like the end of the range.
+const RESULT_BYTES: usize = 16 << 20;
+
+const PAGE_ENTRIES: usize = 1024;
+
+pub(super) struct Entry {
+    pub(super) key: Bytes,
+    pub(super) value: Bytes,
+}
+
+/// Selects the first `limit` entries from `start` to before `end`.
+pub(super) struct KeyRange {
+    start: Bytes,
+    end: Option<Bytes>,
+    is_reversed: bool,
+    limit: usize,
+}
+
+/// Returns the lowest bound above `key`.
+fn after(key: &[u8]) -> Bytes {
+    [key, &[0]].concat().into()
+}
+
+/// Removes the bytes that cannot affect a comparison with a stored key.
+fn shortened(mut bound: Bytes) -> Bytes {
+    bound.truncate(KEY_BYTES + 1);
+    bound
+}
+
+impl KeyRange {
+    pub(super) fn new(start: Bound<Bytes>, end: Bound<Bytes>, limit: usize) -> Self {
+        let start = match start {
+            Bound::Included(key) => key,
+            Bound::Excluded(key) => after(&key),
+            Bound::Unbounded => Bytes::new(),
+        };
+        let end = match end {
+            Bound::Included(key) => Some(after(&key)),
+            Bound::Excluded(key) => Some(key),
+            Bound::Unbounded => None,
+        };
+        Self {
+            start: shortened(start),
+            end: end.map(shortened),
+            is_reversed: false,
+            limit,
+        }
+    }
+
+    pub(super) fn only(key: &Bytes) -> Self {
+        let bound = Bound::Included(key.clone());
+        Self::new(bound.clone(), bound, 1)
+    }
+
+    pub(super) fn reversed(mut self) -> Self {
+        self.is_reversed = true;
+        self
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.limit == 0 || self.end.as_ref().is_some_and(|end| *end <= self.start)
+    }
+
+    fn precedes(&self, one: &[u8], other: &[u8]) -> bool {
+        if self.is_reversed {
+            one > other
+        } else {
+            one < other
+        }
+    }
+
+    /// Returns the keys of `map` that can affect the result, in order. The range must not be empty.
+    pub(super) fn select<T>(
+        &self,
+        map: &BTreeMap<Bytes, T>,
+        value_of: fn(&T) -> Option<Bytes>,
+    ) -> Vec<KeyState> {
+        let end = self.end.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
+        let mut rest = map.range::<Bytes, _>((Bound::Included(&self.start), end));
+        let mut selected = Vec::new();
+        let mut entries = 0;
+        while entries < self.limit {
+            let next = if self.is_reversed {
+                rest.next_back()
+            } else {
+                rest.next()
+            };
+            let Some((key, item)) = next else { break };
+            let key = key.clone();
+            let value = value_of(item);
+            entries += usize::from(value.is_some());
+            selected.push(KeyState { key, value });
+        }
+        selected
+    }
+
+    fn records(&self, entity: EntityId, prefix: &[u8], removed: usize) -> RecordRange {
+        let name = |key: &[u8]| Bytes::from([prefix, key].concat());
+        let mut range = RecordRange::with_prefix(entity, prefix);
+        range.start = name(&self.start);
+        if let Some(end) = &self.end {
+            range.end = name(end);
+        }
+        range.is_reversed = self.is_reversed;
+        range.limit.count = self.limit.saturating_add(removed).min(PAGE_ENTRIES);
+        range
+    }
+
+    /// Returns the entries, of which the `known` ones override the records that have `prefix`.
+    pub(super) async fn read(
+        &self,
+        known: Vec<KeyState>,
+        prefix: Option<Bytes>,
+    ) -> Result<Vec<Entry>, StoreError> {
+        let removed = known.iter().filter(|it| it.value.is_none()).count();
+        let mut known = known.into_iter().peekable();
+        let mut found = Found {
+            entries: Vec::new(),
+            bytes: 0,
+            limit: self.limit,
+        };
+        if let Some(prefix) = prefix {
+            let entity = Entity::owner_of(&prefix)?;
+            let mut rest = Some(self.records(entity.id.clone(), &prefix, removed));
+            while let Some(range) = rest.take().filter(|_| !found.is_full()) {
+                let page = entity.read_entries(&range).await?;
+                rest = range.after(&page);
+                for record in page.records {
+                    let key = record.name.get(prefix.len()..).unwrap_or_default();
+                    while let Some(earlier) = known.next_if(|it| self.precedes(&it.key, key)) {
+                        found.add(earlier)?;
+                    }
+                    let stored = KeyState {
+                        key: Bytes::copy_from_slice(key),
+                        value: Some(record.data),
+                    };
+                    let changed = known.next_if(|it| it.key == stored.key);
+                    found.add(changed.unwrap_or(stored))?;
+                }
+            }
+        }
+        known.try_for_each(|later| found.add(later))?;
+        Ok(found.entries)
+    }
+}
+
+struct Found {
+    entries: Vec<Entry>,
+    bytes: usize,
+    limit: usize,
+}
+
+impl Found {
+    fn is_full(&self) -> bool {
+        self.entries.len() == self.limit
+    }
+
+    fn add(&mut self, KeyState { key, value }: KeyState) -> Result<(), StoreError> {
+        let Some(value) = value.filter(|_| !self.is_full()) else {
+            return Ok(());
+        };
+        self.bytes += entry_size(&key, Some(&value));
+        if self.bytes > RESULT_BYTES {
+            return Err(StoreError::too_large(format!(
+                "a range of entries exceeds {RESULT_BYTES} bytes; lower its limit"
+            )));
+        }
+        self.entries.push(Entry { key, value });
+        Ok(())
+    }
+}

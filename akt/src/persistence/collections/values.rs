@@ -1,0 +1,106 @@
+//! The typed operations that maps and logs share.
+
+use std::ops::RangeBounds;
+
+use bytes::Bytes;
+
+use super::raw::{RawCollection, or_cancel};
+use super::scan::{Entry, KeyRange};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::persistence::OrderedKey;
+use crate::persistence::format;
+use crate::wire::{EntryValue, NamedError, NamedReader, UnknownFields, Wire};
+
+const ENTRY: &str = "collection entry";
+
+pub(super) fn encode_key<K: OrderedKey>(key: &K) -> Bytes {
+    let mut out = Vec::new();
+    key.encode_ordered(&mut out);
+    out.into()
+}
+
+pub(super) fn decode_key<K: OrderedKey>(mut key: &[u8]) -> Option<K> {
+    let decoded = K::decode_ordered(&mut key)?;
+    key.is_empty().then_some(decoded)
+}
+
+pub(super) fn key_range<K: OrderedKey>(keys: &impl RangeBounds<K>, limit: usize) -> KeyRange {
+    let start = keys.start_bound().map(encode_key);
+    KeyRange::new(start, keys.end_bound().map(encode_key), limit)
+}
+
+pub(super) fn encode<V: EntryValue>(value: V) -> Result<Bytes, StoreError> {
+    let value = value.into_stored();
+    format::encode_as(ENTRY, &mut |out| Wire::encode_named(&value, None, out))
+}
+
+fn decode<V: EntryValue>(stored: &[u8]) -> Result<V, StoreError> {
+    format::read(stored, <V::Stored as Wire>::decode_stored)
+        .map(V::from_stored)
+        .map_err(|failure| failure.of(ENTRY))
+}
+
+fn decode_entry<K: OrderedKey, V: EntryValue>(entry: &Entry) -> Result<(K, V), StoreError> {
+    let detail = "the key of a collection entry does not match its type";
+    let key =
+        decode_key(&entry.key).ok_or_else(|| StoreError::new(StoreErrorKind::Corrupt, detail))?;
+    Ok((key, decode(&entry.value)?))
+}
+
+/// Adds the fields of `old` that `read` does not know to the value that replaces it.
+fn keep_unknown_fields(
+    old: &[u8],
+    new: Bytes,
+    mut read: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
+) -> Bytes {
+    let unknown = format::read(old, |value| UnknownFields::read(value, &mut read));
+    let Ok(Some(mut unknown)) = unknown else {
+        return new;
+    };
+    format::rewrite(&new, |value, out| {
+        let dropped = unknown.write(value, out);
+        if dropped.count > 0 {
+            tracing::warn!(
+                fields = ?dropped.names,
+                "dropping fields of a collection entry that this release does not know, because the values that held them changed"
+            );
+        }
+    })
+}
+
+pub(super) async fn get<V: EntryValue>(raw: &RawCollection, key: &Bytes) -> Option<V> {
+    let stored = raw.get(key).await?;
+    Some(or_cancel(decode(&stored)).await)
+}
+
+/// Sets the value of a key that has just been read as `old`, and decodes that.
+pub(super) async fn replace<V: EntryValue>(
+    raw: &RawCollection,
+    key: Bytes,
+    old: Option<Bytes>,
+    value: V,
+) -> Option<V> {
+    let mut new = encode(value);
+    let mut previous = None;
+    if let Some(old) = old {
+        previous = Some(or_cancel(decode::<V>(&old)).await);
+        new = new.map(|new| keep_unknown_fields(&old, new, <V::Stored as Wire>::check_named));
+    }
+    raw.insert(key, new, previous.is_none());
+    previous
+}
+
+pub(super) async fn remove<V: EntryValue>(raw: &RawCollection, key: Bytes) -> Option<V> {
+    let previous = get(raw, &key).await?;
+    raw.remove(key);
+    Some(previous)
+}
+
+pub(super) async fn range<K: OrderedKey, V: EntryValue>(
+    raw: &RawCollection,
+    keys: KeyRange,
+) -> Vec<(K, V)> {
+    let entries = raw.scan(keys).await;
+    let decoded: Result<Vec<_>, StoreError> = entries.iter().map(decode_entry::<K, V>).collect();
+    or_cancel(decoded).await
+}

@@ -1,0 +1,213 @@
+//! Writes the entries of [collections](crate::persistence::collections), and gives up old ones.
+//!
+//! A generation of entries is in use as long as the stored state has its prefix. Comparing the
+//! prefixes of successive states therefore covers `clear`, assignments, swaps, `delete_state` and
+//! dropped fields alike.
+
+use bytes::Bytes;
+
+use super::Entity;
+use super::changes::Changes;
+use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::{Access, StepNumber};
+use crate::actor::{StoreError, StoredState};
+use crate::base::limits::{DURABLE_PENDING_BYTES, STORE_PAGE_BYTES};
+use crate::persistence::collections::{
+    CollectionField, KeyState, StepEntries, fields_of, is_header, prefixes_in,
+};
+use crate::persistence::format::{self, rejected};
+use crate::persistence::generations::{deletion_task, entry_store};
+use crate::persistence::store::{Record, Snapshot};
+use crate::wire::inspect::{Composite, Field};
+
+/// The name of the notes that hold the headers of an unfinished migration.
+const MIGRATION_NOTE: &str = "akt.migration";
+
+pub(super) fn detached() -> StoreError {
+    rejected("a collection that is moved out of its field can only be used by the same handler")
+}
+
+fn staged_bytes(collections: &[CollectionField]) -> Result<usize, StoreError> {
+    collections.iter().map(|it| it.raw.staged_bytes()).sum()
+}
+
+fn take_staged(collections: &[CollectionField], step: StepNumber) -> Vec<StepEntries> {
+    collections
+        .iter()
+        .filter_map(|it| it.raw.take_staged(step))
+        .collect()
+}
+
+fn parse(snapshot: &Snapshot) -> Option<Composite<'_>> {
+    Composite::parse(format::payload(snapshot.state.as_ref()?).ok()?)
+}
+
+/// Returns `old` with the headers of `new` as notes, which no reader takes for fields.
+fn with_headers_of(old: &Snapshot, new: &Snapshot) -> Option<Snapshot> {
+    let mut notes: Vec<Field<'_>> = parse(new)?.fields;
+    notes.retain(|field| is_header(field.value));
+    for note in &mut notes {
+        note.names = MIGRATION_NOTE;
+    }
+    Some(Snapshot {
+        state: Some(format::from_payload(&parse(old)?.with_notes(&notes))),
+        event: old.event,
+    })
+}
+
+impl Entity {
+    pub(super) fn has_generation(&self, prefix: &Bytes) -> bool {
+        self.carried.lock().generations().contains(prefix)
+    }
+
+    /// Adds the changed entries to the running step. The state must be encoded afterwards.
+    pub(super) fn stage_entries(
+        &self,
+        fields: &dyn StoredState,
+        access: Access,
+    ) -> Result<(), StoreError> {
+        if !self.options.has_collections
+            || access == Access::Read
+            || self.state.lock().open.deleted_after.is_some()
+        {
+            return Ok(());
+        }
+        let collections = fields_of(fields);
+        let mut prefixes = collections.iter().filter_map(|it| it.raw.prefix());
+        if !prefixes.all(|prefix| self.has_generation(&prefix)) {
+            return Err(detached());
+        }
+        if staged_bytes(&collections)? == 0 {
+            return Ok(());
+        }
+        // Initial and migrated entries are no reason for a hook to write.
+        let before = self.state.lock().open.before.clone();
+        if before.is_some() && before == format::encode_state(fields).ok() {
+            return Ok(());
+        }
+        let mut state = self.state.lock();
+        let step = state.steps.current();
+        let taken = take_staged(&collections, step);
+        for entries in &taken {
+            for change in &entries.changes {
+                self.add_entry(&mut state.open.changes, &entries.prefix, change);
+            }
+        }
+        if state.open.changes.bytes > DURABLE_PENDING_BYTES {
+            return Err(StoreError::too_large(format!(
+                "one handler's entries and messages exceed {DURABLE_PENDING_BYTES} bytes"
+            )));
+        }
+        // After any other outcome, the fields are replaced.
+        let confirm = move |verdict: Verdict| {
+            if verdict.is_ok() {
+                taken.into_iter().for_each(StepEntries::confirm);
+            }
+        };
+        state.outputs.hold(step, Output::Run(Box::new(confirm)));
+        Ok(())
+    }
+
+    fn add_entry(&self, changes: &mut Changes, prefix: &[u8], change: &KeyState) {
+        let name = Bytes::from([prefix, &*change.key].concat());
+        match &change.value {
+            Some(value) => changes.put(Record {
+                entity: self.id.clone(),
+                name,
+                data: value.clone(),
+                due: None,
+            }),
+            None => changes.delete(name),
+        }
+    }
+
+    /// Makes the running step delete the generations that its `snapshot` no longer has.
+    pub(super) fn drop_generations(&self, snapshot: &Snapshot) {
+        for task in self.replace_generations(snapshot) {
+            self.state.lock().open.changes.put(task);
+        }
+    }
+
+    /// Notes the generations of the next stored state, and returns the tasks that delete the others.
+    fn replace_generations(&self, snapshot: &Snapshot) -> Vec<Record> {
+        let mut carried = self.carried.lock();
+        if !self.options.has_collections && carried.generations().is_empty() {
+            return Vec::new();
+        }
+        let kept = snapshot
+            .state
+            .as_deref()
+            .map(prefixes_in)
+            .unwrap_or_default();
+        let dropped = carried
+            .generations()
+            .iter()
+            .filter(|old| !kept.contains(old));
+        let tasks: Vec<_> = dropped.map(|old| deletion_task(&self.id, old)).collect();
+        carried.set_generations(kept);
+        drop(carried);
+        if !tasks.is_empty() {
+            self.journal.start_expiry(&self.system);
+        }
+        tasks
+    }
+
+    /// Completes the load of an entity with collections.
+    ///
+    /// The entries of a migrated `Vec` or map normally join the next write. If they are too many for
+    /// that, they are written here, in pages. The old state stays valid until the last one, and names
+    /// their generations meanwhile, so that the next write deletes those of an interrupted attempt.
+    pub(super) async fn open_collections(
+        &self,
+        stored: &Snapshot,
+        fields: &mut dyn StoredState,
+    ) -> Result<(), StoreError> {
+        entry_store(&*self.journal.connect().await?.store)?;
+        self.journal.start_expiry(&self.system);
+        let collections = fields_of(fields);
+        if staged_bytes(&collections)? <= STORE_PAGE_BYTES || stored.state.is_none() {
+            return Ok(());
+        }
+        let taken = take_staged(&collections, StepNumber::NONE);
+        let migrated = self.snapshots().complete(Snapshot {
+            state: format::encode_changed_state(fields, None)?,
+            event: stored.event,
+        })?;
+        let mut page = Changes {
+            snapshot: with_headers_of(stored, &migrated),
+            ..Changes::default()
+        };
+        for entries in &taken {
+            for change in &entries.changes {
+                self.add_entry(&mut page, &entries.prefix, change);
+                if page.bytes >= STORE_PAGE_BYTES {
+                    self.write_loaded(std::mem::take(&mut page)).await?;
+                }
+            }
+        }
+        page.snapshot = Some(migrated);
+        self.write_loaded(page).await?;
+        taken.into_iter().for_each(StepEntries::confirm);
+        Ok(())
+    }
+
+    /// Writes before the first step, while there is no driver.
+    async fn write_loaded(&self, mut changes: Changes) -> Result<(), StoreError> {
+        let tasks = changes
+            .snapshot
+            .as_ref()
+            .map(|it| self.replace_generations(it));
+        for task in tasks.unwrap_or_default() {
+            changes.put(task);
+        }
+        let pending = {
+            let mut state = self.state.lock();
+            let last_event = state.events.last;
+            let counter = state.keys.counter;
+            self.pending_write(&mut state, changes, last_event, counter)
+        };
+        self.complete_and_write(pending).await?;
+        self.state.lock().row.written();
+        Ok(())
+    }
+}

@@ -1,0 +1,252 @@
+//! Successive releases of a grain whose plain collections become durable ones.
+
+use std::collections::BTreeMap;
+
+use akt::grain::GrainSpec;
+use akt::persistence::store::{Record, Snapshot, Write};
+use akt::persistence::{DurableLog, DurableMap};
+
+use crate::durable::collections::entry_records;
+use crate::durable::fixtures::*;
+
+#[message]
+#[derive(Debug, PartialEq)]
+struct Guest {
+    visits: u64,
+    nickname: Option<String>,
+}
+
+/// A guest as a release without `nickname` sees it.
+#[message]
+struct Visitor {
+    visits: u64,
+}
+
+fn ada(visits: u64) -> Guest {
+    let nickname = Some("countess".to_owned());
+    Guest { visits, nickname }
+}
+
+#[grain(key = String, name = "Hall", durable)]
+#[derive(Default)]
+struct Plain {
+    lines: Vec<String>,
+    guests: BTreeMap<String, Guest>,
+}
+
+#[handlers]
+impl Plain {
+    #[handler]
+    pub fn fill(&mut self, count: u64) {
+        self.lines = (0..count).map(line).collect();
+        self.guests.insert("ada".to_owned(), ada(1));
+    }
+}
+
+fn line(number: u64) -> String {
+    format!("{number:400}")
+}
+
+#[grain(key = String, name = "Hall", durable)]
+#[derive(Default)]
+struct Migrated {
+    lines: DurableLog<String>,
+    guests: DurableMap<String, Visitor>,
+}
+
+#[handlers]
+impl Migrated {
+    #[on(start)]
+    async fn start(&mut self) {
+        assert!(self.guests.contains_key("ada").await);
+    }
+
+    #[handler]
+    pub async fn last(&self) -> Option<(u64, String)> {
+        self.lines.range_rev(.., 1).await.pop()
+    }
+
+    #[handler]
+    pub async fn visit(&mut self) {
+        let mut guest = self.guests.get("ada").await.unwrap();
+        guest.visits += 1;
+        self.guests.insert("ada".to_owned(), guest).await;
+    }
+}
+
+/// Drops one collection, and does not know the other.
+#[grain(key = String, name = "Hall", durable(drop_fields("lines")))]
+#[derive(Default)]
+struct Bare {}
+
+#[handlers]
+impl Bare {
+    #[handler]
+    pub fn save(&mut self) {}
+}
+
+#[message(drop_fields("lines"))]
+struct HallV1 {
+    title: Option<String>,
+}
+
+#[grain(key = String, name = "Hall", durable(version = 2, from(HallV1)))]
+#[derive(Default)]
+struct Second {
+    title: String,
+    guests: DurableMap<String, Guest>,
+}
+
+impl From<HallV1> for Second {
+    fn from(old: HallV1) -> Self {
+        Self {
+            title: old.title.unwrap_or_default(),
+            ..Self::default()
+        }
+    }
+}
+
+#[handlers]
+impl Second {
+    #[handler]
+    pub async fn guest(&mut self) -> Option<Guest> {
+        self.guests.get("ada").await
+    }
+}
+
+/// Runs a release until `calls` ends.
+async fn release<G: GrainSpec<Key = String>>(store: &MemoryStore, calls: impl AsyncFnOnce(G::Ref)) {
+    let node = builder(store.clone()).grain::<G>().start().await.unwrap();
+    calls(node.grain::<G>("a".to_owned())).await;
+    node.shutdown().await;
+}
+
+async fn with_lines(count: u64) -> MemoryStore {
+    let store = MemoryStore::new();
+    release::<Plain>(&store, async |hall: PlainRef| {
+        hall.fill(count).await.unwrap()
+    })
+    .await;
+    store
+}
+
+async fn migrated() -> MemoryStore {
+    let store = with_lines(3).await;
+    release::<Migrated>(&store, async |hall: MigratedRef| {
+        hall.visit().await.unwrap()
+    })
+    .await;
+    store
+}
+
+async fn record_count(store: &MemoryStore) -> usize {
+    entry_records(store, "Hall").await.len()
+}
+
+async fn expect_guest(store: &MemoryStore, visits: u64) {
+    release::<Second>(store, async |hall: SecondRef| {
+        assert_eq!(hall.guest().await, Ok(Some(ada(visits))));
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn small_collections_migrate_with_the_next_write() {
+    let store = with_lines(3).await;
+    release::<Migrated>(&store, async |hall: MigratedRef| {
+        assert_eq!(hall.last().await, Ok(Some((2, line(2)))));
+        assert_eq!(record_count(&store).await, 0);
+        hall.visit().await.unwrap();
+        assert_eq!(record_count(&store).await, 4);
+    })
+    .await;
+    release::<Plain>(&store, async |hall: PlainRef| {
+        assert_eq!(kind(hall.fill(1).await), Corrupt)
+    })
+    .await;
+    expect_guest(&store, 2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn full_state_migrates_in_pages_despite_an_interruption() {
+    let store = with_lines(10_300).await;
+    release::<Migrated>(&store, async |hall: MigratedRef| {
+        store.inject(Fault::LostAck);
+        assert_eq!(kind(hall.last().await), Unavailable);
+        store.heal();
+        assert!((1..10_300).contains(&record_count(&store).await));
+        pass(10).await;
+        assert_eq!(hall.last().await, Ok(Some((10_299, line(10_299)))));
+        hall.visit().await.unwrap();
+        pass(30).await;
+        assert_eq!(record_count(&store).await, 10_301);
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn unknown_collection_is_kept_and_a_dropped_one_is_deleted() {
+    let store = migrated().await;
+    release::<Bare>(&store, async |hall: BareRef| {
+        hall.save().await.unwrap();
+        pass(30).await;
+    })
+    .await;
+    assert_eq!(record_count(&store).await, 1);
+    expect_guest(&store, 2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_version_migrates_a_grain_that_skipped_a_release() {
+    let store = with_lines(3).await;
+    expect_guest(&store, 1).await;
+    assert_eq!(record_count(&store).await, 1);
+    expect_guest(&store, 1).await;
+}
+
+/// The file has the state, and then each entry's name and data, all prefixed with their lengths.
+#[tokio::test(start_paused = true)]
+async fn golden_file_loads() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/compat/collections-1.bin");
+    let id = entity("Hall", "a");
+    if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write")
+        && !std::fs::exists(path).unwrap()
+    {
+        let store = migrated().await;
+        let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+        let records = entry_records(&store, "Hall").await;
+        let parts = records.into_iter().flat_map(|it| [it.name, it.data]);
+        let mut file = Vec::<u8>::new();
+        for part in row.snapshot.state.into_iter().chain(parts) {
+            file.extend(u16::try_from(part.len()).unwrap().to_be_bytes());
+            file.extend(part);
+        }
+        std::fs::write(path, file).unwrap();
+    }
+
+    let file = std::fs::read(path).unwrap();
+    let mut rest = file.as_slice();
+    let mut next = || {
+        let length = u16::from_be_bytes(rest.split_off(..2)?.try_into().unwrap());
+        Some(rest.split_off(..usize::from(length))?.to_vec())
+    };
+    let mut write = Write::new(id.clone(), 1, 0);
+    let state = next().map(Into::into);
+    write.snapshot = Some(Snapshot { state, event: 0 });
+    while let Some(name) = next() {
+        write.put.push(Record {
+            entity: id.clone(),
+            name: name.into(),
+            data: next().unwrap().into(),
+            due: None,
+        });
+    }
+    let store = MemoryStore::new();
+    store.activate(vec![id]).await.unwrap();
+    store.commit(vec![write]).await.unwrap();
+    release::<Migrated>(&store, async |hall: MigratedRef| {
+        assert_eq!(hall.last().await, Ok(Some((2, line(2)))));
+    })
+    .await;
+    expect_guest(&store, 2).await;
+}
