@@ -355,6 +355,15 @@ impl<E> AskError<E> {
         }
     }
 
+    /// If the handler was undone because a unique value is taken, returns the name of the index.
+    #[must_use]
+    pub fn taken_index(&self) -> Option<&str> {
+        match self {
+            Self::Store(error) => error.taken_index(),
+            _ => None,
+        }
+    }
+
     /// Returns the handler's error, if this is one.
     #[must_use]
     pub fn handler(&self) -> Option<&E> {

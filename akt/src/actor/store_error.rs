@@ -56,6 +56,9 @@ pub enum StoreErrorKind {
     /// The store has lost events that a query has already read, because it was restored from a
     /// backup or failed over to a standby that lagged.
     Rewound,
+    /// Another grain has the value of a unique index, which [`StoreError::taken_index`] names. Nodes
+    /// that run akt 0.1.2 report this as [`Rejected`](Self::Rejected).
+    Taken,
 }
 
 impl StoreError {
@@ -133,6 +136,14 @@ impl StoreError {
         self.kind
     }
 
+    /// If a unique value is [taken](StoreErrorKind::Taken), returns the name of the indexed field or
+    /// method.
+    #[must_use]
+    pub fn taken_index(&self) -> Option<&str> {
+        // The detail of this kind is only the name, so that it reaches other nodes.
+        (self.kind == StoreErrorKind::Taken).then_some(&*self.details.text)
+    }
+
     /// Returns `true` if the change may have been committed despite the error.
     #[must_use]
     pub fn may_have_written(&self) -> bool {
@@ -174,6 +185,7 @@ impl fmt::Display for StoreError {
             StoreErrorKind::Config => "invalid persistence configuration",
             StoreErrorKind::NewerRelease => "this node must be upgraded to read a stored record",
             StoreErrorKind::Rewound => "the store went back in time",
+            StoreErrorKind::Taken => "another grain has this value of a unique index",
         };
         write!(f, "{summary}: {}", self.detail())
     }

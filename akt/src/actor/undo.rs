@@ -1,15 +1,15 @@
-//! Tells what outlives a handler that its transaction was aborted.
+//! Tells what outlives a handler that it was undone, after an abort or a lost claim.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Is set when a step is undone. The default belongs to a step outside a transaction, and never is.
+/// Is set when a step is undone. The default belongs to a step that cannot be undone.
 #[derive(Clone, Default)]
 pub(crate) struct UndoFlag(Option<Arc<AtomicBool>>);
 
 impl UndoFlag {
     #[cfg(feature = "persistence")]
-    pub(crate) fn of_transaction() -> Self {
+    pub(crate) fn settable() -> Self {
         Self(Some(Arc::default()))
     }
 

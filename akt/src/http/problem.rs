@@ -42,6 +42,7 @@ classes! {
     WRONG_METHOD METHOD_NOT_ALLOWED "wrong-method" "The route does not have this method"
     SLOW_BODY REQUEST_TIMEOUT "slow-body" "The body did not arrive in time"
     KEY_REUSED CONFLICT "key-reused" "The idempotency key was first used with other arguments"
+    TAKEN CONFLICT "taken" "A unique value is taken, and the handler's changes were discarded"
     WRONG_STATE CONFLICT "wrong-state" "The target's state does not allow the call"
     TOO_LARGE PAYLOAD_TOO_LARGE "too-large" "The request is too large"
     NOT_JSON UNSUPPORTED_MEDIA_TYPE "not-json" "The content type must be application/json"
@@ -214,6 +215,11 @@ impl From<AskFault> for Problem {
             AskFault::NotSent(SendFault::NoSuchGrainKind | SendFault::NoGrains) => {
                 Class::NOT_DELIVERED
             }
+            AskFault::Store(error) if let Some(index) = error.taken_index() => {
+                let mut problem = Self::new(Class::TAKEN, format!("this `{index}` is taken"));
+                problem.0.field = Some(index.to_owned());
+                return problem;
+            }
             AskFault::Store(error) if error.is_too_large() => {
                 return Self::new(Class::TOO_LARGE_TO_STORE, error.detail().to_string());
             }
@@ -237,6 +243,14 @@ impl From<AskFault> for Problem {
 mod tests {
     use super::*;
     use crate::actor::StoreError;
+
+    #[test]
+    fn taken_value_is_a_conflict_that_names_its_index() {
+        let error = StoreError::new(StoreErrorKind::Taken, "slug");
+        let problem = Problem::from(AskFault::Store(error));
+        assert_eq!(problem.0.class.status.as_u16(), 409);
+        assert_eq!(problem.0.field.as_deref(), Some("slug"));
+    }
 
     #[test]
     fn only_calls_without_effect_are_unavailable() {

@@ -23,6 +23,8 @@ static FIELDS: Arguments = Arguments::new(&[
 ]);
 
 /// A reminder or durable send whose handler returned `Err`. The handler's changes were committed.
+/// A call that was undone because its unique value is taken is reported in the same way, with only an
+/// [error text](Self::error_text).
 ///
 /// `Grains::failed_calls` lists them, and `Ctx::failed_call` returns the one that a sender is being
 /// told about.

@@ -37,6 +37,7 @@ pub(crate) mod expiry;
 mod failed_call;
 pub(crate) mod format;
 pub(crate) mod generations;
+pub(crate) mod index;
 pub(crate) mod journal;
 pub(crate) mod key_alias;
 mod key_record;
@@ -64,6 +65,7 @@ mod undelivered;
 pub use akt_macros::OrderedKey;
 pub use collections::{DurableLog, DurableMap};
 pub use failed_call::FailedCall;
+pub use index::Index;
 pub use keyed::KeyedCall;
 pub use ordered::{OrderedBorrow, OrderedKey, OrderedPrefix};
 #[cfg(any(feature = "sqlite", feature = "postgres"))]

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::entity::Entity;
 use super::format;
+use super::index::IndexSpec;
 use crate::actor::{Actor, ActorSpec, Ctx, Durability, StoredSchema, StoredState};
 use crate::base::limits;
 use crate::wire::{NamedError, Wire, WireType, fingerprint};
@@ -20,6 +21,10 @@ use crate::wire::{NamedError, Wire, WireType, fingerprint};
 pub trait Durable: ActorSpec + StoredState {
     #[doc(hidden)]
     const OPTIONS: DurableOptions;
+
+    /// `#[handlers]` shadows this with an inherent constant if it finds indexed methods.
+    #[doc(hidden)]
+    const __AKT_COMPUTED_INDEXES: &'static [IndexSpec] = &[];
 
     /// Describes the stored fields and the events.
     #[doc(hidden)]
@@ -57,6 +62,8 @@ pub struct DurableOptions {
     pub has_events: bool,
     pub records_changes: bool,
     pub has_collections: bool,
+    pub field_indexes: &'static [IndexSpec],
+    pub computed_indexes: &'static [IndexSpec],
     pub snapshot_every: u64,
     pub snapshot_version: u64,
     pub has_complete_history: bool,
@@ -75,6 +82,8 @@ impl DurableOptions {
         has_events: false,
         records_changes: false,
         has_collections: false,
+        field_indexes: &[],
+        computed_indexes: &[],
         snapshot_every: limits::SNAPSHOT_EVERY,
         snapshot_version: 1,
         has_complete_history: false,

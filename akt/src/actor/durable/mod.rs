@@ -31,6 +31,17 @@ pub trait StoredState: Send {
     /// Writes the stored fields.
     fn save(&self, out: &mut NamedWriter<'_>);
 
+    /// Returns the encoded value of the indexed field or method with this name.
+    fn index_value(&self, _index: &str) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// `#[handlers]` shadows this with an inherent method if it finds indexed methods.
+    #[doc(hidden)]
+    fn __akt_computed_value(&self, _index: &str) -> Option<Vec<u8>> {
+        None
+    }
+
     /// Replaces the stored fields.
     ///
     /// # Errors
@@ -279,6 +290,10 @@ pub(crate) trait Gate: Any + Send + Sync {
 
     /// Returns the running step's flag, if it is part of a transaction.
     fn transaction(&self) -> Option<UndoFlag>;
+
+    /// Lets the running step claim unique values, and returns its flag if it could. A step that claims
+    /// one is then [in a transaction](Status::InTransaction) of its own.
+    fn allow_claims(&self, state: &dyn StoredState, access: Access) -> Option<UndoFlag>;
 
     /// Returns `true` if `envelope` may be handled although the actor is
     /// [in a transaction](Status::InTransaction). Otherwise the actor is woken later.

@@ -105,6 +105,15 @@ impl Transactions {
             Ok(Role::Coordinate { identity, others }) => {
                 self.coordinate(&service, part, identity, others).await
             }
+            // Version 0.1.2 would commit the write without its index updates, and so without the check.
+            Ok(Role::Vote {
+                checks_reads: false,
+                ..
+            }) if part.has_claims() => {
+                let detail = "the coordinator's node must be upgraded to claim a unique value";
+                let error = StoreError::new(StoreErrorKind::Unavailable, detail);
+                Ok(Resolution::Aborted(AskFault::Store(error)))
+            }
             Ok(Role::Vote {
                 coordinator,
                 ballot,

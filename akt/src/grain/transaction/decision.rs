@@ -114,6 +114,7 @@ pub(super) fn metric_label(
         (Ok(Resolution::Committed), _) => "committed",
         (Err(StoreErrorKind::Superseded), _) => "conflict",
         (Err(StoreErrorKind::OutcomeUnknown), _) => "unknown",
+        (Err(StoreErrorKind::Taken), _) => "declined",
         (Err(_), _) => "store_error",
         (_, Outcome::HandlerError { .. }) => "declined",
         (_, Outcome::Aborted { fault, .. }) if decode_fault(fault.clone()) == AskFault::Timeout => {

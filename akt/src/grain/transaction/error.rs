@@ -56,6 +56,15 @@ impl<E> TransactionError<E> {
         matches!(self, Self::OutcomeUnknown(_))
     }
 
+    /// If the transaction was aborted because a unique value is taken, returns the name of the index.
+    #[must_use]
+    pub fn taken_index(&self) -> Option<&str> {
+        match self {
+            Self::Aborted { fault, .. } => fault.taken_index(),
+            _ => None,
+        }
+    }
+
     /// Returns the error of a transaction that is known to be aborted, after a fault of this call.
     pub(super) fn aborted(index: Option<usize>, fault: AskFault) -> Self {
         match fault {

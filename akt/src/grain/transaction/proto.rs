@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::actor::StoreError;
 use crate::persistence::digest::Digest;
 use crate::persistence::format::rejected;
-use crate::persistence::store::{EntityId, KeyId, Record, Snapshot, Write};
+use crate::persistence::store::{
+    EntityId, IndexChange, IndexUpdate, KeyId, Record, Snapshot, Write,
+};
 use crate::remote::{Request, cbor};
 use crate::wire::{AlignedBuffer, KindId, Wire};
 
@@ -280,6 +282,25 @@ struct WireWrite {
     key_id: Option<u32>,
     #[serde(default)]
     require: Vec<Bytes>,
+    /// Version 0.1.2 drops these, which makes the indexes stale.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    indexes: Vec<WireIndexUpdate>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct WireIndexUpdate {
+    name: String,
+    #[serde(with = "WireIndexChange")]
+    change: IndexChange,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "IndexChange")]
+enum WireIndexChange {
+    Keep,
+    Remove,
+    Set(Bytes),
+    Claim(Bytes),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -300,6 +321,10 @@ impl From<Write> for WireWrite {
             data: record.data,
             due: record.due,
         };
+        let update = |update: IndexUpdate| WireIndexUpdate {
+            name: update.name.to_string(),
+            change: update.change,
+        };
         Self {
             kind: write.entity.kind.to_string(),
             key: write.entity.key,
@@ -313,6 +338,7 @@ impl From<Write> for WireWrite {
             put: write.put.into_iter().map(record).collect(),
             delete: write.delete,
             require: write.require,
+            indexes: write.indexes.into_iter().map(update).collect(),
             time: write.time,
             summary: write.summary,
             key_id: write.key_id.map(|id| id.0),
@@ -328,6 +354,10 @@ impl From<WireWrite> for Write {
             data: record.data,
             due: record.due,
         };
+        let update = |update: WireIndexUpdate| IndexUpdate {
+            name: update.name.into(),
+            change: update.change,
+        };
         let state = write.state;
         Self {
             entity: EntityId::new(write.kind, write.key),
@@ -340,6 +370,7 @@ impl From<WireWrite> for Write {
             put: write.put.into_iter().map(record).collect(),
             delete: write.delete,
             require: write.require,
+            indexes: write.indexes.into_iter().map(update).collect(),
             time: write.time,
             summary: write.summary,
             key_id: write.key_id.map(KeyId),

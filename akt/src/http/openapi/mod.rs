@@ -282,7 +282,8 @@ fn problem(class: Class, schema: Value) -> Value {
     let content = content(PROBLEM_JSON, schema);
     match class {
         Class::WRONG_STATE => {
-            let description = format!("{}. Or: {}", class.title, Class::KEY_REUSED.title);
+            let description =
+                [class.title, Class::KEY_REUSED.title, Class::TAKEN.title].join(". Or: ");
             json!({ "description": description, "content": content })
         }
         Class::NOT_DELIVERED => {

@@ -11,6 +11,7 @@ mod deletion;
 #[cfg(feature = "json")]
 mod entries;
 mod expire;
+mod index_updates;
 #[cfg(feature = "json")]
 mod headers;
 #[cfg(feature = "json")]

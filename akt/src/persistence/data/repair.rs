@@ -19,6 +19,7 @@ use crate::base::limits::PURGE_RECORDS;
 use crate::base::time;
 use crate::persistence::FailedCall;
 use crate::persistence::format::{self, SEND_PREFIX};
+use crate::persistence::index::{has_claims, submit_claim};
 use crate::persistence::store::{Activation, Record, Snapshot, Write, WriteOutcome};
 use crate::persistence::stored_call::StoredCall;
 
@@ -311,6 +312,7 @@ impl StoredEntity {
         for _ in 0..ATTEMPTS {
             let write = prepare(row.clone(), self.empty_write(&row)).await?;
             if row.epoch > 0 {
+                let write = Box::pin(self.with_index_updates(write)).await?;
                 if self.commit(write.clone()).await? {
                     return Ok(write);
                 }
@@ -349,8 +351,16 @@ impl StoredEntity {
             .iter()
             .filter(|record| record.due == Some(0) && record.entity != write.entity);
         let recipients: Vec<_> = sends.map(|record| record.entity.clone()).collect();
-        let writes = &journal.connect().await?.writes;
-        match writes.submit(write.entity.clone(), write, bytes).await? {
+        let connection = journal.connect().await?;
+        let outcome = if has_claims(&write) {
+            Box::pin(submit_claim(connection, &write, bytes)).await
+        } else {
+            connection
+                .writes
+                .submit(write.entity.clone(), write, bytes)
+                .await
+        };
+        match outcome? {
             WriteOutcome::Committed => {
                 journal.notify_written(&self.id.kind);
                 if let Some(grains) = journal.grains.get() {

@@ -6,16 +6,18 @@ use bytes::Bytes;
 
 use super::reminders::KeepsTick;
 use crate::persistence::format::SEND_PREFIX;
-use crate::persistence::store::{Record, Snapshot};
+use crate::persistence::store::{IndexChange, Record, Snapshot};
 
 /// Counted per event or record, so that the size limit also bounds their number.
 const OVERHEAD: usize = 64;
 
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub(super) struct Changes {
     pub(super) snapshot: Option<Snapshot>,
     pub(super) events: Vec<Bytes>,
     pub(super) delete_events_to: u64,
+    /// The changed values, by the name of the index. There are none without a snapshot or events.
+    pub(super) indexes: BTreeMap<&'static str, IndexChange>,
     /// By name, which is unique among the records that one entity writes. `None` deletes.
     pub(super) records: BTreeMap<Bytes, Option<Record>>,
     /// The reminders in `records` that must still be compared with the stored ones.
@@ -29,6 +31,11 @@ pub(super) struct Changes {
 impl Changes {
     pub(super) fn is_empty(&self) -> bool {
         self.snapshot.is_none() && self.bytes == 0
+    }
+
+    pub(super) fn has_claims(&self) -> bool {
+        let mut changes = self.indexes.values();
+        changes.any(|change| matches!(change, IndexChange::Claim(_)))
     }
 
     /// Makes the step write even if it changes nothing, so that the store checks its activation.
@@ -76,6 +83,7 @@ impl Changes {
         }
         self.snapshot = later.snapshot.or(self.snapshot.take());
         self.events.extend(later.events);
+        self.indexes.extend(later.indexes);
         self.delete_events_to = self.delete_events_to.max(later.delete_events_to);
         self.unsettled
             .retain(|name, _| !later.records.contains_key(name));

@@ -14,6 +14,7 @@ use tokio::sync::oneshot;
 use super::changes::Changes;
 use super::idle::StateGuard;
 use super::keys::Counter;
+use super::open::Open;
 use super::outputs::Decided;
 use super::reminders::KeepsTick;
 use super::row::NO_ROW;
@@ -33,6 +34,7 @@ use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::epochs::Commit;
+use crate::persistence::index::{has_claims, submit_claim};
 use crate::persistence::journal::unavailable;
 use crate::persistence::restore::Confirmed;
 use crate::persistence::store::{Activation, EntityId, Write, WriteOutcome};
@@ -44,6 +46,7 @@ enum Job {
     Release(Decided),
     Write(PendingWrite),
     Transact(Result<Box<Part>, Refused>),
+    Claim(Box<Open>),
     ReadDue,
     /// Verifies an entity that has no row, without creating one.
     CheckAbsent,
@@ -52,10 +55,10 @@ enum Job {
 pub(super) struct PendingWrite {
     /// Boxed, because each future that it is passed through would otherwise have room for it.
     pub(super) write: Box<Write>,
-    bytes: usize,
+    pub(super) bytes: usize,
     unsettled: BTreeMap<Bytes, KeepsTick>,
     last_step: StepNumber,
-    budget: Option<TimeBudget>,
+    pub(super) budget: Option<TimeBudget>,
 }
 
 /// What the rest of the node must learn if a write is committed.
@@ -130,6 +133,10 @@ impl Entity {
                     Box::pin(self.transact(part)).await;
                     has_written = true;
                 }
+                Job::Claim(step) => {
+                    Box::pin(self.write_claim(step)).await;
+                    has_written = true;
+                }
                 Job::CheckAbsent => {
                     if let Err(error) = Box::pin(self.check_absent()).await {
                         self.written(Err(error.unwritten()), StepNumber::NONE);
@@ -168,7 +175,7 @@ impl Entity {
         } else if state.verification == Verification::Wanted {
             Some(self.take_verification(&mut state))
         } else if is_clean && state.phase == Phase::Staged && !state.steps.is_rolled_back() {
-            Some(Job::Transact(self.take_part(&mut state)))
+            Some(self.take_staged(&mut state))
         } else if (is_clean || has_written)
             && !state.steps.is_rolled_back()
             && state.inbox.take_wake()
@@ -189,6 +196,15 @@ impl Entity {
             self.actor.wake();
         }
         job
+    }
+
+    fn take_staged(self: &Arc<Self>, state: &mut State) -> Job {
+        if state.open.transaction.is_some() {
+            return Job::Transact(self.take_part(state));
+        }
+        debug_assert!(state.steps.settled().is_some(), "a claim is written alone");
+        state.phase = Phase::Running;
+        Job::Claim(Box::new(std::mem::take(&mut state.open)))
     }
 
     /// Any write verifies the activation, because a load by another one has raised the epoch.
@@ -233,6 +249,7 @@ impl Entity {
         let bytes = changes.bytes + snapshot.map_or(0, |state| state.len());
         let empty = state.row.empty_write(self.id.clone());
         let mut write = Write {
+            indexes: self.index_updates(&changes),
             snapshot: changes.snapshot,
             events: changes.events,
             last_event,
@@ -277,7 +294,7 @@ impl Entity {
     }
 
     /// Waits until the entity may write, and reads what the write still needs from the store.
-    async fn complete_with(
+    pub(super) async fn complete_with(
         &self,
         pending: &mut PendingWrite,
         creation: Commit,
@@ -362,9 +379,14 @@ impl Entity {
     /// Submits a write, which the store applies only if its epoch and sequence match the row.
     pub(super) async fn write(&self, write: Box<Write>, bytes: usize) -> Result<(), StoreError> {
         let notice = self.notice(&write);
-        let writes = &self.journal.connect().await?.writes;
-        let outcome = writes.submit(self.id.clone(), *write, bytes);
-        match outcome.await? {
+        let connection = self.journal.connect().await?;
+        let outcome = if has_claims(&write) {
+            Box::pin(submit_claim(connection, &write, bytes)).await
+        } else {
+            let outcome = connection.writes.submit(self.id.clone(), *write, bytes);
+            outcome.await
+        };
+        match outcome? {
             WriteOutcome::Committed => self.announce(notice),
             WriteOutcome::Conflict => return Err(Box::pin(self.conflict(&notice.row)).await),
             WriteOutcome::NoKey => return Err(no_key()),

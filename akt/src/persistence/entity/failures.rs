@@ -3,6 +3,7 @@
 //! | The handler | Its step | The call |
 //! |---|---|---|
 //! | returns `Err` | is committed | is logged, counted and kept as a [`FailedCall`] |
+//! | claims a unique value that is taken | is undone | the same |
 //! | panics, or cannot be called | is rolled back | is postponed, longer each time |
 
 use std::fmt::Display;
@@ -61,6 +62,65 @@ impl Entity {
             }
             _ => state.pending.put(self.postponed(record, &reason)),
         }
+    }
+
+    /// Ends the stored call of a step that has lost its claim. Postponing it would hide the failure
+    /// from its sender for as long as the value is taken.
+    pub(super) fn fail_stored_call(&self, record: &Record, error: &StoreError) {
+        let Ok(mut call) = StoredCall::decode(&record.data) else {
+            unreachable!("invariant: a call is decoded before its handler runs");
+        };
+        let next = self.next_tick(record, &mut call).ok().flatten();
+        let failure = FailedCall {
+            grain: self.path().to_string(),
+            method: self.method_name(call.method),
+            arguments: self.shown_arguments(call.method, &call.body),
+            reminder: reminder_name(record),
+            time: self.now(),
+            text: error.to_string(),
+            error: None,
+        };
+        if !matches!(call.reply_to, ReplyTo::Requester(_)) {
+            self.report_failure(&failure);
+        }
+        let repeat = StoredCall::new(call.method, call.body);
+        let state = &mut *self.state.lock();
+        let records = match call.reply_to {
+            ReplyTo::Requester(to) => {
+                let response = Err(CallFailure::NotHandled(failure.text));
+                Ok(vec![self.response_record(state, to, response)])
+            }
+            ReplyTo::Callback(callback) => {
+                self.failure_records(state, failure, repeat, Some(callback))
+            }
+            ReplyTo::Nobody => self.failure_records(state, failure, repeat, None),
+        };
+        let Ok(records) = records else {
+            unreachable!("invariant: a record has room for a call and an error");
+        };
+        state.pending.require_call(&record.name);
+        state.pending.delete(record.name.clone());
+        for record in records.into_iter().chain(next) {
+            state.pending.put(record);
+        }
+    }
+
+    fn shown_arguments(&self, method: MethodId, body: &Bytes) -> String {
+        let mut arguments = self.methods.show(method, body).unwrap_or_default();
+        arguments.truncate(arguments.floor_char_boundary(TEXT_BYTES));
+        arguments
+    }
+
+    fn report_failure(&self, failure: &FailedCall) {
+        tracing::error!(
+            entity = failure.grain,
+            method = failure.method,
+            reminder = failure.reminder,
+            error = %Sanitized(&failure.text),
+            "a reminder or durable send returned an error"
+        );
+        self.system
+            .count(Measure::CALL_ERROR, self.actor.type_name(), 1);
     }
 
     /// Delays a record that cannot be handled, so that it does not block the others.
@@ -169,12 +229,10 @@ impl ReplySink for ErrorSink {
         let encoded = entity.system.enter(|| encode(&mut buffer));
         let result = Composite::parse(buffer.as_slice());
         let error = result.and_then(|result| result.field("0"));
-        let mut arguments = entity.methods.show(method, &body).unwrap_or_default();
-        arguments.truncate(arguments.floor_char_boundary(TEXT_BYTES));
         let failure = FailedCall {
             grain: entity.path().to_string(),
             method: entity.method_name(method),
-            arguments,
+            arguments: entity.shown_arguments(method, &body),
             reminder,
             time: entity.now(),
             text: match encoded {
@@ -193,19 +251,13 @@ impl ReplySink for ErrorSink {
             };
             records
         });
-        let system = entity.system.clone();
-        let kind = entity.actor.type_name();
+        let reporter = Arc::downgrade(&entity);
         // After a rollback, the call is delivered again.
         let report = move |verdict: Verdict| {
-            if verdict.is_ok() {
-                tracing::error!(
-                    entity = failure.grain,
-                    method = failure.method,
-                    reminder = failure.reminder,
-                    error = %Sanitized(&failure.text),
-                    "a reminder or durable send returned an error"
-                );
-                system.count(Measure::CALL_ERROR, kind, 1);
+            if verdict.is_ok()
+                && let Some(entity) = reporter.upgrade()
+            {
+                entity.report_failure(&failure);
             }
         };
         entity.hold(step, Output::Run(Box::new(report)));

@@ -119,6 +119,9 @@ impl Gate for Entity {
             Access::Write => self.save_for_undo(fields, access),
             Access::Read | Access::Hook => {}
         }
+        if !self.options.has_events {
+            self.note_indexed_values(fields);
+        }
         if self.options.has_events || access != Access::Write {
             let before = format::encode_state(fields).ok();
             self.state.lock().open.before = before;
@@ -233,10 +236,10 @@ impl Gate for Entity {
     ) -> Result<(), StoreError> {
         let snapshot = match self.prospect(access)? {
             Prospect::Aborts => Ok(None),
-            Prospect::Alone => self.next_snapshot(fields, access),
+            Prospect::Alone => self.next_indexed_snapshot(fields, access),
             Prospect::MayCommit => {
                 self.save_for_undo(fields, access);
-                self.next_snapshot(fields, access)
+                self.next_indexed_snapshot(fields, access)
             }
         }?;
         let mut state = self.state.lock();
@@ -255,7 +258,7 @@ impl Gate for Entity {
             step.changes.delete_events_to = self.last_outdated_event(snapshot);
         }
         step.changes.snapshot = snapshot;
-        if step.transaction.is_some() {
+        if step.transaction.is_some() || step.changes.has_claims() {
             state.open = step;
             state.phase = Phase::Staged;
             if state.can_extend_chain() {
@@ -263,6 +266,9 @@ impl Gate for Entity {
                 return Ok(());
             }
         } else {
+            if step.claim.is_some() {
+                state.undo = None;
+            }
             state.end_step(step);
         }
         self.drive_here(state);
@@ -286,6 +292,10 @@ impl Gate for Entity {
 
     fn transaction(&self) -> Option<UndoFlag> {
         Some(self.state.lock().open.transaction.as_ref()?.undo_flag())
+    }
+
+    fn allow_claims(&self, fields: &dyn StoredState, access: Access) -> Option<UndoFlag> {
+        self.prepare_for_claim(fields, access)
     }
 
     fn continue_with(&self, envelope: &InboundCall) -> bool {

@@ -523,9 +523,7 @@ impl Entity {
         decode: &mut dyn FnMut(InboundCall) -> bool,
     ) -> Result<Option<Record>, String> {
         let mut call = StoredCall::decode(&record.data)?;
-        let moved_from = call.tick.take();
-        let tick = moved_from.or(record.due).unwrap_or_default();
-        let due = next_due(&call.repeat, tick, self.now())?;
+        let next = self.next_tick(record, &mut call)?;
         let sink = match call.reply_to.clone() {
             ReplyTo::Requester(to) => self.responder(to, call.method),
             ReplyTo::Callback(callback) => self.error_sink(record, &call, Some(callback)),
@@ -537,6 +535,18 @@ impl Entity {
             let refusal = self.state.lock().open.refusal.take();
             return Err(refusal.unwrap_or_else(|| "no handler accepts the call".to_owned()));
         }
+        Ok(next)
+    }
+
+    /// Returns the record that follows a handled one, if its call repeats.
+    pub(super) fn next_tick(
+        &self,
+        record: &Record,
+        call: &mut StoredCall,
+    ) -> Result<Option<Record>, String> {
+        let moved_from = call.tick.take();
+        let tick = moved_from.or(record.due).unwrap_or_default();
+        let due = next_due(&call.repeat, tick, self.now())?;
         if due.is_none() {
             return Ok(None);
         }
@@ -545,7 +555,7 @@ impl Entity {
             ..record.clone()
         };
         if std::mem::take(&mut call.failures) > 0 || moved_from.is_some() {
-            next.data = call.encode().map_err(|error| error.to_string())?;
+            next.data = call.clone().encode().map_err(|error| error.to_string())?;
         }
         Ok(Some(next))
     }

@@ -5,7 +5,8 @@
 //! ```
 //!
 //! At most one write is in flight. The steps that end meanwhile are merged into the next. After a
-//! failed write, the activation is never used again. A step in a [`transaction`] takes another path.
+//! failed write, the activation is never used again. A step in a [`transaction`] takes another path,
+//! and so does one with a [`claim`] to a unique value.
 //!
 //! # Why a stale owner cannot commit
 //!
@@ -36,6 +37,7 @@
 
 mod admission;
 mod changes;
+mod claim;
 mod driver;
 mod entry_reads;
 mod entry_writes;
@@ -44,6 +46,7 @@ mod fold;
 mod gate;
 mod idle;
 mod inbox;
+mod indexes;
 mod keys;
 mod open;
 mod outputs;
@@ -331,6 +334,10 @@ impl Entity {
     ) {
         let is_in_step = self.ticket(step).running().is_some();
         let mut state = self.state.lock();
+        // The undo drops a deferred reply, whose call has already failed.
+        if state.outputs.late_fault(step).is_some() {
+            return;
+        }
         let records = records(&mut state);
         if is_in_step || !state.steps.has_ended(step) {
             records

@@ -3,10 +3,12 @@
 use bytes::Bytes;
 
 use super::changes::Changes;
+use super::indexes::IndexedValues;
 use super::keys::Counter;
 use super::stash::ReplyUse;
 use super::transaction::Joined;
 use crate::actor::StoreError;
+use crate::actor::undo::UndoFlag;
 use crate::base::limits::DURABLE_PENDING_BYTES;
 use crate::persistence::store::Record;
 
@@ -25,6 +27,10 @@ pub(super) struct Open {
     /// `error` is that of a read, so the handler cannot continue.
     pub(super) has_failed_read: bool,
     pub(super) before: Option<Bytes>,
+    /// The indexed values before the step.
+    pub(super) indexed: IndexedValues,
+    /// Set if the step may claim a unique value outside of a transaction.
+    pub(super) claim: Option<UndoFlag>,
     /// The due record that the step handles.
     pub(super) record: Option<Box<Record>>,
     /// Why no handler took that record.
@@ -48,13 +54,19 @@ impl Open {
                         error: None,
                         has_failed_read: false,
                         before: None,
+                        indexed,
+                        claim: None,
                         record: None,
                         refusal: None,
                         reply: ReplyUse::Held,
                         counter: None,
                         transaction: None,
-                    } if changes.is_empty()
+                    } if changes.is_empty() && indexed.is_empty()
                 )
+    }
+
+    pub(super) fn can_be_undone(&self) -> bool {
+        self.transaction.is_some() || self.claim.is_some()
     }
 
     /// Returns the value of a change, unless it or an earlier one fails the step.

@@ -9,6 +9,7 @@ use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::format;
+use crate::persistence::index::index_store;
 use crate::persistence::journal::{Connection, bounded, unavailable};
 use crate::persistence::store::{Activation, PageLimit, Store, Write};
 
@@ -35,6 +36,9 @@ impl Entity {
         &self,
         connection: &Connection,
     ) -> Result<(Activation, Keys), StoreError> {
+        if self.options.indexes().any(|index| !index.is_optional) {
+            index_store(&*connection.store)?;
+        }
         let id = self.id.clone();
         if connection.store.indexed().is_none() {
             let stored = connection.activations.raise(&id).await?;

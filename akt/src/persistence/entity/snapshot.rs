@@ -66,7 +66,7 @@ impl Carried {
     }
 }
 
-/// What an event-sourced state was built from.
+/// What an event-sourced state was built from. For a plain state, `Event` means that none is stored.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Origin {
     /// The initial state and the events from this number on. Earlier ones belong to a deleted state.
@@ -199,6 +199,14 @@ impl<'a> Snapshots<'a> {
         Self { initial, ..self }
     }
 
+    /// Returns `false` if the entity has had no snapshot or event since it was created or deleted.
+    pub(super) fn has_state(&self, last_event: u64) -> bool {
+        match self.carried.lock().origin {
+            Origin::Event(first) => self.options.has_events && first <= last_event,
+            Origin::StoredState | Origin::Unknown => true,
+        }
+    }
+
     /// Sets the fields to the state as of `snapshot.event`.
     ///
     /// Returns the event from which the distance to the next snapshot counts. It is 0 after a
@@ -218,6 +226,7 @@ impl<'a> Snapshots<'a> {
             let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
             let unknown = format::read(state, load).map_err(|failure| failure.of("state"))?;
             self.carried.lock().set_unknown(unknown);
+            self.carried.lock().origin = Origin::StoredState;
             return Ok(snapshot.event);
         }
 
@@ -416,7 +425,10 @@ impl<'a> Snapshots<'a> {
                 carried.origin = Origin::Event(snapshot.event + 1);
             }
             Some(state) if self.options.has_events => self.add_metadata(state),
-            Some(state) => self.add_unknown_fields(state)?,
+            Some(state) => {
+                self.carried.lock().origin = Origin::StoredState;
+                self.add_unknown_fields(state)?;
+            }
         }
         Ok(snapshot)
     }

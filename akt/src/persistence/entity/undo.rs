@@ -1,4 +1,4 @@
-//! Takes the changes of an aborted transaction out of the stored fields.
+//! Takes the changes of an aborted transaction or a lost claim out of the stored fields.
 
 use super::transaction::Phase;
 use super::{Carried, Entity};
@@ -32,13 +32,13 @@ impl Undo {
 }
 
 impl Entity {
-    /// Saves the fields if the running step is in a transaction and is about to change them.
+    /// Saves the fields if the running step can be undone and is about to change them.
     pub(super) fn save_for_undo(&self, fields: &dyn StoredState, access: Access) {
         let state = self.state.lock();
         let open = &state.open;
         let ran_mutable_code = access != Access::Read || !open.changes.events.is_empty();
         let changes_fields = ran_mutable_code || open.deleted_after.is_some();
-        if open.transaction.is_none() || state.undo.is_some() || !changes_fields {
+        if !open.can_be_undone() || state.undo.is_some() || !changes_fields {
             return;
         }
         // Encoding runs user code.

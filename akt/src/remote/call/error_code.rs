@@ -59,7 +59,7 @@ struct Refinement {
     code: u32,
 }
 
-const REFINEMENTS: [Refinement; 2] = [
+const REFINEMENTS: [Refinement; 3] = [
     Refinement {
         kind: StoreErrorKind::NewerRelease,
         sent_as: StoreErrorKind::Corrupt,
@@ -69,6 +69,11 @@ const REFINEMENTS: [Refinement; 2] = [
         kind: StoreErrorKind::KeyReused,
         sent_as: StoreErrorKind::Rejected,
         code: 2,
+    },
+    Refinement {
+        kind: StoreErrorKind::Taken,
+        sent_as: StoreErrorKind::Rejected,
+        code: 4,
     },
 ];
 
@@ -274,6 +279,20 @@ mod tests {
         // Older nodes do not read this field.
         frame.header.fingerprint = 0;
         assert_eq!(fault_of(&frame), fault(StoreErrorKind::Corrupt));
+    }
+
+    #[test]
+    fn taken_is_rejected_for_older_nodes() {
+        let fault = |kind| AskFault::Store(StoreError::new(kind, "slug"));
+        let bytes = fault_frame(Header::new(Kind::Fault), &fault(StoreErrorKind::Taken));
+        let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
+        let mut frame = Frame {
+            header,
+            bytes: bytes.into(),
+        };
+        assert_eq!(fault_of(&frame).taken_index(), Some("slug"));
+        frame.header.fingerprint = 0;
+        assert_eq!(fault_of(&frame), fault(StoreErrorKind::Rejected));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Undoes what the handler of an aborted transaction did to its actor, and nothing else.
+//! Undoes what the handler of an aborted transaction or a lost claim did to its actor, and nothing else.
 //!
 //! The gate restores the stored fields, and discards the step's messages. This module restores what
 //! the cell keeps. The actor handles nothing else while it has the handler's [`Savepoint`], so every
@@ -36,6 +36,8 @@ pub(super) struct Behavior {
 pub(super) enum Stage {
     /// A transaction's handler runs, or waits for the outcome.
     Transaction,
+    /// The same, for a step that may claim a unique value.
+    Claim,
     /// The transient fields are being rebuilt, and the new instance has no stored fields yet.
     Loading,
     /// The same, but only a new activation of the entity can provide them.

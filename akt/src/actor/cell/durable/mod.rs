@@ -3,6 +3,7 @@
 mod abort;
 mod admission;
 mod chain;
+mod claim;
 mod start_work;
 mod trace;
 mod vtable;
@@ -352,6 +353,9 @@ impl Turn {
     /// Begins and enters the step of a callback or a hook, which the caller must end.
     pub(super) fn open_step(&mut self, access: Access) -> Gated {
         self.begin_step(access);
+        if access == Access::Write {
+            self.allow_claims();
+        }
         self.enter_step()
     }
 
@@ -409,6 +413,8 @@ impl Turn {
         {
             session.undone = undone;
             self.set_savepoint(Stage::Transaction);
+        } else {
+            self.allow_claims();
         }
         true
     }
@@ -511,6 +517,9 @@ impl Turn {
             self.roll_back(Some(AskFault::Store(error.clone())));
         } else if let Some(session) = self.session() {
             session.open = None;
+        }
+        if self.has_claim_savepoint() && !self.is_state_lost() {
+            self.release_savepoint();
         }
         Ok(committed?)
     }

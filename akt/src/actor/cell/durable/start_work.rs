@@ -144,7 +144,7 @@ impl Turn {
             return self.start_callback_ended(&callback);
         }
         start.has_handled = true;
-        if start.interrupted.is_some() && !self.has_savepoint() {
+        if start.interrupted.is_some() && (!self.has_savepoint() || self.has_claim_savepoint()) {
             // A handler's later change of state takes precedence.
             let behavior = self.behavior();
             if let Some(start) = self.start_work().filter(|start| start.initial != behavior) {

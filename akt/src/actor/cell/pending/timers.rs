@@ -276,24 +276,47 @@ impl Turn {
                 self.ticks(message, number);
             }),
             Action::Run(run) => {
-                for _ in 0..times {
+                for left in (0..times).rev() {
                     self.call(&mut *run);
-                    if self.wants_end() || !self.still_rings(number) {
+                    #[cfg(feature = "persistence")]
+                    if left > 0 && self.has_claim_savepoint() {
+                        return self.ring_again(number, due - interval * left);
+                    }
+                    if left == 0 || self.wants_end() || !self.still_rings(number) {
                         return;
                     }
                 }
             }
         });
-        if let Some((_, timer)) = self
-            .work_if_any()
-            .and_then(|work| work.timers.by_number.get_mut(number))
-        {
+        if let Some(timer) = self.restorable_timer(number) {
             timer.action = action;
         }
         // The panic fails the actor. The action was restored first, so the timer survives a resume.
         if let Err(payload) = outcome {
             resume_unwind(payload);
         }
+    }
+
+    /// Also finds a timer that a step has canceled or replaced, if that may still be undone.
+    fn restorable_timer(&mut self, number: u64) -> Option<&mut Timer> {
+        let timers = &mut self.work_if_any()?.timers;
+        let displaced = timers.displaced.as_mut();
+        let displaced = displaced.and_then(|displaced| displaced.get_mut(number));
+        let (_, timer) = timers.by_number.get_mut(number).or(displaced)?;
+        Some(timer)
+    }
+
+    /// Leaves the missed ticks from `due` on to another signal, which waits for the outcome of a claim.
+    #[cfg(feature = "persistence")]
+    fn ring_again(&mut self, number: u64, due: Instant) {
+        let actor = AnyRef::borrow(self.base_ptr());
+        let event = TimerEvent::Timer { actor, number };
+        let mut timer_id = self.base().services().set_timer_event(due, event);
+        if let Some(timer) = self.restorable_timer(number) {
+            timer.due = due;
+            std::mem::swap(&mut timer.timer_id, &mut timer_id);
+        }
+        self.base().services().cancel_timer_event(timer_id);
     }
 
     /// Counts a deferred tick.

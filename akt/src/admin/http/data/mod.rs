@@ -53,6 +53,7 @@ impl From<DataError> for ApiError {
         let status = match &error {
             DataError::Store(error) => match error.kind() {
                 StoreErrorKind::Rejected => StatusCode::BAD_REQUEST,
+                StoreErrorKind::Taken => StatusCode::CONFLICT,
                 _ if error.is_transient() => StatusCode::SERVICE_UNAVAILABLE,
                 _ => StatusCode::INTERNAL_SERVER_ERROR,
             },

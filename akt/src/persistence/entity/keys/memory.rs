@@ -307,8 +307,7 @@ impl Keys {
         handled.map(|(name, _)| name.clone()).collect()
     }
 
-    #[cfg(feature = "saga")]
-    pub(super) fn remove(&mut self, name: &Bytes) {
+    pub(in crate::persistence::entity) fn remove(&mut self, name: &Bytes) {
         self.known.remove(name);
         if let Rest::Loaded(order) = &mut self.rest {
             order.retain(|key| key.name != name);

@@ -44,14 +44,14 @@ use crate::persistence::journal::unavailable;
 use crate::wire::inspect::Composite;
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
-/// How far the entity has come with a transaction whose handler has returned.
+/// How far the entity has come with a transaction or a claim whose handler has returned.
 #[derive(Default, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phase {
     #[default]
     None,
     /// The step is still in `State::open`, and waits for the writes of earlier steps.
     Staged,
-    /// The step has become a [`Part`].
+    /// The step has become a [`Part`], or its claim is being written.
     Running,
     /// The fields still have the changes of the aborted step.
     Aborted,
@@ -165,7 +165,7 @@ impl State {
     }
 
     /// Ends the step of an aborted transaction as one that changed nothing.
-    fn abort_step(&mut self, fault: &AskFault, undone: &UndoFlag) {
+    pub(super) fn abort_step(&mut self, fault: &AskFault, undone: &UndoFlag) {
         undone.set();
         self.outputs.abort(self.steps.current(), fault);
         self.steps.end_current();
@@ -233,7 +233,7 @@ impl Entity {
             request,
             key,
             reply: None,
-            undone: UndoFlag::of_transaction(),
+            undone: UndoFlag::settable(),
         }));
         let entity = Arc::clone(self);
         let sink = Box::new(HandlerSink { entity, step });
@@ -327,6 +327,9 @@ impl Entity {
             _ if has_failed => {}
             Resolution::Committed => self.commit_part(*part, is_open),
             Resolution::Aborted(fault) => return self.abort_part(&part, is_open, &fault),
+            Resolution::Failed(error) if error.kind() == StoreErrorKind::Taken => {
+                return self.abort_part(&part, is_open, &AskFault::Store(error));
+            }
             Resolution::Failed(error) if part.is_fenced || is_conflict(&error) => {
                 let fault = AskFault::Store(self.named(&error));
                 // The store does not say which of the grains is stale, so each finds out for itself.

@@ -25,6 +25,7 @@ use crate::actor::durable::StepNumber;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES};
 use crate::persistence::entity::Entity;
+use crate::persistence::index::{has_claims, merge_updates, submit_claims};
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
 
 type Outcome = Result<WriteOutcome, StoreError>;
@@ -146,6 +147,7 @@ fn append(write: &mut Write, later: Write) {
         put,
         delete,
         require,
+        indexes,
         time,
         summary,
     } = later;
@@ -165,6 +167,7 @@ fn append(write: &mut Write, later: Write) {
     write.delete = delete;
     write.snapshot = snapshot.or(write.snapshot.take());
     write.events.extend(events);
+    merge_updates(&mut write.indexes, indexes);
     write.last_event = last_event;
     write.delete_events_to = write.delete_events_to.max(delete_events_to);
     write.time = time;
@@ -209,6 +212,9 @@ impl Entity {
         writes: Vec<Write>,
         parts: Vec<LocalPart>,
     ) -> Outcome {
+        if writes.iter().any(has_claims) {
+            return Box::pin(self.commit_claims(Transaction { writes, parts })).await;
+        }
         if parts.iter().all(|part| part.earlier.is_none()) {
             parts.iter().for_each(LocalPart::note_queued);
             return self.submit_transaction(writes).await;
@@ -242,6 +248,14 @@ impl Entity {
         earlier?;
         let writes = Group::of(&transaction).into_writes();
         self.submit_transaction(writes).await
+    }
+
+    /// Keeps the grains locked and joins no group, so that a taken value aborts no other transaction.
+    async fn commit_claims(&self, transaction: Transaction) -> Outcome {
+        transaction.wait_for_earlier().await?;
+        let writes = Group::of(&transaction).into_writes();
+        let store = &*self.journal.connect().await?.store;
+        submit_claims(store, &writes, || self.submit_transaction(writes.clone())).await
     }
 
     async fn submit_transaction(&self, writes: Vec<Write>) -> Outcome {

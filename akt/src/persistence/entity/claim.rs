@@ -1,0 +1,114 @@
+//! A step that claims a unique value outside of a transaction.
+//!
+//! The store may refuse such a step, so nothing must depend on it. Like a step in a
+//! [transaction](super::transaction), it locks the actor, waits until the earlier steps are committed,
+//! and is written alone. If the value is taken, it ends without changes, and is [undone](super::undo).
+//!
+//! Only its end shows whether a step claims a value. So a kind with a unique index prepares the undo
+//! for each step that could, but merges the others as usual.
+
+use super::open::Open;
+use super::transaction::Phase;
+use super::{Entity, State};
+use crate::actor::admission::Operation;
+use crate::actor::durable::Access;
+use crate::actor::meter::Measure;
+use crate::actor::undo::UndoFlag;
+use crate::actor::{AskFault, StoreError, StoreErrorKind, StoredState};
+use crate::base::time;
+use crate::persistence::format::{KEY_PREFIX, REMINDER_PREFIX};
+
+impl State {
+    /// Forgets the idempotency keys and the reminder changes of a step that is not committed.
+    fn forget_records_of(&mut self, step: &Open) {
+        for name in step.changes.records.keys() {
+            if name.starts_with(&[KEY_PREFIX]) {
+                self.keys.remove(name);
+            } else if name.starts_with(&[REMINDER_PREFIX]) {
+                // The step may have changed or canceled a tick that was in the mailbox.
+                self.inbox.forget(name);
+                self.inbox.request_read();
+            }
+        }
+    }
+}
+
+impl Entity {
+    /// Implements [`Gate::allow_claims`](crate::actor::durable::Gate::allow_claims).
+    pub(super) fn prepare_for_claim(
+        &self,
+        fields: &dyn StoredState,
+        access: Access,
+    ) -> Option<UndoFlag> {
+        let may_write = self.options.has_events || access != Access::Read;
+        if !may_write || !self.options.indexes().any(|index| index.is_unique) {
+            return None;
+        }
+        let undone = UndoFlag::settable();
+        self.state.lock().open.claim = Some(undone.clone());
+        self.save_for_undo(fields, access);
+        Some(undone)
+    }
+
+    /// Writes the staged step, and ends it with or without its changes.
+    pub(super) async fn write_claim(&self, open: Box<Open>) {
+        let step = self.state.lock().steps.current();
+        let events = self.state.lock().events.after(&open.changes);
+        let counter = open.counter.or(self.state.lock().keys.counter);
+        let changes = open.changes.clone();
+        let mut pending = self.pending_write(&mut self.state.lock(), changes, events.last, counter);
+
+        let start = time::now();
+        let permit = self.journal.admission.force(pending.budget);
+        // It shares no commit with a saga, which would act on the response before the outcome.
+        let result = match self.complete_with(&mut pending, self.epoch_commit()).await {
+            Ok(()) => self.write_as_owner(pending.write, pending.bytes).await,
+            Err(error) => Err(error),
+        };
+        self.time(Measure::STORE_WRITE, start);
+        match result {
+            Ok(()) => permit.succeed(Operation::Write),
+            Err(error) if error.kind() == StoreErrorKind::Taken => {
+                return self.lose_claim(&open, error);
+            }
+            Err(error) => return self.written(Err(error), step),
+        }
+
+        let mut state = self.state.lock();
+        state.events = events;
+        state.keys.counter = counter;
+        state.steps.end_current();
+        // Another task may have sent the step's reply meanwhile.
+        let late = std::mem::take(&mut state.open);
+        state.pending.append(late.changes);
+        drop(state);
+        self.written(Ok(()), step);
+        // Last, so that the actor never finds the entity free with the outcome still missing.
+        let mut state = self.state.lock();
+        state.undo = None;
+        state.phase = Phase::None;
+    }
+
+    fn lose_claim(&self, open: &Open, error: StoreError) {
+        let Some(undone) = &open.claim else {
+            unreachable!("invariant: only a step that can be undone claims a value");
+        };
+        // A tell, a timer or a callback has no caller that could report it.
+        tracing::info!(
+            entity = ?self.path(),
+            index = error.taken_index(),
+            "undoing a handler, because its unique value is taken"
+        );
+        if let Some(record) = &open.record {
+            self.fail_stored_call(record, &error);
+        }
+        let fault = AskFault::Store(error);
+        let mut state = self.state.lock();
+        let step = state.steps.current();
+        state.open = Open::default();
+        state.forget_records_of(open);
+        state.turn.written();
+        state.abort_step(&fault, undone);
+        state.outputs.abort_late(step, fault);
+    }
+}

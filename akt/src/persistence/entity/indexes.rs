@@ -1,0 +1,100 @@
+//! Finds the indexed values that a step changes.
+//!
+//! The values are computed before and after the step, so an idle entity keeps none of them.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::Entity;
+use super::changes::Changes;
+use crate::actor::durable::Access;
+use crate::actor::{StoreError, StoredState};
+use crate::persistence::format::rejected;
+use crate::persistence::index::maintains_optional;
+use crate::persistence::store::{IndexChange, IndexUpdate, Snapshot};
+
+/// By the name of the index. One whose value is unknown is missing.
+pub(super) type IndexedValues = BTreeMap<&'static str, Option<Bytes>>;
+
+impl Entity {
+    /// Notes the values that the indexes have, before the running step changes the fields.
+    pub(super) fn note_indexed_values(&self, fields: &dyn StoredState) {
+        if !self.options.has_indexes() {
+            return;
+        }
+        let last_event = self.state.lock().events.last;
+        let is_stored = self.snapshots().has_state(last_event);
+        let mut values = IndexedValues::new();
+        for index in self.options.indexes() {
+            if !is_stored {
+                // The initial state has no entries, so the first write adds even unchanged values.
+                values.insert(index.name, None);
+            } else if let Ok(value) = index.compute(fields) {
+                values.insert(index.name, value);
+            }
+        }
+        self.state.lock().open.indexed = values;
+    }
+
+    /// Like [`next_snapshot`](Self::next_snapshot), and adds the changed values to the running step.
+    pub(super) fn next_indexed_snapshot(
+        &self,
+        fields: &mut dyn StoredState,
+        access: Access,
+    ) -> Result<Option<Snapshot>, StoreError> {
+        if !self.options.has_indexes() {
+            return self.next_snapshot(fields, access);
+        }
+        let events = self.state.lock().open.changes.events.len();
+        let is_deleted = self.state.lock().open.deleted_after == Some(events);
+        if events > 0 {
+            self.note_indexed_values(fields);
+        }
+        self.save_for_undo(fields, access);
+        let snapshot = self.next_snapshot(fields, access)?;
+        if snapshot.is_some() || events > 0 {
+            self.stage_index_changes((!is_deleted).then_some(&*fields))
+                .map_err(|error| self.named(&error))?;
+        }
+        Ok(snapshot)
+    }
+
+    /// `fields` is `None` if the step deletes the state.
+    fn stage_index_changes(&self, fields: Option<&dyn StoredState>) -> Result<(), StoreError> {
+        let before = std::mem::take(&mut self.state.lock().open.indexed);
+        for index in self.options.indexes() {
+            let value = fields.map_or(Ok(None), |fields| index.compute(fields))?;
+            // This comes first, so that adding an index does not block a grain whose value is too long.
+            if before.get(index.name) == Some(&value) {
+                continue;
+            }
+            let change = index.change_to(index.check_length(value)?);
+            let open = &mut self.state.lock().open;
+            if matches!(change, IndexChange::Claim(_)) && !open.can_be_undone() {
+                return Err(rejected(format!(
+                    "a lifecycle hook cannot claim a value of the unique index `{}`; set it in a handler",
+                    index.name
+                )));
+            }
+            open.changes.indexes.insert(index.name, change);
+        }
+        Ok(())
+    }
+
+    /// Lists the unchanged indexes too, because the store marks any other as stale.
+    pub(super) fn index_updates(&self, changes: &Changes) -> Vec<IndexUpdate> {
+        if changes.snapshot.is_none() && changes.events.is_empty() {
+            return Vec::new();
+        }
+        let maintained = self
+            .options
+            .indexes()
+            .filter(|index| !index.is_optional || maintains_optional(&self.system, &self.id.kind));
+        let updates = maintained.map(|index| {
+            let change = changes.indexes.get(index.name).cloned();
+            index.update(change.unwrap_or(IndexChange::Keep))
+        });
+        updates.collect()
+    }
+}
