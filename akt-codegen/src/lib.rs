@@ -80,6 +80,7 @@ fn finish_actor(
         return verbatim(diagnostics, item);
     };
     validate::actor::actor(&model, &mut diagnostics);
+    validate::actor::indexes_need_a_grain(&model, &mut diagnostics);
     let item = match &mut model.durable {
         Some(durable) => {
             if let Some(ttl) = &durable.idempotency_ttl {
@@ -117,6 +118,8 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
         return verbatim(diagnostics, stripped);
     };
     let stripped = parse::impl_block::inherent(stripped, &model);
+    let indexes = expand::index::of_methods(&model);
+    let stripped = quote!(#stripped #indexes);
     let valid = validate::handlers::block(&model, &mut diagnostics);
     validate::hook::hooks(&model, &mut diagnostics);
     match diagnostics.finish() {

@@ -269,6 +269,9 @@ codes! {
     EVENTS_INCOMPLETE "AKT0102" "incomplete persistence declaration"
         "Snapshot options and `ctx.emit` need both `durable(events = …)` on the struct and an \
          `#[on(event)]` hook. Reminders, durable sends and `ctx.delete_state` need `durable`."
+    INVALID_INDEX "AKT0103" "invalid index"
+        "Put `#[index]` on a named, stored field of a durable grain, or on a synchronous method that \
+         takes only `&self` and returns an owned value."
     NOT_HTTP "AKT0110" "type cannot cross HTTP"
         "The arguments and the reply of a `#[handler(http)]` must be plain data. An actor reference \
          or a nested stream has no JSON form. Pass a grain's key instead of its reference."

@@ -5,8 +5,8 @@ use quote::{format_ident, quote};
 use syn::spanned::Spanned;
 
 use super::actor::duration;
-use super::generics;
 use super::message::named;
+use super::{generics, index};
 use crate::model::actor::{Actor, Durable, Kind};
 use crate::span::at;
 
@@ -29,6 +29,10 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     let marker = head(quote!(Durable));
     let fields = named::stored_fields(&durable.state);
     let options = options(durable);
+    let is_grain = matches!(model.kind, Kind::Grain { .. });
+    let index_options = is_grain.then(|| index::options(akt, &durable.indexes));
+    let index_value = is_grain.then(|| index::value_method(akt, &durable.indexes));
+    let descriptors = index::of_fields(model, &durable.indexes);
     let state_schema = named::stored_schema(&durable.state);
     let key_schema = match &model.kind {
         Kind::Grain { key: Some(key), .. } => Some(quote!(__schema.key::<#key>();)),
@@ -50,12 +54,13 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     }).unzip();
     Some(quote! {
         #akt::with_persistence! {
-            #stored { #fields #replay }
+            #stored { #fields #replay #index_value }
 
             #marker {
                 const OPTIONS: #akt::DurableOptions = {
                     let mut __options = #akt::DurableOptions::DEFAULT;
                     #options
+                    #index_options
                     __options
                 };
 
@@ -67,6 +72,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
             }
 
             #sourced
+            #descriptors
         }
     })
 }

@@ -14,6 +14,7 @@ pub(crate) mod error_type;
 pub(crate) mod generics;
 pub(crate) mod grain_key;
 pub(crate) mod handlers;
+pub(crate) mod index;
 pub(crate) mod main_fn;
 pub(crate) mod message;
 pub(crate) mod ordered_key;

@@ -34,6 +34,7 @@ pub(crate) struct Actor {
 pub(crate) struct Durable {
     pub(crate) events: Option<Type>,
     pub(crate) records_changes: bool,
+    pub(crate) indexes: Vec<super::index::Index>,
     /// The fields of `DurableOptions` that were set.
     pub(crate) numbers: Vec<(&'static str, u64)>,
     pub(crate) idempotency_ttl: Option<DurationLit>,

@@ -24,6 +24,7 @@ pub(crate) struct Handlers {
     pub(crate) scope: Option<TokenStream>,
     pub(crate) handlers: Vec<Handler>,
     pub(crate) hooks: Vec<Hook>,
+    pub(crate) indexes: Vec<super::index::Index>,
 }
 
 /// Names derived from the actor's name.

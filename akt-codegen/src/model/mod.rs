@@ -7,6 +7,7 @@ pub(crate) mod actor;
 pub(crate) mod contract;
 pub(crate) mod grain_key;
 pub(crate) mod handlers;
+pub(crate) mod index;
 pub(crate) mod item;
 pub(crate) mod main_fn;
 pub(crate) mod message;

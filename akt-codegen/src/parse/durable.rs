@@ -99,6 +99,7 @@ pub(crate) fn durable(
     Some(Durable {
         events,
         records_changes: changes.is_some(),
+        indexes: super::index::of_fields(&data.fields, diagnostics),
         numbers,
         idempotency_ttl,
         check_arguments,
@@ -155,7 +156,7 @@ fn is_transient(field: &syn::Field, diagnostics: &mut Diagnostics) -> bool {
 pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
     let strip = |token| match token {
         TokenTree::Group(group) => {
-            message::regrouped(&group, strip_named(group.stream(), &["transient"]))
+            message::regrouped(&group, strip_named(group.stream(), &["transient", "index"]))
         }
         other => other,
     };

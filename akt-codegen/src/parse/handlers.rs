@@ -99,6 +99,7 @@ pub(crate) fn block(
         protocols,
         handlers: Vec::new(),
         hooks: Vec::new(),
+        indexes: Vec::new(),
     };
     for item in block.items {
         match item {
@@ -203,6 +204,8 @@ fn names(self_ty: &Type) -> Option<Names> {
 /// Adds a method to the handlers or the hooks, according to its attributes.
 fn sort(raw: RawMethod, model: &mut Handlers, diagnostics: &mut Diagnostics) {
     unknown_helpers(&raw, diagnostics);
+    let index = super::index::of_method(&raw, &model.generics, diagnostics);
+    model.indexes.extend(index);
     let handler = the_one(&raw.attributes, Helper::Handler, diagnostics);
     let hook = the_one(&raw.attributes, Helper::On, diagnostics);
     match (handler, hook) {

@@ -229,6 +229,7 @@ pub(crate) fn inherent(block: TokenStream, model: &Handlers) -> TokenStream {
 fn stripped(item: TokenStream, with: &TokenStream) -> TokenStream {
     let before = item.clone().into_iter().count();
     let inner = opens_with_inner_attribute(&item);
+    let item = crate::parse::attributes::strip_named(item, &["index"]);
     let stripped = crate::parse::attributes::strip_helpers(item);
     if inner || stripped.clone().into_iter().count() == before {
         return stripped;

@@ -12,6 +12,7 @@ pub(crate) mod handlers;
 pub(crate) mod head;
 pub(crate) mod impl_block;
 pub(crate) mod implement;
+pub(crate) mod index;
 pub(crate) mod mailbox;
 pub(crate) mod main_fn;
 pub(crate) mod message;

@@ -166,3 +166,15 @@ fn camel(text: &str) -> String {
     };
     name::camel(&snake)
 }
+
+/// A query returns keys, which only grains have.
+pub(crate) fn indexes_need_a_grain(model: &Actor, diagnostics: &mut Diagnostics) {
+    if matches!(model.kind, Kind::Actor { .. })
+        && let Some(durable) = &model.durable
+        && let Some(index) = durable.indexes.first()
+    {
+        let text = "only a grain can have an index";
+        let help = "use `#[grain(key = …, durable)]`, or remove `#[index]`";
+        diagnostics.report(&Code::INVALID_INDEX, &index.ident, text, help);
+    }
+}

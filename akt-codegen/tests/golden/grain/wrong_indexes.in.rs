@@ -1,0 +1,6 @@
+#[grain(key = u64, durable)]
+pub struct Unnamed(#[index] u64);
+#[grain(key = u64, durable)]
+pub struct Cached { #[index] #[transient] rank: u64 }
+#[grain(key = u64, durable)]
+pub struct Assigned { #[index = "unique"] rank: u64 }

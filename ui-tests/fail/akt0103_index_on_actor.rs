@@ -1,0 +1,13 @@
+//! AKT0103: invalid index.
+use akt::prelude::*;
+
+#[actor(durable)]
+pub struct Counter {
+    #[index]
+    count: u64,
+}
+
+#[handlers]
+impl Counter {}
+
+fn main() {}
