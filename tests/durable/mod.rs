@@ -2,6 +2,7 @@
 
 mod aborts;
 mod backup;
+mod claims;
 mod clocks;
 mod cluster;
 mod coded_arguments;

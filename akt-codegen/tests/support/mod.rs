@@ -345,6 +345,7 @@ const HELPERS: &[&str] = &[
     "rename_from",
     "rkyv",
     "transient",
+    "index",
 ];
 
 fn is_helper(group: &Group) -> bool {
