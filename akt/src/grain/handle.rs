@@ -345,7 +345,7 @@ impl GrainsBuilder {
     }
 
     /// Opens the store if a kind is durable, and checks that its other hosts use the same one
-    /// and that its types match the stored data.
+    /// and that its types match the stored data. Then prepares its indexes.
     #[cfg(feature = "persistence")]
     pub(crate) async fn check_store(&self) -> Result<(), crate::actor::StoreError> {
         let kinds: Vec<_> = self
@@ -357,7 +357,8 @@ impl GrainsBuilder {
         super::durable::check_before_start(&self.cluster, &kinds).await?;
         self.check_changed_schemas().await?;
         self.monitor_hosts();
-        super::durable::hosts::check(self.cluster.system()).await
+        super::durable::hosts::check(self.cluster.system()).await?;
+        super::index::build_before_start(self.system(), &self.kinds).await
     }
 
     #[cfg(feature = "persistence")]

@@ -36,6 +36,8 @@ mod handle;
 mod handoff;
 mod host;
 mod inbound;
+#[cfg(feature = "persistence")]
+pub mod index;
 #[cfg(feature = "admin")]
 pub(crate) mod inspect;
 mod keep_alive;

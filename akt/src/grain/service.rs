@@ -38,6 +38,8 @@ pub(super) struct Service {
     /// Has a receiver for each schedule tick that is being delivered.
     pub(super) firing: watch::Sender<()>,
     pub(super) hosts: BTreeMap<KindId, Arc<Host>>,
+    #[cfg(feature = "persistence")]
+    pub(super) indexes: Vec<Arc<super::index::HostedIndex>>,
     /// The memory in use, in percent of the eviction threshold.
     #[cfg(feature = "metrics")]
     pub(super) memory_pressure: Arc<std::sync::atomic::AtomicU32>,
@@ -87,6 +89,13 @@ impl Service {
         eviction: eviction::Settings,
     ) -> Arc<Self> {
         let system = cluster.system();
+        #[cfg(feature = "persistence")]
+        let indexes = super::index::HostedIndex::all(system, &kinds);
+        #[cfg(feature = "persistence")]
+        let hosting = Hosting {
+            index_markers: indexes.iter().map(|index| index.marker).collect(),
+            ..hosting
+        };
 
         let router = Router {
             coordinator: Arc::new(Coordinator::new(cluster.clone(), hosting)),
@@ -102,6 +111,8 @@ impl Service {
         let hosts = kinds.into_iter().map(new_host).map(Arc::new);
         let service = Arc::new(Self {
             hosts: hosts.map(|host| (host.kind_id(), host)).collect(),
+            #[cfg(feature = "persistence")]
+            indexes,
             directory: Directory::new(router.clone(), actors),
             firing: watch::Sender::default(),
             router,
@@ -122,6 +133,8 @@ impl Service {
         let mut tasks: Vec<_> = sweeps.map(|sweep| task::spawn_on(runtime, sweep)).collect();
         #[cfg(feature = "persistence")]
         tasks.extend(durable);
+        #[cfg(feature = "persistence")]
+        tasks.extend(super::index::start(&service));
         tasks.extend(service.start_control_tasks());
         tasks.extend(evictor.map(|evictor| task::spawn_on(runtime, evictor.run())));
         if let Some(remote) = cluster.remote() {
@@ -141,18 +154,7 @@ impl Service {
             super::client::serve_topology(remote, weak());
             let moved = super::subscription::moved::serve(remote, Arc::clone(&service));
             tasks.push(task::spawn_on(runtime, moved));
-            let draining = weak();
-            let leaving = weak();
-            cluster.before_leave(Box::pin(async move {
-                if let Some(service) = draining.upgrade() {
-                    handoff::drain(&service).await;
-                }
-            }));
-            if let Err(error) =
-                system.on_shutdown_of_part(Phase::LEAVE, "grains", || leave(leaving))
-            {
-                tracing::warn!(%error, "grain service started during shutdown; no handoff will run");
-            }
+            service.hand_off_on_leave(cluster);
         }
         let running = Running {
             registered,
@@ -160,6 +162,20 @@ impl Service {
         };
         drop(system.on_shutdown_of_part(Phase::CLOSE, "grains", || async move { drop(running) }));
         service
+    }
+
+    fn hand_off_on_leave(self: &Arc<Self>, cluster: &Cluster) {
+        let system = cluster.system();
+        let draining = Arc::downgrade(self);
+        let leaving = Arc::downgrade(self);
+        cluster.before_leave(Box::pin(async move {
+            if let Some(service) = draining.upgrade() {
+                handoff::drain(&service).await;
+            }
+        }));
+        if let Err(error) = system.on_shutdown_of_part(Phase::LEAVE, "grains", || leave(leaving)) {
+            tracing::warn!(%error, "grain service started during shutdown; no handoff will run");
+        }
     }
 
     /// Starts the tasks that use the control log. They only wait until something needs it.

@@ -13,6 +13,8 @@ mod error;
 #[cfg(feature = "http")]
 mod http;
 #[cfg(feature = "persistence")]
+mod index;
+#[cfg(feature = "persistence")]
 mod projection;
 #[cfg(feature = "saga")]
 mod saga;

@@ -37,6 +37,16 @@ impl TestKit {
         self.system().grain::<G>(key)
     }
 
+    /// Refers to an index of a kind that [`TestKitBuilder::grain`] has registered.
+    #[cfg(feature = "persistence")]
+    #[must_use]
+    pub fn index<G: Grain, V>(
+        &self,
+        index: crate::persistence::Index<G, V>,
+    ) -> crate::grain::index::IndexReader<G::Key, V> {
+        self.system().index(index)
+    }
+
     /// Returns a reference to a saga, whose kind [`TestKitBuilder::saga`] has registered.
     #[cfg(feature = "saga")]
     pub fn saga<S: Saga>(&self, id: impl Into<String>) -> SagaRef<S> {

@@ -80,6 +80,7 @@ pub(in crate::grain) struct Hosting {
     pub(in crate::grain) weight: u32,
     pub(in crate::grain) groups: Vec<Grouping>,
     pub(in crate::grain) by_slice: Vec<KindId>,
+    pub(in crate::grain) index_markers: Vec<KindId>,
     pub(in crate::grain) stateless: Vec<KindId>,
     /// The registered actor kinds that need the store.
     pub(in crate::grain) durable_actors: Vec<KindId>,
@@ -107,6 +108,7 @@ impl Hosting {
             kinds.push(READS_SLICE_MARKERS);
         }
         kinds.extend(self.by_slice.iter().copied().map(slice_marker));
+        kinds.extend(&self.index_markers);
         let groups = self.groups.iter();
         kinds.extend(groups.map(|group| group_marker(group.kind.kind_id(), group.field)));
         kinds.sort_unstable();
@@ -187,6 +189,15 @@ impl Coordinator {
     /// across an await: see [`Coordinator::quiesce`].
     pub(in crate::grain) fn view(&self) -> Guard<Arc<View>> {
         self.view.load()
+    }
+
+    /// Returns the participants that announce a kind or a marker, including those that are draining.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn announcers(&self, kind: KindId) -> Vec<NodeId> {
+        let state = self.state.lock();
+        let mut nodes = state.roster.participants();
+        nodes.retain(|_, status| status.kinds().unwrap_or_default().contains(&kind));
+        nodes.into_keys().collect()
     }
 
     /// Returns a copy of the view that can be held across an await.

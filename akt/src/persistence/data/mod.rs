@@ -14,6 +14,7 @@ mod expire;
 mod index_updates;
 #[cfg(feature = "json")]
 mod headers;
+mod index_value;
 #[cfg(feature = "json")]
 mod json;
 mod load;
@@ -193,7 +194,7 @@ impl StoredKind {
     }
 
     /// Returns the next rows, including those of deleted entities.
-    async fn rows(&self, from: &[u8]) -> Result<Page<ListedEntity, Bytes>, StoreError> {
+    pub(crate) async fn rows(&self, from: &[u8]) -> Result<Page<ListedEntity, Bytes>, StoreError> {
         let store = self.inspectable().await?;
         let items = read(store.list(self.types.name(), from, STORE_PAGE)).await?;
         let last = items.last().filter(|_| items.len() >= STORE_PAGE);

@@ -61,6 +61,24 @@ impl Core {
 }
 
 impl Remote {
+    /// Applies the policy to a request from outside the cluster that reaches no actor.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn permits_request(&self, call: &CallInfo, without_policy: bool) -> bool {
+        // This stays `false` if user code panics.
+        let mut is_permitted = false;
+        match &self.core.hooks.authorize_call {
+            Some(policy) => {
+                contain(|| is_permitted = policy(call));
+            }
+            None => is_permitted = without_policy,
+        }
+        if !is_permitted {
+            tracing::debug!(?call, "request refused");
+            self.core.stats.denied();
+        }
+        is_permitted
+    }
+
     /// Returns `false` if the call comes from outside the cluster, and the policy refuses it.
     pub(crate) fn permits(
         &self,

@@ -89,6 +89,19 @@ impl Remote {
         self.handle_with(move |_, caller, request| handler(caller.node, request));
     }
 
+    /// Like [`handle`](Self::handle), for a request that depends on who the peer is.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn handle_identified<R: Request, F>(
+        &self,
+        handler: impl Fn(crate::actor::Caller, Permissions, R) -> F + Send + Sync + 'static,
+    ) where
+        F: Future<Output = R::Response> + Send + 'static,
+    {
+        self.handle_with(move |_, caller, request| {
+            handler(caller.identity.clone(), caller.permissions, request)
+        });
+    }
+
     pub(in crate::remote) fn handle_with<R: Request, F>(
         &self,
         handler: impl Fn(Self, Arc<Caller>, R) -> F + Send + Sync + 'static,
