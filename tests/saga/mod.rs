@@ -19,6 +19,7 @@ mod replays;
 mod shared_commits;
 mod signal_pages;
 mod signals;
+mod status_index;
 mod steps;
 mod transactions;
 mod upgrades;

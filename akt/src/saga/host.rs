@@ -23,13 +23,14 @@ use super::signal_pages::{self, Page};
 use super::status::Command;
 use super::step::{AttemptError, Outcome};
 use super::step_records::StepRecords;
-use super::{Saga, SagaHistory, SagaStatus, SignalError};
+use super::{Saga, SagaFilter, SagaHistory, SagaStatus, SignalError, status_index};
 use crate::actor::call::message_context::Scope;
 use crate::actor::durable::Gate;
 use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::{AwaitedResponse, Entity};
 use crate::persistence::format::rejected;
+use crate::persistence::index::IndexSpec;
 use crate::persistence::stored_call::{CallFailure, StoredCall, StoredFailure};
 use crate::system::SystemExt;
 use crate::wire::MethodId;
@@ -291,6 +292,17 @@ async fn is_start_waiting(entity: &Entity) -> bool {
 }
 
 impl<S: Saga> Host<S> {
+    /// This constant and the next method are what `#[index]` generates, which cannot depend on `S`.
+    pub(crate) const __AKT_COMPUTED_INDEXES: &'static [IndexSpec] = if S::INDEX_STATUS {
+        &[status_index::BY_STATUS]
+    } else {
+        &[]
+    };
+
+    pub(crate) fn __akt_computed_value(&self, _index: &str) -> Option<Vec<u8>> {
+        status_index::value(SagaFilter::of(&self.state.reported_status())?)
+    }
+
     fn is_started(&self) -> bool {
         self.state.status() != SagaStatus::NotStarted
     }

@@ -12,12 +12,13 @@ use super::journal::State;
 use super::registry::ErasedKind;
 use super::status::Command;
 use super::step_records::StepRecords;
-use super::{Saga, SagaHistory, SagaStatus, index};
+use super::{Saga, SagaHistory, SagaStatus, index, status_index};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::SAGA_BULK_TIMEOUT;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::Grains;
+use crate::grain::index::Target;
 use crate::persistence::data::{DataError, DataStream, Page, StoredEntity, StoredKind, paged};
 use crate::persistence::format;
 use crate::persistence::store::EntityId;
@@ -44,17 +45,21 @@ pub enum SagaFilter {
 }
 
 impl SagaFilter {
-    fn selects(self, status: &SagaStatus) -> bool {
-        let own = match status {
-            SagaStatus::NotStarted => return false,
+    /// Returns the filter that selects only this status.
+    pub(super) fn of(status: &SagaStatus) -> Option<Self> {
+        Some(match status {
+            SagaStatus::NotStarted => return None,
             SagaStatus::Running(_) => Self::Running,
             SagaStatus::Compensating(_) => Self::Compensating,
             SagaStatus::Suspended(_) => Self::Suspended,
             SagaStatus::Completed => Self::Completed,
             SagaStatus::Compensated => Self::Compensated,
             SagaStatus::Abandoned => Self::Abandoned,
-        };
-        self == Self::All || self == own
+        })
+    }
+
+    fn selects(self, status: &SagaStatus) -> bool {
+        Self::of(status).is_some_and(|own| self == Self::All || self == own)
     }
 }
 
@@ -115,8 +120,8 @@ impl Sagas {
         }
     }
 
-    /// Returns the selected sagas. The suspended ones have an index, and any other filter reads all
-    /// sagas of the kind.
+    /// Returns the selected sagas. The suspended ones have a list of their own. Any other filter reads
+    /// all sagas of the kind, unless it has a complete [index](Saga::INDEX_STATUS).
     #[must_use]
     pub fn list(&self, filter: SagaFilter) -> DataStream<SagaSummary> {
         let sagas = self.clone();
@@ -218,14 +223,35 @@ impl Sagas {
         let Page { items: ids, next } = if filter == SagaFilter::Suspended {
             index::page(&self.system, self.kind.name, cursor).await?
         } else {
-            let Page { items, next } = self.stored.list("", &cursor).await?;
-            let ids = items.iter().map(|row| KeyBytes::decode(&row.key));
+            let Page { items, next } = self.candidates(filter, cursor).await?;
+            let ids = items.iter().map(|key| KeyBytes::decode(key));
             let items = ids.collect::<Result<_, _>>()?;
             Page { items, next }
         };
         let summaries = stream::iter(ids).map(|id| self.summary(id));
         let mut items: Vec<_> = summaries.buffered(CONCURRENT_READS).try_collect().await?;
         items.retain(|summary: &SagaSummary| filter.selects(&summary.status));
+        Ok(Page { items, next })
+    }
+
+    /// Returns the next keys that `filter` may select. The index and the scan have the same order and
+    /// cursors, so each page can use either.
+    async fn candidates(
+        &self,
+        filter: SagaFilter,
+        cursor: Bytes,
+    ) -> Result<Page<Bytes, Bytes>, DataError> {
+        if self.kind.has_status_index
+            && let Some(value) = status_index::value(filter)
+        {
+            let index = Target::new(&self.system, self.kind.name, &status_index::BY_STATUS);
+            // If the store is at fault, the scan reports that.
+            if let Ok(page) = index.keys(value.into(), cursor.clone()).await {
+                return Ok(page);
+            }
+        }
+        let Page { items, next } = self.stored.list("", &cursor).await?;
+        let items = items.into_iter().map(|row| row.key).collect();
         Ok(Page { items, next })
     }
 

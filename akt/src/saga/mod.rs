@@ -32,6 +32,7 @@ mod report;
 mod signal;
 mod signal_pages;
 mod status;
+mod status_index;
 mod step;
 mod step_records;
 
@@ -94,6 +95,10 @@ pub trait Saga: Schema {
     /// How long a saga that has ended is kept, together with its steps. Its ID can be started again
     /// afterwards. With `None`, only its result is kept, until it is deleted.
     const RETENTION: Option<Duration> = None;
+
+    /// Whether the store keeps an index by status, so that [`Sagas::list`] reads only the selected
+    /// sagas. A saga updates it in the commits that it makes anyway.
+    const INDEX_STATUS: bool = false;
 
     /// The number of unread signals at which further ones get [`SignalError::Full`], unless they are
     /// sent durably.

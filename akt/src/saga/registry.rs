@@ -24,6 +24,7 @@ type Signal = fn(&ActorSystem, String, &str, Payload) -> Ask<(), SignalError>;
 #[cfg_attr(not(feature = "admin"), allow(dead_code))]
 pub(crate) struct ErasedKind {
     pub(super) name: &'static str,
+    pub(super) has_status_index: bool,
     pub(crate) control: Control,
     pub(super) stored: fn(&Grains) -> StoredKind,
     signals: &'static [SignalType],
@@ -35,6 +36,7 @@ impl ErasedKind {
         WireName::assign::<Host<S>>(S::NAME);
         Self {
             name: S::NAME,
+            has_status_index: S::INDEX_STATUS,
             control: |system, id, command| {
                 let host = system.saga::<S>(id).host;
                 match command {
