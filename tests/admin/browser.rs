@@ -78,10 +78,10 @@ fn shows_a_cluster_and_renders_markup_as_text() {
     {
         browser.click(&format!("nav a[href='{hash}']"));
         let name = &hash["#table/".len()..];
-        let column = if name == "datacenters" {
-            "Link"
-        } else {
-            "Node"
+        let column = match name {
+            "datacenters" => "Link",
+            "indexes" => "Kind",
+            _ => "Node",
         };
         browser.expect(&format!("#{name} thead"), column);
     }

@@ -8,4 +8,5 @@ mod data;
 mod fixtures;
 mod health;
 pub mod http;
+mod indexes;
 pub mod webdriver;

@@ -348,6 +348,7 @@ export function attention(main, signal) {
     calls: href("calls", { kind, failing: word === "failing" ? true : null }),
     sagas: href("sagas", { kind, status: "suspended" }),
     projections: "#table/projections",
+    indexes: "#table/indexes",
   })[/** @type {string} */ (topic)];
   /** @type {(row: Row, column: Column) => Child} */
   const custom = (row, { key }) =>

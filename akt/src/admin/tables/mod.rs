@@ -7,6 +7,8 @@ mod counters;
 #[cfg(feature = "datacenter")]
 mod datacenters;
 pub(super) mod dead_letters;
+#[cfg(feature = "persistence")]
+mod indexes;
 pub(super) mod members;
 #[cfg(feature = "persistence")]
 mod projections;
@@ -39,6 +41,8 @@ pub(super) const TABLES: &[&Table] = &[
     &dead_letters::DEAD_LETTERS,
     #[cfg(feature = "persistence")]
     &projections::PROJECTIONS,
+    #[cfg(feature = "persistence")]
+    &indexes::INDEXES,
     #[cfg(feature = "persistence")]
     &stored::BACKLOG,
     #[cfg(feature = "persistence")]

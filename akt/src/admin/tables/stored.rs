@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Column, Format, Rows, Scope, Table};
+use super::{Column, Format, Rows, Scope, Table, indexes};
 use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::peers::{self, Query};
 use crate::admin::state::State;
@@ -55,7 +55,7 @@ pub(super) const BACKLOG: Table = Table {
 pub(super) const ATTENTION: Table = Table {
     name: "attention",
     title: "Needs attention",
-    description: "A failing or shared store, wrong settings or clocks, failing calls, suspended sagas and stuck projections.",
+    description: "A failing or shared store, wrong settings or clocks, failing calls, suspended sagas and stuck projections or indexes.",
     columns: &[
         Column::new("status", "Status", Format::Status),
         Column::new("subject", "Subject", Format::Text),
@@ -168,6 +168,13 @@ async fn problems(state: &State) -> ApiResult<Vec<Value>> {
         if let Some(count @ 1..) = backlog.suspended {
             let text = format!("Suspended sagas: {count}");
             rows.push(problem("sagas", "suspended", backlog.kind, &text));
+        }
+    }
+    for index in indexes::reports(state).await? {
+        if let Some(text) = indexes::problem(&index.status) {
+            let subject = format!("{} by {}", index.kind, index.name);
+            let status = indexes::state_name(&index.status);
+            rows.push(problem("indexes", status, &subject, &text));
         }
     }
     let projections = Projections::of(state.cluster()?);
