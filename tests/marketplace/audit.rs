@@ -11,6 +11,7 @@ use futures_util::TryStreamExt;
 
 use crate::app::bank::{second, with_bank};
 use crate::app::{Basket, Entry, Member, Order, Report, Shop, Wallet, projection_names};
+use crate::catalog_audit::check_catalog;
 use crate::plan::{Feature, OpId, Operation};
 use crate::user::{Checked, User, ensure};
 use crate::world::{Mark, Outcome, SECOND, World, pass};
@@ -66,6 +67,9 @@ async fn check(auditor: &User) -> Checked {
     problems.extend(auditor.ask(members).await?);
     ensure(problems.is_empty(), "stored data is readable", problems)?;
     check_deleted(auditor).await?;
+    if world.has(Feature::Catalog) {
+        check_catalog(auditor).await?;
+    }
     check_projections(auditor, sales).await
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::{FAULTS, Feature, USAGE};
+use crate::plan::{CATALOG, FAULTS, Feature, USAGE};
 use crate::world::Facts;
 
 /// A branch that an operation recognizes.
@@ -16,6 +16,10 @@ pub enum Rare {
     WriteByOlderSchema,
     RefusedRelease,
     SagaNotFound,
+    TakenName,
+    DeclinedCatalogChange,
+    IncompleteIndex,
+    AddedIndex,
 }
 
 const RARE: &[Rare] = &[
@@ -27,6 +31,10 @@ const RARE: &[Rare] = &[
     Rare::WriteByOlderSchema,
     Rare::RefusedRelease,
     Rare::SagaNotFound,
+    Rare::TakenName,
+    Rare::DeclinedCatalogChange,
+    Rare::IncompleteIndex,
+    Rare::AddedIndex,
 ];
 
 /// The branches that akt logs.
@@ -52,7 +60,7 @@ impl Coverage {
     pub fn new() -> Self {
         let mut goals: Vec<_> = RARE.iter().copied().map(Goal::Branch).collect();
         goals.extend(LOGGED.iter().copied().map(Goal::Log));
-        let features = [USAGE, FAULTS].concat();
+        let features = [USAGE, CATALOG, FAULTS].concat();
         for (index, first) in features.iter().enumerate() {
             for second in &features[index + 1..] {
                 goals.push(Goal::Pair([*first, *second]));

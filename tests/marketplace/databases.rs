@@ -73,7 +73,9 @@ async fn check(url: &str, copy_url: &str) {
     let mut features: BTreeSet<_> = USAGE.iter().copied().collect();
     // A call that panics is postponed for half a minute.
     features.remove(&Feature::Panics);
-    let plan = Plan::with(0, features, 3 * SECOND, Seeded::new());
+    let mut random = Seeded::new();
+    let mut plan = Plan::with(0, features, 3 * SECOND, &mut random);
+    plan.add_catalog(&mut random);
     let world = World::new(plan, 60 * SECOND, SystemTime::now);
     let keys = FakeKeyStore::default();
     let first = start(&world, url, &keys, None).await;
@@ -98,7 +100,7 @@ async fn check(url: &str, copy_url: &str) {
     restart_and_audit(&world, copy_url, &keys).await;
 
     world.log("kinds are renamed");
-    for kind in ["market.Shop", "market.Wallet"] {
+    for kind in ["market.Shop", "market.Wallet", "market.Stall"] {
         rename_and_undo(kind, copy_url, &keys).await;
     }
     restart_and_audit(&world, copy_url, &keys).await;

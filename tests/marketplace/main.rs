@@ -4,6 +4,8 @@
 
 mod app;
 mod audit;
+mod catalog_audit;
+mod catalog_model;
 mod coverage;
 mod databases;
 mod key_store;

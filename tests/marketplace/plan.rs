@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use akt_tests::support::Seeded;
 
-use crate::operations::{KINDS, Kind};
+use crate::operations::{CATALOG_KINDS, KINDS, Kind};
 
 macro_rules! features {
     ($($group:ident: [$($name:ident),* $(,)?])*) => {
@@ -26,6 +26,8 @@ features! {
         Projections, SecondProjection, Encryption, Eviction, Expiry, KeptGrains, StartHooks, Panics,
         Purge, Erase, Repair, Rebuild, Cleanup, Latency, Cluster,
     ]
+    // A seed chooses these last, so they do not affect its other choices.
+    CATALOG: [Catalog, CatalogExpiry]
     FAULTS: [
         Deploy, Crash, Outage, Pause, Partition, BrokenLink, PacketLoss, StoreCut, LostAcks, Restore,
         KeyStoreCut, ClockJump,
@@ -67,6 +69,7 @@ pub struct Plan {
 }
 
 const OPERATIONS: OpId = 60;
+const CATALOG_OPERATIONS: OpId = 16;
 
 pub fn up_to(random: &mut Seeded, limit: Duration) -> Duration {
     Duration::from_millis(random.below(limit.as_millis() as u64))
@@ -74,6 +77,12 @@ pub fn up_to(random: &mut Seeded, limit: Duration) -> Duration {
 
 fn pick<T: Copy>(random: &mut Seeded, items: &[T]) -> T {
     items[random.below(items.len() as u64) as usize]
+}
+
+/// Returns each possible kind as often as its weight.
+fn weighted(kinds: &'static [Kind], features: &BTreeSet<Feature>) -> Vec<&'static Kind> {
+    let kinds = kinds.iter().filter(|kind| kind.is_possible(features));
+    kinds.flat_map(|kind| vec![kind; kind.weight]).collect()
 }
 
 impl Plan {
@@ -91,7 +100,32 @@ impl Plan {
         if features.contains(&Feature::ClockJump) {
             features.insert(Feature::Cluster);
         }
-        Self::with(seed, features, Duration::from_secs(30), random)
+        let mut plan = Self::with(seed, features, Duration::from_secs(30), &mut random);
+        // Only a deploy adds an index under traffic.
+        if random.below(5) < 2 || plan.features.contains(&Feature::Deploy) {
+            plan.add_catalog(&mut random);
+            if random.below(4) == 0 {
+                plan.features.insert(Feature::CatalogExpiry);
+            }
+        }
+        plan
+    }
+
+    /// Adds operations on collections and indexes, without making the plan longer.
+    pub fn add_catalog(&mut self, random: &mut Seeded) {
+        self.features.insert(Feature::Catalog);
+        let kinds = weighted(CATALOG_KINDS, &self.features);
+        let mut at = Duration::ZERO;
+        for id in OPERATIONS..OPERATIONS + CATALOG_OPERATIONS {
+            // A third of them start together with the previous one.
+            if random.below(3) > 0 {
+                at = pick(random, &self.operations).at;
+            }
+            let kind = pick(random, &kinds);
+            let seed = random.below(1 << 31);
+            self.operations.push(Operation { id, at, kind, seed });
+        }
+        self.operations.sort_by_key(|operation| operation.at);
     }
 
     /// Spreads operations over `length`.
@@ -99,18 +133,17 @@ impl Plan {
         seed: u64,
         features: BTreeSet<Feature>,
         length: Duration,
-        mut random: Seeded,
+        random: &mut Seeded,
     ) -> Self {
-        let kinds = KINDS.iter().filter(|kind| kind.is_possible(&features));
-        let kinds: Vec<_> = kinds.flat_map(|kind| vec![kind; kind.weight]).collect();
+        let kinds = weighted(KINDS, &features);
         let mut at = Duration::ZERO;
         let mut operations = Vec::new();
         for id in 0..OPERATIONS {
             // Half of them start together with another.
             if random.below(2) == 0 {
-                at += up_to(&mut random, 4 * length / OPERATIONS);
+                at += up_to(random, 4 * length / OPERATIONS);
             }
-            let kind = pick(&mut random, &kinds);
+            let kind = pick(random, &kinds);
             let seed = random.below(1 << 31);
             operations.push(Operation { id, at, kind, seed });
         }
@@ -118,14 +151,14 @@ impl Plan {
         for &kind in FAULTS.iter().filter(|kind| features.contains(kind)) {
             let fault = PlannedFault {
                 kind,
-                after: up_to(&mut random, length / 3),
-                length: up_to(&mut random, Duration::from_secs(12)),
+                after: up_to(random, length / 3),
+                length: up_to(random, Duration::from_secs(12)),
                 node: random.below(3) as usize,
                 is_variant: random.below(2) == 0,
             };
             faults.insert(random.below(faults.len() as u64 + 1) as usize, fault);
         }
-        let keys = pick(&mut random, &[2, 3, 12]);
+        let keys = pick(random, &[2, 3, 12]);
         Self {
             seed,
             features,
@@ -143,7 +176,7 @@ impl Plan {
         }
     }
 
-    fn without(&self, feature: Feature) -> Self {
+    pub fn without(&self, feature: Feature) -> Self {
         let mut plan = self.clone();
         plan.features.remove(&feature);
         plan.operations
@@ -180,7 +213,7 @@ impl Plan {
 #[test]
 fn shrinking_keeps_only_what_the_failure_needs() {
     let features = USAGE.iter().chain(FAULTS).copied().collect();
-    let plan = Plan::with(1, features, Duration::from_secs(30), Seeded::from(1));
+    let plan = Plan::with(1, features, Duration::from_secs(30), &mut Seeded::from(1));
     let needed = plan.operations[17];
     let shrunk = plan.shrink(|plan| {
         let has_crash = plan.faults.iter().any(|fault| fault.kind == Feature::Crash);
@@ -189,4 +222,18 @@ fn shrinking_keeps_only_what_the_failure_needs() {
     assert_eq!(shrunk.operations.len(), 1);
     assert_eq!(shrunk.faults.len(), 1);
     assert_eq!(shrunk.features.len(), needed.kind.needs.len() + 1);
+}
+
+/// A seed that once found a bug must keep its operations and faults.
+#[test]
+fn a_seed_keeps_its_plan() {
+    let plan = Plan::random(0).without(Feature::Catalog);
+    let last = plan.operations.last().unwrap();
+    assert_eq!(last.kind.name, "transfer");
+    assert_eq!(last.seed, 1_055_398_182);
+    let faults: Vec<_> = plan.faults.iter().map(|fault| fault.kind).collect();
+    assert_eq!(
+        faults,
+        [Feature::PacketLoss, Feature::Crash, Feature::StoreCut]
+    );
 }

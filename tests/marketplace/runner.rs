@@ -8,7 +8,7 @@ use std::sync::{Mutex, Once};
 use akt_tests::support::Warnings;
 
 use crate::coverage::Coverage;
-use crate::plan::Plan;
+use crate::plan::{Feature, Plan};
 use crate::simulated::Run;
 use crate::user::violation;
 use crate::world::Facts;
@@ -94,7 +94,10 @@ fn simulated_runs_keep_every_rule() {
     let first_failure = Mutex::new(None);
     let work = || {
         while let Some(seed) = next_seed() {
-            let plan = Plan::random(seed);
+            let mut plan = Plan::random(seed);
+            if number("AKT_TEST_CATALOG") == Some(0) {
+                plan = plan.without(Feature::Catalog);
+            }
             let report = simulate(&plan);
             coverage.lock().unwrap().add(&report.facts, &report.log);
             let faults: Vec<_> = plan.faults.iter().map(|fault| fault.kind).collect();

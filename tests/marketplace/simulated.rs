@@ -10,6 +10,7 @@ use akt::testkit::sim::{SimTask, Simulation};
 
 use crate::app::{Process, Release, configure};
 use crate::audit::{abandon_suspended, audit, check_empty, rebuild_halted};
+use crate::catalog_audit::check_indexes_empty;
 use crate::coverage::Rare;
 use crate::key_store::FakeKeyStore;
 use crate::plan::{Feature, Operation, Plan, PlannedFault};
@@ -323,6 +324,11 @@ impl Run {
         }
         let store = self.sim.store(0).clone();
         if let Err(violation) = self.sim.run_on(0, |_| check_empty(store)) {
+            self.world.report(violation);
+        }
+        if self.world.has(Feature::Catalog)
+            && let Err(violation) = self.sim.run_on(0, check_indexes_empty)
+        {
             self.world.report(violation);
         }
     }

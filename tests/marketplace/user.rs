@@ -7,6 +7,7 @@ use std::time::Duration;
 use akt::Node;
 use akt::actor::SendFault;
 use akt::grain::TransactionError;
+use akt::grain::index::IndexError;
 use akt::persistence::data::DataError;
 use akt::prelude::*;
 use akt_tests::support::Seeded;
@@ -63,6 +64,12 @@ impl Retryable for DataError {
             Self::Store(error) => error.is_transient(),
             _ => matches!(self, Self::Changed),
         }
+    }
+}
+
+impl Retryable for IndexError {
+    fn is_retryable(&self) -> bool {
+        self.is_transient()
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime};
 use akt::prelude::*;
 
 use crate::app::Leg;
+use crate::catalog_model::Verdict;
 use crate::coverage::Rare;
 use crate::plan::{Feature, OpId, Plan};
 
@@ -88,6 +89,9 @@ pub struct Facts {
     pub deleted: BTreeSet<OpId>,
     /// The entries that the bank has acknowledged, and whether it has reviewed each.
     pub bank_replies: BTreeMap<OpId, bool>,
+    /// What users were told about their changes to the catalog.
+    pub verdicts: Vec<Verdict>,
+    pub fenced_reads: u32,
     marks: BTreeMap<Mark, Vec<Duration>>,
     healthy_from: Duration,
 }

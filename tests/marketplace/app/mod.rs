@@ -8,6 +8,8 @@ mod basket;
 mod order;
 mod report;
 mod shop;
+mod stall;
+pub mod supplier;
 mod wallet;
 
 use std::sync::Arc;
@@ -23,6 +25,7 @@ pub use self::basket::*;
 pub use self::order::*;
 pub use self::report::*;
 pub use self::shop::*;
+pub use self::stall::*;
 pub use self::wallet::*;
 use crate::plan::{Feature, OpId};
 use crate::world::World;
@@ -33,7 +36,8 @@ pub const LIFETIME: Duration = Duration::from_secs(4);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Release {
     First,
-    /// Adds a step to orders, and a field to a JSON argument. Changes the bank's stored fields.
+    /// Adds a step to orders, a field to a JSON argument, and an index of suppliers.
+    /// Changes the bank's stored fields.
     Second,
     /// Like the second, but every grain expires.
     Closing,
@@ -130,6 +134,15 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
             Release::Second | Release::Closing => {
                 node.grain_kind(kind::<bank::second::Bank>(world, is_closing))
             }
+        };
+    }
+    if world.has(Feature::Catalog) {
+        let expires = is_closing || world.uses(Feature::CatalogExpiry);
+        node = node.grain_kind(kind::<Stall>(world, expires));
+        node = if release == Release::First {
+            node.grain_kind(kind::<supplier::first::Supplier>(world, expires))
+        } else {
+            node.grain_kind(kind::<supplier::second::Supplier>(world, expires))
         };
     }
     if world.has(Feature::KeptGrains) {

@@ -2,6 +2,7 @@
 //!
 //! An operation must be safe to run again from its start, because its node may crash.
 
+mod catalog;
 mod in_memory;
 mod operator;
 mod payments;
@@ -31,8 +32,8 @@ impl Kind {
 }
 
 macro_rules! kinds {
-    ($($weight:literal $module:ident::$run:ident [$($need:ident),*])*) => {
-        pub static KINDS: &[Kind] = &[$(Kind {
+    ($list:ident: $($weight:literal $module:ident::$run:ident [$($need:ident),*])*) => {
+        pub static $list: &[Kind] = &[$(Kind {
             name: stringify!($run),
             weight: $weight,
             needs: &[$(Feature::$need),*],
@@ -42,6 +43,7 @@ macro_rules! kinds {
 }
 
 kinds! {
+    KINDS:
     3 payments::keyed_call []
     3 payments::strict_call [Strict]
     6 payments::transfer [Transactions]
@@ -68,4 +70,15 @@ kinds! {
     2 operator::erase_member [Erase, Encryption]
     3 operator::repair [Repair]
     1 operator::rebuild [Projections, Rebuild]
+}
+
+kinds! {
+    CATALOG_KINDS:
+    8 catalog::change_seller [Catalog]
+    4 catalog::change_together [Catalog, Transactions]
+    2 catalog::send_change [Catalog, DurableSends]
+    1 catalog::race_for_name [Catalog]
+    1 catalog::purge_seller [Catalog, Purge]
+    2 catalog::erase_seller [Catalog, Erase, Encryption]
+    2 catalog::repair_seller [Catalog, Repair]
 }

@@ -7,7 +7,7 @@ use crate::app::{Basket, Member, Shop, Wallet};
 use crate::user::{Checked, User, ensure};
 use crate::world::{Mark, Outcome, SECOND, pass};
 
-async fn purge(user: &User, entity: &StoredEntity) -> Checked {
+pub async fn purge(user: &User, entity: &StoredEntity) -> Checked {
     let purged = user.try_ask(|| entity.purge()).await?;
     let is_gone = matches!(purged, Ok(_) | Err(DataError::NotFound(_)));
     ensure(is_gone, "a purge succeeds", purged)
@@ -80,7 +80,10 @@ pub async fn repair(user: &mut User) -> Checked<Outcome> {
         user.world.mark(Mark::ShopReset(user.keys.shop));
         user.node.stored::<Shop>().entity(&user.keys.shop)
     };
-    let entity = entity.unwrap();
+    rewrite(user, &entity.unwrap()).await
+}
+
+pub async fn rewrite(user: &User, entity: &StoredEntity) -> Checked<Outcome> {
     let shown = user.ask(|| entity.state()).await?;
     ensure(
         shown.problem.is_none(),
