@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 
 use akt::Node;
 use akt::prelude::*;
+use akt_benches::selected;
 use tokio::task::JoinSet;
 
 const GRAINS: u64 = 1000;
@@ -214,17 +215,6 @@ async fn rate(node: &'static Node, workload: &'static str) -> f64 {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     calls / began.elapsed().as_secs_f64()
-}
-
-/// Returns the names among `all` that are arguments, or all of them if none is.
-fn selected(all: &[&'static str]) -> Vec<&'static str> {
-    let is_named = |name: &&str| std::env::args().any(|argument| argument == *name);
-    let named: Vec<_> = all.iter().copied().filter(is_named).collect();
-    if named.is_empty() {
-        all.to_vec()
-    } else {
-        named
-    }
 }
 
 async fn compare(store: &str, url: String) {

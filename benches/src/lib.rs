@@ -78,6 +78,18 @@ pub fn now() -> Instant {
     Instant::now()
 }
 
+/// Returns the names among `all` that are arguments, or all of them if none is.
+#[must_use]
+pub fn selected(all: &[&'static str]) -> Vec<&'static str> {
+    let is_named = |name: &&str| std::env::args().any(|argument| argument == *name);
+    let named: Vec<_> = all.iter().copied().filter(is_named).collect();
+    if named.is_empty() {
+        all.to_vec()
+    } else {
+        named
+    }
+}
+
 /// Returns the median.
 #[must_use]
 pub fn median(values: &[f64]) -> f64 {
