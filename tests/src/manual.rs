@@ -67,6 +67,21 @@ mod capacity {}
 #[doc = include_str!("../../docs/persistence.md")]
 mod persistence {}
 
+#[doc = include_str!("../../docs/modeling.md")]
+mod modeling {}
+
+#[doc = include_str!("../../docs/collections.md")]
+mod collections {}
+
+#[doc = include_str!("../../docs/indexes.md")]
+mod indexes {}
+
+#[doc = include_str!("../../docs/unique-values.md")]
+mod unique_values {}
+
+#[doc = include_str!("../../docs/types.md")]
+mod types {}
+
 #[doc = include_str!("../../docs/postgresql.md")]
 mod postgresql {}
 
