@@ -11,9 +11,9 @@ mod deletion;
 #[cfg(feature = "json")]
 mod entries;
 mod expire;
-mod index_updates;
 #[cfg(feature = "json")]
 mod headers;
+mod index_updates;
 mod index_value;
 #[cfg(feature = "json")]
 mod json;
