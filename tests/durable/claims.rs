@@ -3,6 +3,7 @@
 use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::data::DataError;
+use akt::persistence::store::IndexId;
 use akt::saga::{Saga, SagaCtx};
 use akt::system::MissedTickPolicy;
 use futures_util::StreamExt;
@@ -169,9 +170,24 @@ async fn ready(node: &Node) {
 
 /// Starts a node on which room 0 has the slug `held`.
 async fn with_holder() -> Node {
-    let node = hosting(MemoryStore::new()).start().await.unwrap();
+    with_holder_in(MemoryStore::new()).await
+}
+
+async fn with_holder_in(store: MemoryStore) -> Node {
+    let node = hosting(store).start().await.unwrap();
     ready(&node).await;
     node.grain::<Room>(0).rename("held".into()).await.unwrap();
+    node
+}
+
+/// Like [`with_holder`], but the store has lost the index, and the node has not noticed.
+async fn with_lost_index() -> Node {
+    let store = MemoryStore::new();
+    let node = with_holder_in(store.clone()).await;
+    pass(5).await;
+    let index = IndexId::new("claims.Room", "slug:1:unique:string");
+    let indexes = store.secondary_indexes().unwrap();
+    assert!(indexes.drop_index(index, 9).await.unwrap());
     node
 }
 
@@ -245,6 +261,55 @@ async fn lost_claim_fails_a_deferred_reply_and_leaves_its_key_unused() {
     room.rename("own".into()).await.unwrap();
     assert_eq!(keyed().await, Ok(1));
     assert_eq!(holder(&node, "held").await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn incomplete_index_refuses_a_claim_and_is_rebuilt() {
+    let node = with_lost_index().await;
+    node.grain::<Room>(0).note("kept".into()).await.unwrap();
+    let room = node.grain::<Room>(1);
+    let claim = || room.schedule("held".into()).idempotency_key("key");
+    let refused = claim().await;
+    assert!(refused.as_ref().is_err_and(AskError::is_transient));
+    assert_eq!(kind(refused), IndexIncomplete);
+    pass(25).await;
+    assert!(room.view().await.unwrap().is_empty());
+    assert_eq!(kind(claim().await), Taken);
+}
+
+#[tokio::test(start_paused = true)]
+async fn incomplete_index_aborts_a_transaction_and_is_rebuilt() {
+    let node = with_lost_index().await;
+    let seat = node.grain::<Seat>(1);
+    let room = node.grain::<Room>(1);
+    let claim = || node.transaction((seat.assign(1), room.rename("own".into())));
+    assert!(claim().await.unwrap_err().is_transient());
+    assert!(room.view().await.unwrap().is_empty());
+    pass(2).await;
+    claim().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn incomplete_index_postpones_a_durable_send() {
+    let node = with_lost_index().await;
+    let sender = node.grain::<Room>(2);
+    sender.send(1, "own".into()).await.unwrap();
+    pass(5).await;
+    assert_eq!(holder(&node, "own").await, None);
+    pass(35).await;
+    assert_eq!(holder(&node, "own").await, Some(1));
+    assert!(sender.view().await.unwrap().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn incomplete_index_postpones_a_reminder() {
+    let node = with_lost_index().await;
+    node.grain::<Room>(0).rename(String::new()).await.unwrap();
+    node.grain::<Room>(1).keep_renaming().await.unwrap();
+    pass(65).await;
+    assert_eq!(holder(&node, "held").await, None);
+    pass(35).await;
+    assert_eq!(holder(&node, "held").await, Some(1));
 }
 
 #[tokio::test(start_paused = true)]

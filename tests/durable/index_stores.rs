@@ -40,6 +40,10 @@ async fn complete_index(store: &dyn Store) {
 }
 
 async fn claim(store: &dyn Store, key: &'static str) -> WriteOutcome {
+    commit(store, key, IndexChange::Claim(EMAIL.into())).await
+}
+
+async fn commit(store: &dyn Store, key: &'static str, change: IndexChange) -> WriteOutcome {
     let id = EntityId::new("User", key);
     let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
     let mut write = Write::new(id, row.epoch, row.sequence);
@@ -49,7 +53,7 @@ async fn claim(store: &dyn Store, key: &'static str) -> WriteOutcome {
     });
     write.indexes.push(IndexUpdate {
         name: by_email().name,
-        change: IndexChange::Claim(EMAIL.into()),
+        change,
     });
     store.commit(vec![write]).await.unwrap()[0]
 }
@@ -117,10 +121,12 @@ async fn check_other_writers(url: &str, copy: &str) {
     complete_index(&*target).await;
     backup::copy(url, copy, |_| {}).await.unwrap();
     assert_eq!(find(&*target).await.state, Stale);
+    assert_eq!(claim(&*target, "b").await, WriteOutcome::Conflict);
 
     KindRename::new("User", "Member").run(url).await.unwrap();
     assert!(find(&*store).await.rows.is_empty());
     KindRename::new("Member", "User").run(url).await.unwrap();
+    assert_eq!(claim(&*store, "b").await, WriteOutcome::Conflict);
     assert_eq!(find(&*store).await.state, Stale);
 }
 
@@ -165,7 +171,11 @@ async fn role_without_privileges_keeps_writing() {
         "REVOKE ALL ON akt_indexes, akt_index_values FROM index_app",
     )
     .await;
-    assert_eq!(claim(&*app, "a").await, WriteOutcome::Committed);
+    assert_eq!(claim(&*app, "b").await, WriteOutcome::Conflict);
+    assert_eq!(
+        commit(&*app, "a", IndexChange::Keep).await,
+        WriteOutcome::Committed
+    );
     assert_eq!(find(&*owner).await.state, Stale);
 }
 

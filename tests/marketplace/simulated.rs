@@ -5,8 +5,10 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use akt::persistence::Fault;
+use akt::persistence::store::IndexId;
+use akt::persistence::{Fault, MemoryStore, Store};
 use akt::testkit::sim::{SimTask, Simulation};
+use futures_util::FutureExt;
 
 use crate::app::{Process, Release, configure};
 use crate::audit::{abandon_suspended, audit, check_empty, rebuild_halted};
@@ -295,6 +297,9 @@ impl Run {
         let keys = self.key_stores[0].backup();
         let erased = self.world.facts().erased.clone();
         self.run_for(fault.length);
+        if self.world.plan.seed.is_multiple_of(2) {
+            drop_supplier_indexes(&data);
+        }
         self.sim.store(0).restore(&data);
         if fault.is_variant {
             self.key_stores[0].restore(keys);
@@ -332,4 +337,17 @@ impl Run {
             self.world.report(violation);
         }
     }
+}
+
+/// Omits indexes from a backup, as an export does, so that claims race with their rebuild.
+fn drop_supplier_indexes(backup: &MemoryStore) {
+    const KIND: &str = "market.Supplier";
+    let store = backup.secondary_indexes().unwrap();
+    let dropped = async {
+        for index in store.indexes(KIND).await.unwrap() {
+            let id = IndexId::new(KIND, index.name);
+            assert!(store.drop_index(id, usize::MAX).await.unwrap());
+        }
+    };
+    dropped.now_or_never().expect("a backup has no faults");
 }

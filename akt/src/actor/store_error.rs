@@ -59,6 +59,9 @@ pub enum StoreErrorKind {
     /// Another grain has the value of a unique index, which [`StoreError::taken_index`] names. Nodes
     /// that run akt 0.1.2 report this as [`Rejected`](Self::Rejected).
     Taken,
+    /// A unique value cannot be claimed until its index has been built. Nodes that run akt 0.1.2 report
+    /// this as [`Unavailable`](Self::Unavailable).
+    IndexIncomplete,
 }
 
 impl StoreError {
@@ -153,8 +156,20 @@ impl StoreError {
     /// Returns `true` if a retry may succeed.
     #[must_use]
     pub fn is_transient(&self) -> bool {
-        use StoreErrorKind::{OutcomeUnknown, Superseded, Unavailable};
-        matches!(self.kind, OutcomeUnknown | Unavailable | Superseded)
+        use StoreErrorKind::{IndexIncomplete, OutcomeUnknown, Superseded, Unavailable};
+        matches!(
+            self.kind,
+            OutcomeUnknown | Unavailable | Superseded | IndexIncomplete
+        )
+    }
+
+    /// Returns `true` if only a unique value was refused, so that the writer's activation is still valid.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn is_refused_claim(&self) -> bool {
+        matches!(
+            self.kind,
+            StoreErrorKind::Taken | StoreErrorKind::IndexIncomplete
+        )
     }
 
     pub(crate) fn detail(&self) -> &Arc<str> {
@@ -186,6 +201,9 @@ impl fmt::Display for StoreError {
             StoreErrorKind::NewerRelease => "this node must be upgraded to read a stored record",
             StoreErrorKind::Rewound => "the store went back in time",
             StoreErrorKind::Taken => "another grain has this value of a unique index",
+            StoreErrorKind::IndexIncomplete => {
+                "a unique index is incomplete, and nothing was written"
+            }
         };
         write!(f, "{summary}: {}", self.detail())
     }

@@ -225,7 +225,9 @@ impl From<AskFault> for Problem {
             }
             AskFault::Store(error) => match error.kind() {
                 StoreErrorKind::KeyReused => Class::KEY_REUSED,
-                StoreErrorKind::Unavailable | StoreErrorKind::Superseded => Class::NOT_STORED,
+                StoreErrorKind::Unavailable
+                | StoreErrorKind::Superseded
+                | StoreErrorKind::IndexIncomplete => Class::NOT_STORED,
                 StoreErrorKind::OutcomeUnknown => Class::OUTCOME_UNKNOWN,
                 _ => return Self::internal(fault),
             },
@@ -261,6 +263,7 @@ mod tests {
             (SendFault::Overloaded.into(), 503),
             (SendFault::GrainMoving.into(), 503),
             (store(StoreErrorKind::Unavailable), 503),
+            (store(StoreErrorKind::IndexIncomplete), 503),
             (store(StoreErrorKind::OutcomeUnknown), 504),
             (AskFault::Timeout, 504),
             (AskFault::NoReply, 504),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use akt::grain::index::{IndexError, IndexProblem, IndexStatus};
+use akt::persistence::data::DataError;
 use akt::persistence::store::{IndexState, StoredIndex};
 use futures_util::TryStreamExt;
 
@@ -82,16 +83,18 @@ async fn build_resumes_after_a_crash_and_includes_concurrent_writes() {
     let node = slow_build(&store).await;
     first_page(&node).await;
     assert_eq!(find(&node, "1").await, INCOMPLETE);
-    node.grain::<Room>(1).set_slug("a".into()).await.unwrap();
-    node.grain::<Room>(257).set_slug("b".into()).await.unwrap();
+    let duplicate = node.grain::<Room>(1).set_slug("599".into()).await;
+    assert_eq!(kind(duplicate), IndexIncomplete);
+    node.grain::<Room>(1).clear_slug().await.unwrap();
+    node.grain::<Room>(257).clear_slug().await.unwrap();
     let crashed = store.backup();
     store.heal();
     let build = stored(&crashed).await.unwrap().build;
     let restarted = deploy::<Room>(&crashed).await;
     for node in [node, restarted] {
-        assert_eq!(count_when_ready(&node).await, MANY);
-        assert_eq!(find(&node, "a").await, Ok(Some(1)));
-        assert_eq!(find(&node, "b").await, Ok(Some(257)));
+        assert_eq!(count_when_ready(&node).await, MANY - 2);
+        assert_eq!(find(&node, "1").await, Ok(None));
+        assert_eq!(find(&node, "257").await, Ok(None));
     }
     assert_eq!(stored(&crashed).await.unwrap().build, build);
 }
@@ -123,7 +126,7 @@ async fn index_lost_in_a_restore_is_built_without_a_query() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn duplicates_block_the_build_until_all_are_changed() {
+async fn duplicates_block_the_build_until_all_are_cleared() {
     let store = MemoryStore::new();
     // More than the progress of a build holds.
     write_without_index(&store, 20, |_| "same".into()).await;
@@ -136,12 +139,30 @@ async fn duplicates_block_the_build_until_all_are_changed() {
         let ready = soon(node.index(Room::by_slug()).ready()).await;
         assert_eq!(ready, Err(IndexError::Blocked(problem)));
         assert_eq!(find(&node, "same").await, INCOMPLETE);
-        node.grain::<Room>(key)
-            .set_slug(key.to_string())
-            .await
-            .unwrap();
+        node.grain::<Room>(key).clear_slug().await.unwrap();
     }
-    assert_eq!(count_when_ready(&node).await, 20);
+    assert_eq!(count_when_ready(&node).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn repair_replaces_a_duplicate_that_blocks_the_build() {
+    let store = MemoryStore::new();
+    write_without_index(&store, 3, |key| (key / 2).to_string()).await;
+    let node = deploy::<Room>(&store).await;
+    let blocked = stored(&store).await;
+    let room = node.stored::<Room>().entity(&1).unwrap();
+    let repair = async |slug: &str| {
+        let version = room.state().await.unwrap().version;
+        let state = serde_json::json!({ "slug": slug });
+        room.replace_state(version, &state).await
+    };
+    repair("0").await.unwrap();
+    assert_eq!(stored(&store).await, blocked, "the value is unchanged");
+    let refused = repair("1").await;
+    assert!(matches!(refused, Err(DataError::Store(error)) if error.kind() == Taken));
+    repair("free").await.unwrap();
+    assert_eq!(count_when_ready(&node).await, 3);
+    assert_eq!(find(&node, "free").await, Ok(Some(1)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -20,14 +20,17 @@ fn index_waits_for_an_older_host_to_go() {
     });
     sim.start_all();
     sim.run_for(secs(2));
-    sim.run_on(3, |node| async move {
-        for key in 0..40 {
-            node.grain::<OldRoom>(key)
-                .set_slug(key.to_string())
-                .await
-                .unwrap();
+    let accepted = sim.run_on(3, |node| async move {
+        let mut accepted = Vec::new();
+        for key in 0..40_u64 {
+            match node.grain::<OldRoom>(key).set_slug(key.to_string()).await {
+                Ok(()) => accepted.push(key),
+                refused => assert_eq!(kind(refused), IndexIncomplete),
+            }
         }
+        accepted
     });
+    assert!((1..40).contains(&accepted.len()), "{accepted:?}");
     sim.run_on(2, |node| async move {
         assert_eq!(find(&node, "1").await, INCOMPLETE);
         assert_eq!(
@@ -39,7 +42,8 @@ fn index_waits_for_an_older_host_to_go() {
     sim.run_on(2, |node| async move {
         node.index(Room::by_slug()).ready().await.unwrap();
         for key in 0..40_u64 {
-            assert_eq!(find(&node, &key.to_string()).await, Ok(Some(key)));
+            let expected = accepted.contains(&key).then_some(key);
+            assert_eq!(find(&node, &key.to_string()).await, Ok(expected));
         }
     });
 }

@@ -39,6 +39,11 @@ impl Room {
     }
 
     #[handler]
+    pub fn clear_slug(&mut self) {
+        self.slug = None;
+    }
+
+    #[handler]
     pub async fn find(&self, slug: String, ctx: &mut Ctx<Self>) -> Option<u64> {
         let rooms = ctx.index(Self::by_slug());
         rooms.get(&slug).await.unwrap()

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use akt::actor::AskFault;
+use akt::actor::{AskError, AskFault};
 use akt::grain::TransactionError;
+use akt::persistence::StoreErrorKind;
 use akt::persistence::data::StoredEntity;
 use futures_util::future::try_join_all;
 
@@ -63,6 +64,23 @@ fn record_taken(user: &User, seller: Seller, change: Change) -> Checked {
     )
 }
 
+/// Reports a wrong refusal, which a retry would hide.
+async fn check_refusal<T, E>(
+    user: &User,
+    change: Change,
+    call: impl Future<Output = Result<T, AskError<E>>>,
+) -> Result<T, AskError<E>> {
+    let result = call.await;
+    if let Err(AskError::Store(error)) = &result
+        && error.kind() == StoreErrorKind::IndexIncomplete
+        && !claims_name(change)
+    {
+        user.world
+            .report(violation("an incomplete index refuses only claims", change));
+    }
+    result
+}
+
 pub async fn change_seller(user: &mut User) -> Checked<Outcome> {
     let seller = choose_kind(user).at(choose_key(user));
     let change = choose_change(user);
@@ -79,7 +97,8 @@ pub async fn change_seller(user: &mut User) -> Checked<Outcome> {
         with_supplier!(user.node, |Supplier| {
             let supplier = user.node.grain::<Supplier>(seller.key);
             let call = || supplier.change(change, ending).idempotency_key(user.key());
-            user.try_ask(call).await?
+            let checked = || check_refusal(user, change, call().into_future());
+            user.try_ask(checked).await?
         })
     };
     match result {

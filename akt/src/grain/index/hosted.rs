@@ -13,7 +13,7 @@ use crate::base::time;
 use crate::grain::handoff::Coordinator;
 use crate::grain::kind::Registration;
 use crate::persistence::data::StoredKind;
-use crate::persistence::index::{IndexSpec, maintain_optional};
+use crate::persistence::index::{IndexSpec, build_request, maintain_optional};
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::{IndexId, IndexRow, IndexState, StoredIndex};
 use crate::remote::Remote;
@@ -30,8 +30,8 @@ pub(in crate::grain) struct HostedIndex {
     pub(super) id: IndexId,
     /// Identifies this node in the progress of a build.
     pub(super) builder: u64,
-    /// A query has found the index incomplete.
-    pub(super) wanted: Notify,
+    /// A query or a claim has found the index incomplete.
+    pub(super) wanted: Arc<Notify>,
     pub(super) completed: Notify,
     system: ActorSystem,
     has_call_hook: bool,
@@ -54,9 +54,9 @@ impl HostedIndex {
                     marker: marker(&id.kind, &id.name),
                     kind: StoredKind::new(system, Arc::clone(&types)),
                     spec,
+                    wanted: build_request(system, id.clone()),
                     id,
                     builder: system.random(),
-                    wanted: Notify::new(),
                     completed: Notify::new(),
                     system: system.clone(),
                     has_call_hook: kind.vtable.has_call_hook,
@@ -102,6 +102,22 @@ impl HostedIndex {
     async fn create_if_missing(&self) -> Result<(), StoreError> {
         if self.stored().await?.is_none() {
             self.begin_build().await?;
+            if self.spec.is_unique {
+                Box::pin(self.finish_if_empty()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets the first call to a new kind claim a value, even if the start does not wait for builds.
+    async fn finish_if_empty(&self) -> Result<(), StoreError> {
+        // The build must have begun before the rows are read.
+        let Some(stored) = self.stored().await? else {
+            return Ok(());
+        };
+        if self.kind.rows(&[]).await?.items.is_empty() {
+            let store = self.kind.index_store().await?;
+            bounded(store.finish_build(self.id.clone(), stored.build, stored.cursor)).await?;
         }
         Ok(())
     }

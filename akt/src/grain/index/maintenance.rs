@@ -2,7 +2,7 @@
 //!
 //! The store itself marks an index that misses a write, so no result of a query depends on these
 //! decisions. A host therefore does not poll. It reads the state of an index when it starts, when the
-//! hosts change, after a restore, and when a query finds the index incomplete.
+//! hosts change, after a restore, and when a query or a claim finds the index incomplete.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -92,7 +92,7 @@ pub(in crate::grain) async fn build_before_start(
     }
 }
 
-/// Waits until all indexes exist. A store does not check unique values before then.
+/// Waits until all indexes exist. A store refuses all claims before then.
 pub(in crate::grain) async fn created(service: &Service) -> Result<(), StoreError> {
     for index in &service.indexes {
         while let Err(error) = index.create().await {
@@ -232,7 +232,7 @@ impl Maintainer {
         .await;
     }
 
-    /// Waits for a change of the hosts, a restore, or a query that finds the index incomplete.
+    /// Waits for a change of the hosts, a restore, or a query or claim that finds the index incomplete.
     async fn triggered(&self, restores: u32) {
         let restored = async {
             while self.index.kind.restores() == restores {
@@ -250,7 +250,7 @@ impl Maintainer {
     fn log(&mut self, problems: Vec<IndexProblem>) {
         let index = &self.index;
         for problem in problems.iter().filter(|it| !self.logged.contains(it)) {
-            tracing::error!(kind = &*index.id.kind, index = index.spec.name, problem = %Sanitized(problem), "a grain blocks the build of an index; change, repair or purge it");
+            tracing::error!(kind = &*index.id.kind, index = index.spec.name, problem = %Sanitized(problem), "a grain blocks the build of an index; clear its value, or repair or purge it");
         }
         self.logged = problems;
     }

@@ -1,7 +1,14 @@
 //! Maintains the indexes in a repair.
 
+use bytes::Bytes;
+
 use super::{DataError, StoredEntity};
-use crate::persistence::store::{Activation, IndexChange, Write};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::persistence::index::{IndexSpec, build_request};
+use crate::persistence::journal::bounded;
+use crate::persistence::store::{
+    Activation, IndexChange, IndexId, IndexScan, IndexState, ValueRange, Write,
+};
 
 impl StoredEntity {
     /// Adds the values of the state that `write` leads to. It sets all of them, because the old state
@@ -28,8 +35,41 @@ impl StoredEntity {
                 Some(_) => IndexChange::Keep,
                 None => index.change_to(index.value(replica.grain.fields())?),
             };
-            write.indexes.push(index.update(change));
+            let change = match change {
+                IndexChange::Claim(value) => Box::pin(self.unique_change(index, value)).await?,
+                change => Some(change),
+            };
+            write
+                .indexes
+                .extend(change.map(|change| index.update(change)));
         }
         Ok(write)
+    }
+
+    /// An incomplete index refuses claims, but may be blocked until a repair replaces a duplicate. Such a
+    /// repair has no update, which makes the index stale, so that a new build checks the value.
+    async fn unique_change(
+        &self,
+        index: &IndexSpec,
+        value: Bytes,
+    ) -> Result<Option<IndexChange>, DataError> {
+        let id = IndexId::new(&*self.id.kind, index.stored_name());
+        let scan = IndexScan::new(id.clone(), ValueRange::Equal(value.clone()), 1);
+        let store = self.kind.index_store().await?;
+        let found = bounded(store.scan_index(scan))
+            .await
+            .map_err(StoreError::unwritten)?;
+        if found.state == IndexState::Complete {
+            return Ok(Some(IndexChange::Claim(value)));
+        }
+        build_request(&self.kind.system, id).notify_one();
+        match self.fill_value(index).await {
+            Ok(Some(old)) if old.value.as_ref() == Some(&value) => Ok(Some(IndexChange::Keep)),
+            Err(DataError::Store(error)) if error.is_transient() => Err(error.into()),
+            _ if found.rows.iter().any(|row| row.key != self.id.key) => {
+                Err(StoreError::new(StoreErrorKind::Taken, index.name).into())
+            }
+            _ => Ok(None),
+        }
     }
 }

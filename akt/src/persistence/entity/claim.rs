@@ -2,7 +2,7 @@
 //!
 //! The store may refuse such a step, so nothing must depend on it. Like a step in a
 //! [transaction](super::transaction), it locks the actor, waits until the earlier steps are committed,
-//! and is written alone. If the value is taken, it ends without changes, and is [undone](super::undo).
+//! and is written alone. If it is refused, it ends without changes, and is [undone](super::undo).
 //!
 //! Only its end shows whether a step claims a value. So a kind with a unique index prepares the undo
 //! for each step that could, but merges the others as usual.
@@ -17,6 +17,8 @@ use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, StoreError, StoreErrorKind, StoredState};
 use crate::base::time;
 use crate::persistence::format::{KEY_PREFIX, REMINDER_PREFIX};
+use crate::persistence::index::build_request;
+use crate::persistence::store::IndexId;
 
 impl State {
     /// Forgets the idempotency keys and the reminder changes of a step that is not committed.
@@ -68,7 +70,7 @@ impl Entity {
         self.time(Measure::STORE_WRITE, start);
         match result {
             Ok(()) => permit.succeed(Operation::Write),
-            Err(error) if error.kind() == StoreErrorKind::Taken => {
+            Err(error) if error.is_refused_claim() => {
                 return self.lose_claim(&open, error);
             }
             Err(error) => return self.written(Err(error), step),
@@ -89,6 +91,14 @@ impl Entity {
         state.phase = Phase::None;
     }
 
+    /// Has the kind's unique indexes built, unless they are complete.
+    pub(super) fn request_index_builds(&self) {
+        for index in self.options.indexes().filter(|index| index.is_unique) {
+            let id = IndexId::new(&*self.id.kind, index.stored_name());
+            build_request(&self.system, id).notify_one();
+        }
+    }
+
     fn lose_claim(&self, open: &Open, error: StoreError) {
         let Some(undone) = &open.claim else {
             unreachable!("invariant: only a step that can be undone claims a value");
@@ -96,10 +106,18 @@ impl Entity {
         // A tell, a timer or a callback has no caller that could report it.
         tracing::info!(
             entity = ?self.path(),
-            index = error.taken_index(),
-            "undoing a handler, because its unique value is taken"
+            %error,
+            "undoing a handler, because its claim was refused"
         );
-        if let Some(record) = &open.record {
+        if error.kind() == StoreErrorKind::IndexIncomplete {
+            self.request_index_builds();
+            if let Some(record) = &open.record {
+                let record = self.postponed((**record).clone(), &error);
+                let mut state = self.state.lock();
+                state.pending.require_call(&record.name);
+                state.pending.put(record);
+            }
+        } else if let Some(record) = &open.record {
             self.fail_stored_call(record, &error);
         }
         let fault = AskFault::Store(error);

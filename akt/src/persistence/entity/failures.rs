@@ -5,6 +5,7 @@
 //! | returns `Err` | is committed | is logged, counted and kept as a [`FailedCall`] |
 //! | claims a unique value that is taken | is undone | the same |
 //! | panics, or cannot be called | is rolled back | is postponed, longer each time |
+//! | claims a value of an incomplete index | is undone | the same |
 
 use std::fmt::Display;
 use std::sync::Arc;

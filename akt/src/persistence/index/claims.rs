@@ -1,4 +1,4 @@
-//! Tells a taken value from a stale writer. A store reports both as a conflict.
+//! Tells a refused claim from a stale writer. A store reports both as a conflict.
 
 use bytes::Bytes;
 
@@ -6,7 +6,7 @@ use super::{declared_name, index_store};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::journal::{Connection, bounded, inspectable};
 use crate::persistence::store::{
-    EntityId, IndexChange, IndexId, IndexScan, Store, ValueRange, Write, WriteOutcome,
+    EntityId, IndexChange, IndexId, IndexScan, IndexState, Store, ValueRange, Write, WriteOutcome,
 };
 
 /// How often writes are submitted while their conflict has no visible cause.
@@ -37,8 +37,8 @@ pub(in crate::persistence) async fn submit_claim(
     submit_claims(&*connection.store, std::slice::from_ref(write), submit).await
 }
 
-/// Calls `submit`, which must commit all of `writes` or none. Fails with [`StoreErrorKind::Taken`] if
-/// a value is taken and no writer is stale.
+/// Calls `submit`, which must commit all of `writes` or none. Fails with [`StoreErrorKind::Taken`] or
+/// [`StoreErrorKind::IndexIncomplete`] if a claim is refused and no writer is stale.
 pub(in crate::persistence) async fn submit_claims<F>(
     store: &dyn Store,
     writes: &[Write],
@@ -52,36 +52,44 @@ where
         if outcome != WriteOutcome::Conflict {
             return Ok(outcome);
         }
-        let taken = bounded(find_taken(store, writes)).await;
+        let refusal = bounded(find_refusal(store, writes)).await;
         // With the current state, the handler of a stale activation may not have made this claim.
         let is_current = bounded(are_current(store, writes)).await;
         if !is_current.map_err(StoreError::unwritten)? {
             break;
         }
-        // Without a holder, the value was released since, or went to a write that has failed too.
-        if let Some(index) = taken.map_err(StoreError::unwritten)? {
-            let name = declared_name(&index.name);
-            return Err(StoreError::new(StoreErrorKind::Taken, name));
+        // Otherwise the build has finished since, or the value was released or went to a failed write.
+        if let Some(error) = refusal.map_err(StoreError::unwritten)? {
+            return Err(error);
         }
     }
     Ok(WriteOutcome::Conflict)
 }
 
-/// Returns an index in which `writes` cannot have a value that they claim.
-async fn find_taken(store: &dyn Store, writes: &[Write]) -> Result<Option<IndexId>, StoreError> {
+/// Returns why `writes` cannot have a value that they claim.
+async fn find_refusal(
+    store: &dyn Store,
+    writes: &[Write],
+) -> Result<Option<StoreError>, StoreError> {
     let mut claims = claims_of(writes);
     while let Some(claim) = claims.pop() {
+        let Claim { index, value } = &claim;
+        let refusal = |kind| Some(StoreError::new(kind, declared_name(&index.name)));
         if claims.contains(&claim) {
-            return Ok(Some(claim.index));
+            return Ok(refusal(StoreErrorKind::Taken));
         }
-        let Claim { index, value } = claim;
-        let scan = IndexScan::new(index.clone(), ValueRange::Equal(value), 1);
-        let holders = index_store(store)?.scan_index(scan).await?.rows;
-        if holders
+        let scan = IndexScan::new(index.clone(), ValueRange::Equal(value.clone()), 1);
+        let found = index_store(store)?.scan_index(scan).await?;
+        // This comes first, because the entries of an incomplete index may be out of date.
+        if found.state != IndexState::Complete {
+            return Ok(refusal(StoreErrorKind::IndexIncomplete));
+        }
+        if found
+            .rows
             .iter()
-            .any(|row| !releases(writes, &index, &row.key))
+            .any(|row| !releases(writes, index, &row.key))
         {
-            return Ok(Some(index));
+            return Ok(refusal(StoreErrorKind::Taken));
         }
     }
     Ok(None)
@@ -142,6 +150,10 @@ mod tests {
         let claim = IndexChange::Claim(Bytes::from_static(b"a"));
         let mut write = Write::new(entity, epoch, 0);
         write.indexes = vec![IndexSpec::new::<u8>("slug", true, 1).update(claim)];
+        let index = IndexId::new("Room", &*write.indexes[0].name);
+        let indexes = index_store(&store).unwrap();
+        indexes.begin_build(index.clone(), 1).await.unwrap();
+        indexes.finish_build(index, 1, Bytes::new()).await.unwrap();
         let count = Cell::new(0);
         let submit = || {
             count.set(count.get() + 1);

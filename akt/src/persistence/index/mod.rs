@@ -2,17 +2,20 @@
 
 mod claims;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 pub(super) use self::claims::{has_claims, submit_claim, submit_claims};
 use super::format::rejected;
-use super::store::{INDEX_VALUE_BYTES, IndexChange, IndexUpdate, SecondaryIndexStore, Store};
+use super::store::{
+    INDEX_VALUE_BYTES, IndexChange, IndexId, IndexUpdate, SecondaryIndexStore, Store,
+};
 use super::{DurableOptions, OrderedKey, StoreError, StoreErrorKind};
 use crate::actor::StoredState;
 use crate::base::panic::{catch, discard};
@@ -154,6 +157,16 @@ pub(crate) fn maintain_optional(system: &ActorSystem, kind: &str) {
 pub(super) fn maintains_optional(system: &ActorSystem, kind: &str) -> bool {
     let kinds = system.extension::<OptionalIndexes>();
     kinds.is_some_and(|kinds| kinds.0.lock().contains(kind))
+}
+
+#[derive(Default)]
+struct BuildRequests(Mutex<BTreeMap<IndexId, Arc<Notify>>>);
+
+/// Returns the signal that makes this node check an index, and build it if it is incomplete.
+pub(crate) fn build_request(system: &ActorSystem, index: IndexId) -> Arc<Notify> {
+    let requests = system.extension_or(BuildRequests::default);
+    let mut by_index = requests.0.lock();
+    Arc::clone(by_index.entry(index).or_default())
 }
 
 /// Encodes an indexed value.

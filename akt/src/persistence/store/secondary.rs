@@ -90,7 +90,8 @@ pub enum IndexChange {
     /// Sets a value that other entities may have too.
     Set(Bytes),
     /// Sets a unique value. The write conflicts if another entity has the value, unless the same
-    /// transaction changes that entity's value with an [`IndexUpdate`].
+    /// transaction changes that entity's value with an [`IndexUpdate`]. It also conflicts unless the index
+    /// exists and is [complete](IndexState::Complete), because the holder may have no entry.
     ///
     /// It may also conflict if an earlier write of the batch claims the value, even one that fails.
     Claim(Bytes),
@@ -323,6 +324,7 @@ impl Write {
 /// Returns whether a transaction gets all of its unique values. `holder` returns the key that has one.
 pub(super) fn may_claim<E>(
     writes: &[Write],
+    is_complete: impl Fn(Claim<'_>) -> Result<bool, E>,
     holder: impl Fn(Claim<'_>) -> Result<Option<Bytes>, E>,
 ) -> Result<bool, E> {
     let mut seen = BTreeSet::new();
@@ -334,7 +336,7 @@ pub(super) fn may_claim<E>(
                 .flat_map(Write::changed_indexes)
                 .any(|update| &*update.name == claim.name)
         };
-        if !seen.insert(claim) || !holder(claim)?.is_none_or(is_released) {
+        if !seen.insert(claim) || !is_complete(claim)? || !holder(claim)?.is_none_or(is_released) {
             return Ok(false);
         }
     }

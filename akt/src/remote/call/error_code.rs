@@ -59,7 +59,7 @@ struct Refinement {
     code: u32,
 }
 
-const REFINEMENTS: [Refinement; 3] = [
+const REFINEMENTS: [Refinement; 4] = [
     Refinement {
         kind: StoreErrorKind::NewerRelease,
         sent_as: StoreErrorKind::Corrupt,
@@ -74,6 +74,11 @@ const REFINEMENTS: [Refinement; 3] = [
         kind: StoreErrorKind::Taken,
         sent_as: StoreErrorKind::Rejected,
         code: 4,
+    },
+    Refinement {
+        kind: StoreErrorKind::IndexIncomplete,
+        sent_as: StoreErrorKind::Unavailable,
+        code: 5,
     },
 ];
 
@@ -279,6 +284,21 @@ mod tests {
         // Older nodes do not read this field.
         frame.header.fingerprint = 0;
         assert_eq!(fault_of(&frame), fault(StoreErrorKind::Corrupt));
+    }
+
+    #[test]
+    fn incomplete_index_is_unavailable_for_older_nodes() {
+        let fault = |kind| AskFault::Store(StoreError::new(kind, "slug"));
+        let sent = fault(StoreErrorKind::IndexIncomplete);
+        let bytes = fault_frame(Header::new(Kind::Fault), &sent);
+        let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
+        let mut frame = Frame {
+            header,
+            bytes: bytes.into(),
+        };
+        assert_eq!(fault_of(&frame), sent);
+        frame.header.fingerprint = 0;
+        assert_eq!(fault_of(&frame), fault(StoreErrorKind::Unavailable));
     }
 
     #[test]

@@ -311,11 +311,16 @@ impl Entity {
 
     /// Takes a part to its end. Until then, the entity writes nothing outside its chain.
     pub(super) async fn transact(self: &Arc<Self>, mut part: Box<Part>) {
+        let has_claims = part.has_claims();
         let resolution = match self.journal.grains.get() {
             Some(grains) => grains.transact(&mut part).await,
             None => Resolution::Aborted(AskFault::Refused("the actor is not a grain".into())),
         };
         let resolution = part.after_earlier(resolution).await;
+        // Only the coordinator learns why a commit was refused, and its node may not host this kind.
+        if has_claims && !matches!(resolution, Resolution::Committed) {
+            self.request_index_builds();
+        }
         let is_open = self.state.lock().chain.begin_resolution(part.step);
         let has_failed = self.state.lock().steps.failure().is_some();
         // Without an index, the entity could not forget the transaction's key again.
@@ -327,7 +332,7 @@ impl Entity {
             _ if has_failed => {}
             Resolution::Committed => self.commit_part(*part, is_open),
             Resolution::Aborted(fault) => return self.abort_part(&part, is_open, &fault),
-            Resolution::Failed(error) if error.kind() == StoreErrorKind::Taken => {
+            Resolution::Failed(error) if error.is_refused_claim() => {
                 return self.abort_part(&part, is_open, &AskFault::Store(error));
             }
             Resolution::Failed(error) if part.is_fenced || is_conflict(&error) => {

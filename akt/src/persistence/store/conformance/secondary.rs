@@ -85,6 +85,28 @@ impl Subject<'_> {
         self.indexes.fill_index(fill).await
     }
 
+    /// Checks that a claim fails its write or transaction, and no other write of the batch.
+    async fn check_claim_is_refused(&self) -> Checked {
+        let claim = self.write("a", Claim("x".into())).await?;
+        let batch = vec![
+            claim.clone(),
+            self.write("b", Keep).await?,
+            self.write("c", Remove).await?,
+        ];
+        assert_eq!(
+            self.store.commit(batch).await?,
+            [Conflict, Committed, Committed]
+        );
+        let partner = self.write("b", Keep).await?;
+        let transaction = vec![claim, partner.clone()];
+        match self.store.commit_transactions(vec![transaction]).await {
+            Err(error) if error.kind() == StoreErrorKind::Config => {}
+            outcomes => assert_eq!(outcomes?, [Conflict]),
+        }
+        assert!(self.keys("x").await?.is_empty());
+        commit(self.store, partner).await
+    }
+
     /// Reads a range in pages of two entries, in both directions.
     async fn check_pages(&self, values: ValueRange, mut expected: Vec<&str>) -> Checked {
         for is_reverse in [false, true] {
@@ -112,12 +134,30 @@ pub(super) async fn check(store: &dyn Store, other: &dyn Store) -> Checked {
         indexes,
         id: IndexId::new(kind, "it's \"é\"; --"),
     };
+    // First, because a store may create its tables with the first index.
+    Box::pin(incomplete_claims(subject("index incomplete"))).await?;
     Box::pin(creation_and_drop(subject("index drop"))).await?;
     Box::pin(scans(subject("index scans"))).await?;
     Box::pin(missed_writes(subject("index states"))).await?;
     Box::pin(builds(subject("index builds"))).await?;
     Box::pin(claims(subject("index claims"), other)).await?;
     Box::pin(claims_in_transactions(subject("index transactions"))).await
+}
+
+async fn incomplete_claims(index: Subject<'_>) -> Checked {
+    index.check_claim_is_refused().await?;
+    index.begin().await?;
+    index.check_claim_is_refused().await?;
+    assert!(index.finish().await?);
+    index.commit("c", Claim("y".into())).await?;
+
+    let mut missed = index.write("d", Keep).await?;
+    missed.indexes.clear();
+    commit(index.store, missed).await?;
+    index.check_claim_is_refused().await?;
+    assert!(index.keys("y").await?.is_empty(), "a release is applied");
+    index.indexes.drop_index(index.id.clone(), 9).await?;
+    index.check_claim_is_refused().await
 }
 
 async fn creation_and_drop(index: Subject<'_>) -> Checked {
@@ -222,7 +262,7 @@ async fn builds(index: Subject<'_>) -> Checked {
         index.commit(key, Keep).await?;
         let change = match key {
             "a" => Remove,
-            "b" => Claim("new".into()),
+            "b" => Set("new".into()),
             _ => Keep,
         };
         let mut write = index.write(key, change).await?;
@@ -279,6 +319,7 @@ async fn builds(index: Subject<'_>) -> Checked {
 
 async fn claims(index: Subject<'_>, other: &dyn Store) -> Checked {
     index.begin().await?;
+    assert!(index.finish().await?);
     index.commit("a", Claim("x".into())).await?;
     index.commit("a", Claim("x".into())).await?;
     let refused = index.write("b", Claim("x".into())).await?;
@@ -320,6 +361,7 @@ async fn claims(index: Subject<'_>, other: &dyn Store) -> Checked {
 
 async fn claims_in_transactions(index: Subject<'_>) -> Checked {
     index.begin().await?;
+    assert!(index.finish().await?);
     for key in ["a", "b", "c"] {
         index.commit(key, Claim(key.into())).await?;
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::MemoryStore;
-use crate::persistence::store::secondary::may_claim;
+use crate::persistence::store::secondary::{Claim, may_claim};
 use crate::persistence::store::{
     EntityId, FillOutcome, FillValue, IndexChange, IndexFill, IndexId, IndexRow, IndexScan,
     IndexState, ScannedIndex, SecondaryIndexStore, StoreFuture, StoredIndex, Write,
@@ -80,10 +80,12 @@ impl Index {
 impl Indexes {
     /// Returns `true` if a transaction gets all of its unique values.
     pub(super) fn accept(&self, writes: &[Write]) -> bool {
-        let Ok(is_accepted) = may_claim::<Infallible>(writes, |claim| {
-            let index = self.0.get(&IndexId::new(claim.kind, claim.name));
-            Ok(index.and_then(|index| index.holder(claim.value)))
-        });
+        let find = |claim: Claim<'_>| self.0.get(&IndexId::new(claim.kind, claim.name));
+        let Ok(is_accepted) = may_claim::<Infallible>(
+            writes,
+            |claim| Ok(find(claim).is_some_and(|index| index.state == IndexState::Complete)),
+            |claim| Ok(find(claim).and_then(|index| index.holder(claim.value))),
+        );
         is_accepted
     }
 

@@ -241,11 +241,17 @@ impl<'a> Statement<'a> {
             condition +=
                 " AND (SELECT set_config('akt.checks_indexes', 'on', true)) IS NOT NULL AND ";
             condition += &self.gets_unique_values(writes, groups);
+        } else if each(writes, Write::unique_claims).next().is_some() {
+            // Without the tables, no index is complete.
+            let writers = each(writes, Write::unique_claims).map(|(index, _, _)| index);
+            let writers = self.bind_array(Vec::from_iter(writers), "int");
+            condition += &format!(" AND w.i <> ALL ({writers})");
         }
         condition
     }
 
     /// Returns a condition for the writes whose claimed values are free, or are released by their transaction.
+    /// Only a complete index can tell.
     fn gets_unique_values(&mut self, writes: &'a [Write], groups: &[Group]) -> String {
         let claims: Vec<_> = writes.iter().flat_map(Write::unique_claims).collect();
         if claims.is_empty() {
@@ -300,6 +306,7 @@ impl<'a> Statement<'a> {
                     {writers}, {numbers}, {repeats}, {kinds}, {names}, akt_claim_values({kinds}, {names}, {values})
                 ) c (i, number, is_repeated, kind, name, holder)
                 WHERE is_repeated OR holder IS NOT NULL AND (number, kind, name, holder) NOT IN (SELECT * FROM {released})
+                    OR (kind, name) NOT IN (SELECT x.kind, x.name FROM akt_indexes x WHERE x.state = 'complete')
             ))"
         )
     }

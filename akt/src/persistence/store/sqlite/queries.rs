@@ -161,6 +161,8 @@ pub(super) fn commit_transactions(
             let EntityId { kind, key } = &write.entity;
             all_match &= select.exists((&**kind, &**key, int(write.epoch), int(write.sequence)))?;
             all_match &= has_required_records(db, write)?;
+            // Without the tables, no index is complete.
+            all_match &= checks_indexes || write.unique_claims().next().is_none();
         }
         if all_match && (!checks_indexes || secondary::apply(db, &writes)?) {
             accepted.extend(writes);

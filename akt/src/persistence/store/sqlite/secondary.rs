@@ -55,6 +55,13 @@ fn find(db: &Connection, index: &IndexId) -> Result<Option<Definition>> {
         .find(|found| found.stored.name == index.name))
 }
 
+fn is_complete(db: &Connection, claim: Claim<'_>) -> Result<bool> {
+    db.prepare_cached(
+        "SELECT 1 FROM akt_indexes WHERE kind = ? AND name = ? AND state = 'complete'",
+    )?
+    .exists((claim.kind, claim.name))
+}
+
 fn holder(db: &Connection, claim: Claim<'_>) -> Result<Option<Bytes>> {
     let mut select = db.prepare_cached(
         "SELECT key FROM akt_index_values INDEXED BY akt_index_values_order
@@ -65,10 +72,14 @@ fn holder(db: &Connection, claim: Claim<'_>) -> Result<Option<Bytes>> {
         .optional()
 }
 
-/// Updates the indexes for a transaction whose rows match. If a unique value is taken, it changes
+/// Updates the indexes for a transaction whose rows match. If a claim is refused, it changes
 /// nothing and returns `false`.
 pub(super) fn apply(db: &Connection, writes: &[Write]) -> Result<bool> {
-    if !may_claim(writes, |claim| holder(db, claim))? {
+    if !may_claim(
+        writes,
+        |claim| is_complete(db, claim),
+        |claim| holder(db, claim),
+    )? {
         return Ok(false);
     }
     for write in writes {
