@@ -4,7 +4,7 @@ use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::data::DataError;
 use akt::persistence::store::IndexId;
-use akt::saga::{Saga, SagaCtx};
+use akt::saga::{Saga, SagaCtx, SagaError, SagaStatus};
 use akt::system::MissedTickPolicy;
 use futures_util::StreamExt;
 
@@ -155,11 +155,39 @@ impl Saga for Rename {
     }
 }
 
+/// Claims `held` in each way, and fails with the names of the indexes.
+#[message]
+struct SignUp;
+
+impl Saga for SignUp {
+    const NAME: &'static str = "claims.SignUp";
+    type Output = ();
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<(), String> {
+        let room = ctx.grain::<Room>(1);
+        let other = ctx.grain::<Room>(2);
+        ctx.compensate(other.note("compensated".into()));
+        let call = ctx.try_call(room.rename("held".into())).await.err();
+        let calls = (room.rename("held".into()), other.note("aborted".into()));
+        let transaction = ctx.try_transaction(calls).await.err();
+        let mut parallel = ctx.call_all([room.rename("held".into())]).await;
+        ctx.sleep(secs(5)).await;
+        ctx.try_call(room.rename("own".into())).await.unwrap();
+        let failures = [call, transaction, parallel.remove(0).err()];
+        let indexes = failures
+            .iter()
+            .filter_map(|failure| failure.as_ref()?.taken_index());
+        Err(Vec::from_iter(indexes).join(" "))
+    }
+}
+
 fn hosting(store: impl Into<StoreSource>) -> NodeBuilder {
     builder(store)
         .grain::<Room>()
         .grain::<Seat>()
         .saga::<Rename>()
+        .saga::<SignUp>()
 }
 
 async fn ready(node: &Node) {
@@ -339,15 +367,44 @@ async fn durable_send_fails_once_and_a_reminder_keeps_repeating() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn saga_retries_a_lost_claim() {
+async fn saga_that_expects_no_failure_is_suspended_at_once() {
     let node = with_holder().await;
     let saga = node.saga::<Rename>("a");
     saga.start(Rename { room: 1 }).await.unwrap();
     pass(1).await;
-    assert!(node.grain::<Room>(1).view().await.unwrap().is_empty());
+    let status = saga.status().await.unwrap();
+    assert!(matches!(status, SagaStatus::Suspended(reason) if reason.contains("slug")));
     node.grain::<Room>(0).delete().await.unwrap();
+    saga.resume().await.unwrap();
     assert_eq!(saga.result().await, Ok(()));
     assert_eq!(holder(&node, "held").await, Some(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn saga_replays_a_taken_value_and_compensates() {
+    let store = MemoryStore::new();
+    let node = with_holder_in(store.clone()).await;
+    node.saga::<SignUp>("a").start(SignUp).await.unwrap();
+    pass(1).await;
+    // Neither a retry nor a replay may find the value free.
+    node.grain::<Room>(0).delete().await.unwrap();
+    node.shutdown().await;
+    check_sign_up(&hosting(store).start().await.unwrap()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn saga_waits_for_an_incomplete_index() {
+    let node = with_lost_index().await;
+    node.saga::<SignUp>("a").start(SignUp).await.unwrap();
+    check_sign_up(&node).await;
+}
+
+async fn check_sign_up(node: &Node) {
+    pass(50).await;
+    let result = node.saga::<SignUp>("a").result().await;
+    assert_eq!(result, Err(SagaError::Failed("slug slug slug".to_owned())));
+    assert_eq!(node.grain::<Room>(2).view().await.unwrap(), ["compensated"]);
+    assert_eq!(holder(node, "own").await, Some(1));
 }
 
 #[tokio::test(start_paused = true)]

@@ -362,7 +362,7 @@ pub(super) fn decode_fields<T: Wire>(
 pub(crate) fn note(value: &impl Wire) -> Bytes {
     let mut buffer = AlignedBuffer::new();
     let Ok(()) = value.encode_named(None, &mut buffer) else {
-        unreachable!("invariant: a note is a number or the bytes of a record");
+        unreachable!("invariant: a note is a number, a name or the bytes of a record");
     };
     buffer.into_bytes()
 }

@@ -25,6 +25,7 @@ const SENT: &str = "akt.sent";
 const FAILURES: &str = "akt.failures";
 const TICK: &str = "akt.tick";
 const CAUSE: &str = "akt.cause";
+const TAKEN: &str = "akt.taken";
 
 /// A reminder or a durable send.
 #[derive(Clone)]
@@ -41,6 +42,8 @@ pub(crate) struct StoredCall {
     pub(super) tick: Option<u64>,
     /// For a [`Callback`], the encoded [`FailedCall`](super::FailedCall) that it reports.
     pub(super) cause: Option<Bytes>,
+    /// For the response to a call whose unique value was taken, the name of the index.
+    pub(super) taken_index: Option<String>,
 }
 
 /// When a reminder fires again.
@@ -139,6 +142,7 @@ impl StoredCall {
             failures: 0,
             tick: None,
             cause: None,
+            taken_index: None,
         }
     }
 
@@ -227,6 +231,7 @@ impl StoredCall {
             (FAILURES, failures.as_ref().map(format::note)),
             (TICK, self.tick.as_ref().map(format::note)),
             (CAUSE, self.cause.as_ref().map(format::note)),
+            (TAKEN, self.taken_index.as_ref().map(format::note)),
         ];
         let notes: Vec<_> = notes
             .iter()
@@ -255,6 +260,7 @@ impl StoredCall {
             call.failures = format::read_note(&body, FAILURES).unwrap_or(0);
             call.tick = format::read_note(&body, TICK);
             call.cause = format::read_note(&body, CAUSE);
+            call.taken_index = format::read_note(&body, TAKEN);
         }
         Ok(call)
     }

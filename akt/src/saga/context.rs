@@ -115,6 +115,27 @@ impl SagaCtx {
         self.take::<Result<T, E>>(Ok(step)).await.into_output()
     }
 
+    /// Like [`call`](Self::call), but returns a failure to the saga.
+    ///
+    /// # Errors
+    /// Fails if a unique value is [taken](StepFailure::taken_index), or the step has used up its attempts.
+    pub async fn try_call<P, T, E>(
+        &mut self,
+        call: Call<'_, P, T, E>,
+    ) -> Result<StepOutput<T, E>, StepFailure>
+    where
+        P: WireProtocol,
+        E: Debug,
+        Result<T, E>: StepReply,
+    {
+        let step = Step::call(&self.system, call).map(|mut step| {
+            step.is_fallible = true;
+            step
+        });
+        let result = self.try_take::<Result<T, E>>(step).await;
+        result.map(StepReply::into_output)
+    }
+
     /// Calls up to 256 durable grains at once, and returns what each handler returned, in order.
     ///
     /// Each call takes effect once or not at all, and is not retried. The step ends when all have an
@@ -160,22 +181,46 @@ impl SagaCtx {
     /// # Errors
     /// Returns the error of the handler that aborted it.
     pub async fn transaction<C: Calls>(&mut self, calls: C) -> Result<C::Output, C::Error> {
+        let result = self.take_transaction(calls, false).await;
+        self.without_failure(result).await
+    }
+
+    /// Like [`transaction`](Self::transaction), but returns a failure to the saga. The inner error is a handler's.
+    ///
+    /// # Errors
+    /// Fails if a unique value is [taken](StepFailure::taken_index), or the step has used up its attempts.
+    pub async fn try_transaction<C: Calls>(
+        &mut self,
+        calls: C,
+    ) -> Result<Result<C::Output, C::Error>, StepFailure> {
+        self.take_transaction(calls, true).await
+    }
+
+    async fn take_transaction<C: Calls>(
+        &mut self,
+        calls: C,
+        is_fallible: bool,
+    ) -> Result<Result<C::Output, C::Error>, StepFailure> {
         let encoded = EncodedTransaction::new(&self.system, calls);
         let mut encoded = self.valid_step(encoded.map_err(describe)).await;
         let id = encoded.identify();
         let label = shortened(format!("transaction({encoded:?})"), LABEL_BYTES);
         let result = match encoded.begin() {
             Some(begin) => {
-                let step = Step::transaction(&self.system, id, label.clone(), begin);
-                let recorded = self.replay(Ok(step)).await.result;
-                let response = format::payload(&recorded).unwrap_or_default();
+                let mut step = Step::transaction(&self.system, id, label.clone(), begin);
+                step.is_fallible = is_fallible;
+                let recorded = self.replay(Ok(step)).await;
+                if let Some(failure) = recorded.failure {
+                    return Err(failure);
+                }
+                let response = format::payload(&recorded.result).unwrap_or_default();
                 encoded.read(response, self.compares_arguments)
             }
             None => encoded.read_empty(),
         };
         let obstacle = match result {
-            Ok(output) => return Ok(output),
-            Err(TransactionError::Handler { error, .. }) => return Err(error),
+            Ok(output) => return Ok(Ok(output)),
+            Err(TransactionError::Handler { error, .. }) => return Ok(Err(error)),
             Err(TransactionError::KeyReused) => {
                 let place = format!("step {}", self.position);
                 Obstacle::mismatch(&place, &label, "one with other arguments")
@@ -422,6 +467,11 @@ impl SagaCtx {
 
     async fn take<T: Wire>(&mut self, step: Result<Step, String>) -> T {
         let result = self.try_take(step).await;
+        self.without_failure(result).await
+    }
+
+    /// Ends the replay if earlier code has recorded a failure for a step that now cannot return one.
+    async fn without_failure<T>(&mut self, result: Result<T, StepFailure>) -> T {
         let number = self.position;
         let unhandled = |failure| format!("step {number} failed, but now cannot: {failure}");
         self.or_stop(result.map_err(unhandled)).await
@@ -507,7 +557,7 @@ impl SagaCtx {
         self.now = entry.time;
         Ok(Recorded {
             result: entry.result.clone(),
-            failure: entry.failure.clone(),
+            failure: entry.reported_failure(),
             ignores_fields: entry.ignores_fields,
         })
     }

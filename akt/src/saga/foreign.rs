@@ -53,6 +53,10 @@ impl ForeignCall {
             match fault {
                 // The handler ran, so no earlier ask had committed, and this one was rolled back.
                 AskFault::Panicked => return Err(AttemptError::Failed(fault.to_string())),
+                AskFault::Store(ref error) if let Some(index) = error.taken_index() => {
+                    let index = index.to_owned();
+                    return Err(AttemptError::Taken { index });
+                }
                 AskFault::ReplyNotSent(_) => {
                     return Err(AttemptError::ResultLost(fault.to_string()));
                 }

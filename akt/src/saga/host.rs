@@ -163,6 +163,11 @@ impl<S: Saga> Host<S> {
         response: Result<Bytes, StoredFailure>,
         ctx: &mut Ctx<Self>,
     ) {
+        if response.is_err()
+            && let Some(index) = ctx.entity().reported_taken_index()
+        {
+            return self.fail_taken(token, index, ctx);
+        }
         let response = response.map_err(CallFailure::from_stored);
         self.record(token, response.map_err(AttemptError::from), ctx);
     }
@@ -171,6 +176,12 @@ impl<S: Saga> Host<S> {
     #[handler]
     pub fn fail(&mut self, token: u64, reason: String, ctx: &mut Ctx<Self>) {
         self.record(token, Err(AttemptError::Final(reason)), ctx);
+    }
+
+    /// Learns that an attempt was undone, because its value of this unique index is taken.
+    #[handler]
+    pub fn fail_taken(&mut self, token: u64, index: String, ctx: &mut Ctx<Self>) {
+        self.record(token, Err(AttemptError::Taken { index }), ctx);
     }
 
     /// Learns that a call to another datacenter has no definite outcome.
@@ -447,6 +458,7 @@ impl<S: Saga> Host<S> {
         let failed = |error: PipeError| Err(AttemptError::Failed(error.to_string()));
         let pipe = pipe.tell(move |me, outcome| match outcome.unwrap_or_else(failed) {
             Err(AttemptError::Final(reason)) => me.fail(token, reason),
+            Err(AttemptError::Taken { index }) => me.fail_taken(token, index),
             Err(AttemptError::Unknown(reason)) => me.give_up(token, reason),
             outcome => {
                 let response = outcome.map_err(CallFailure::from);

@@ -136,7 +136,7 @@ pub struct Entry {
     pub(super) arguments: Option<RecordedArguments>,
     #[default]
     pub(super) failures: u32,
-    /// Set instead of `result` if the function was given a failure.
+    /// Set if the function was given a failure. `result` is then empty, or [names an index](Self::set_taken_index).
     pub(super) failure: Option<StepFailure>,
     pub(super) patch: Option<Patch>,
     /// An operator has accepted the unknown fields of the signal that is the result.
@@ -360,6 +360,24 @@ impl Journal {
             .len()
             .checked_sub(self.compensations.len())?;
         self.compensations.get_mut(index.checked_sub(unknown)?)
+    }
+}
+
+impl Entry {
+    /// Keeps the name in `result`, which a failed step does not need. Version 0.1.2 would drop a new
+    /// field when it moves the entry, and a later replay would then take another branch.
+    pub(super) fn set_taken_index(&mut self, index: String) {
+        debug_assert!(self.failure.is_some(), "the step has no result");
+        self.result = index.into();
+    }
+
+    /// Returns the failure as the function receives it.
+    pub(super) fn reported_failure(&self) -> Option<StepFailure> {
+        let mut failure = self.failure.clone()?;
+        if !self.result.is_empty() {
+            failure.taken_index = Some(String::from_utf8_lossy(&self.result).into_owned());
+        }
+        Some(failure)
     }
 }
 

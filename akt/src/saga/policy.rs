@@ -68,6 +68,15 @@ pub struct StepFailure {
     /// Whether it is a call that took effect, and whose reply was dropped or is too large. A failed
     /// [`try_step`](super::SagaCtx::try_step) may have had effects of which akt does not know.
     pub took_effect: bool,
+    pub(super) taken_index: Option<String>,
+}
+
+impl StepFailure {
+    /// If a call or transaction was undone because a unique value is taken, returns the name of the index.
+    #[must_use]
+    pub fn taken_index(&self) -> Option<&str> {
+        self.taken_index.as_deref()
+    }
 }
 
 impl fmt::Display for StepFailure {

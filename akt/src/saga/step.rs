@@ -16,7 +16,7 @@ use super::signal::Buffered;
 use super::{FinalError, StepError, StepPolicy};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
-use crate::actor::{ActorRef, Call, SendFault, WireProtocol};
+use crate::actor::{ActorRef, Call, SendFault, StoreError, StoreErrorKind, WireProtocol};
 use crate::base::text::Sanitized;
 use crate::grain::Grains;
 use crate::grain::transaction::Begin;
@@ -53,10 +53,16 @@ pub(super) enum AttemptError {
     Failed(String),
     /// A retry would fail too.
     Final(String),
+    /// The attempt was undone, because another grain has its unique value.
+    Taken { index: String },
     /// The attempt took effect, so only an operator may repeat it.
     ResultLost(String),
     /// A call to another datacenter may have taken effect. Only its key can tell.
     Unknown(String),
+}
+
+pub(super) fn taken_reason(index: &str) -> String {
+    StoreError::new(StoreErrorKind::Taken, index).to_string()
 }
 
 impl From<CallFailure> for AttemptError {
@@ -72,6 +78,7 @@ impl From<AttemptError> for CallFailure {
     fn from(error: AttemptError) -> Self {
         match error {
             AttemptError::Failed(reason) | AttemptError::Final(reason) => Self::NotHandled(reason),
+            AttemptError::Taken { index } => Self::NotHandled(taken_reason(&index)),
             AttemptError::ResultLost(reason) | AttemptError::Unknown(reason) => {
                 Self::ReplyLost(reason)
             }

@@ -89,7 +89,10 @@ impl Entity {
         let records = match call.reply_to {
             ReplyTo::Requester(to) => {
                 let response = Err(CallFailure::NotHandled(failure.text));
-                Ok(vec![self.response_record(state, to, response)])
+                StoredCall::respond(to.token, response).and_then(|mut call| {
+                    call.taken_index = error.taken_index().map(str::to_owned);
+                    Ok(vec![self.send_record(state, to.sender, call)?])
+                })
             }
             ReplyTo::Callback(callback) => {
                 self.failure_records(state, failure, repeat, Some(callback))
@@ -170,6 +173,13 @@ impl Entity {
     pub(crate) fn failed_call(&self) -> Option<FailedCall> {
         let data = self.state.lock().open.record.as_ref()?.data.clone();
         FailedCall::decode(&StoredCall::decode(&data).ok()?.cause?).ok()
+    }
+
+    /// Returns the name of the index, if the running step handles a response that reports a taken value.
+    #[cfg(feature = "saga")]
+    pub(crate) fn reported_taken_index(&self) -> Option<String> {
+        let data = self.state.lock().open.record.as_ref()?.data.clone();
+        StoredCall::decode(&data).ok()?.taken_index
     }
 
     /// Returns the records that keep a failure and tell its sender.

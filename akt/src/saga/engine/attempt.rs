@@ -200,6 +200,7 @@ impl Engine<'_> {
                 self.failed = Some(FailedAttempt {
                     reason: "its host stopped or crashed during the attempt".to_owned(),
                     is_final: false,
+                    taken_index: None,
                 });
                 return Ok(());
             }

@@ -67,6 +67,7 @@ pub(super) struct Engine<'a> {
 pub(super) struct FailedAttempt {
     reason: String,
     is_final: bool,
+    taken_index: Option<String>,
 }
 
 #[derive(Default)]

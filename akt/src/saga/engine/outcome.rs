@@ -8,7 +8,7 @@ use crate::base::rng::Rng;
 use crate::base::text::Sanitized;
 use crate::persistence::journal::millis;
 use crate::saga::journal::{Entry, Journal, Pending, Wait};
-use crate::saga::step::{AttemptError, Outcome, Step};
+use crate::saga::step::{AttemptError, Outcome, Step, taken_reason};
 use crate::saga::{StepFailure, shortened};
 
 /// The longest reason of a [`StepFailure`], in bytes.
@@ -41,6 +41,13 @@ impl Engine<'_> {
             Ok(result) => self.record(journal, result),
             Err(AttemptError::Failed(reason)) => self.note_failure(pending, reason, false),
             Err(AttemptError::Final(reason)) => self.note_failure(pending, reason, true),
+            Err(AttemptError::Taken { index }) => {
+                // A compensation has no alternative, so it is retried.
+                self.note_failure(pending, taken_reason(&index), journal.cause.is_none());
+                if let Some(failed) = &mut self.failed {
+                    failed.taken_index = Some(index);
+                }
+            }
             Err(AttemptError::ResultLost(reason)) => {
                 let what = "took effect, but its result is lost, and resuming repeats it";
                 await_operator(journal, what, &reason);
@@ -68,6 +75,7 @@ impl Engine<'_> {
         let failure = |reason, took_effect| StepFailure {
             reason: shortened(reason, FAILURE_BYTES),
             took_effect,
+            taken_index: None,
         };
         call.has_ended = true;
         match outcome {
@@ -84,6 +92,10 @@ impl Engine<'_> {
             Err(AttemptError::Failed(reason) | AttemptError::Final(reason)) => {
                 call.entry.failure = Some(failure(reason, false));
             }
+            Err(AttemptError::Taken { index }) => {
+                call.entry.failure = Some(failure(taken_reason(&index), false));
+                call.entry.set_taken_index(index);
+            }
         }
         if calls.iter().all(|call| call.has_ended) {
             let time = self.now;
@@ -97,7 +109,11 @@ impl Engine<'_> {
     fn note_failure(&mut self, pending: &mut Pending, reason: String, is_final: bool) {
         pending.failures += 1;
         pending.wait = Wait::Retry(self.now);
-        self.failed = Some(FailedAttempt { reason, is_final });
+        self.failed = Some(FailedAttempt {
+            reason,
+            is_final,
+            taken_index: None,
+        });
     }
 
     /// Records a compensation as done, or as failed if its handler returned an error.
@@ -129,7 +145,11 @@ impl Engine<'_> {
         let Some(pending) = &mut journal.pending else {
             return Ok(());
         };
-        let FailedAttempt { reason, is_final } = failed;
+        let FailedAttempt {
+            reason,
+            is_final,
+            taken_index,
+        } = failed;
         let label = &step.label;
         if !is_final && pending.failures < self.attempts(step) {
             tracing::warn!(saga = self.kind.name, id = ?self.id, step = %Sanitized(&label), reason = %Sanitized(&reason), "saga step failed");
@@ -149,7 +169,11 @@ impl Engine<'_> {
             entry.failure = Some(StepFailure {
                 reason: shortened(reason, FAILURE_BYTES),
                 took_effect: false,
+                taken_index: None,
             });
+            if let Some(index) = taken_index {
+                entry.set_taken_index(index);
+            }
         }
         Ok(())
     }
