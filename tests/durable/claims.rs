@@ -138,6 +138,35 @@ impl Seat {
     }
 }
 
+/// Keeps its deferred replies when a handler is undone.
+#[grain(key = u64, name = "claims.Desk", durable)]
+#[derive(Default)]
+struct Desk {
+    #[index(unique)]
+    number: Option<u64>,
+    #[transient]
+    waiting: Vec<Reply<u64>>,
+}
+
+#[handlers]
+impl Desk {
+    #[on(abort)]
+    fn abort(&mut self) {}
+
+    #[handler]
+    pub fn reserve(&mut self, number: u64, reply: Reply<u64>) {
+        self.number = Some(number);
+        self.waiting.push(reply);
+    }
+
+    #[handler]
+    pub fn confirm(&mut self) {
+        for reply in self.waiting.drain(..) {
+            reply.ok(1);
+        }
+    }
+}
+
 #[message]
 struct Rename {
     room: u64,
@@ -338,6 +367,24 @@ async fn incomplete_index_postpones_a_reminder() {
     assert_eq!(holder(&node, "held").await, None);
     pass(35).await;
     assert_eq!(holder(&node, "held").await, Some(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn lost_claim_fails_a_reply_that_a_later_handler_sends() {
+    let node = builder(MemoryStore::new()).grain::<Desk>();
+    let node = node.start().await.unwrap();
+    let first = node.grain::<Desk>(1);
+    let won = first.reserve(7).into_future();
+    first.confirm().await.unwrap();
+    assert_eq!(won.await, Ok(1));
+
+    let second = node.grain::<Desk>(2);
+    let plain = second.reserve(7).into_future();
+    let keyed = second.reserve(7).idempotency_key("key").into_future();
+    pass(1).await;
+    second.confirm().await.unwrap();
+    assert_eq!(kind(plain.await), Taken);
+    assert_eq!(kind(keyed.await), Taken);
 }
 
 #[tokio::test(start_paused = true)]

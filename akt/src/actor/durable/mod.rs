@@ -17,7 +17,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use self::methods::MethodTable;
-use self::output::{OpenReply, Output};
+use self::output::{ClaimOutcome, OpenReply, Output};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::AskFault;
 use crate::actor::refs::any::AnyRef;
@@ -294,6 +294,9 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// Lets the running step claim unique values, and returns its flag if it could. A step that claims
     /// one is then [in a transaction](Status::InTransaction) of its own.
     fn allow_claims(&self, state: &dyn StoredState, access: Access) -> Option<UndoFlag>;
+
+    /// Returns what the reply to the running step's call must check before it is sent.
+    fn claim_outcome(&self) -> ClaimOutcome;
 
     /// Returns `true` if `envelope` may be handled although the actor is
     /// [in a transaction](Status::InTransaction). Otherwise the actor is woken later.

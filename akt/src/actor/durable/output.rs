@@ -1,7 +1,7 @@
 //! Replies and messages that wait for a durable step to commit.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -115,19 +115,51 @@ impl Drop for OpenReply {
     }
 }
 
+/// Tells a reply whether the step of its call has lost a unique value. A deferred reply can outlive
+/// the undo, and be sent by a step that commits.
+///
+/// The default belongs to a step that cannot claim a value.
+#[derive(Clone, Default)]
+pub(crate) struct ClaimOutcome(Option<Arc<OnceLock<AskFault>>>);
+
+impl ClaimOutcome {
+    pub(crate) fn undecided() -> Self {
+        Self(Some(Arc::default()))
+    }
+
+    pub(crate) fn fail(&self, fault: AskFault) {
+        if let Some(lost) = &self.0 {
+            lost.get_or_init(|| fault);
+        }
+    }
+
+    /// Fails if the claim was lost. The result is final once the step has a verdict.
+    pub(crate) fn check(&self) -> Verdict {
+        let fault = self.0.as_deref().and_then(OnceLock::get);
+        fault.cloned().map_or(Ok(()), Err)
+    }
+}
+
 struct GatedReply<T, E> {
     reply: Reply<T, E>,
     ticket: Ticket,
+    claim: ClaimOutcome,
     _open: Option<OpenReply>,
 }
 
 impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for GatedReply<T, E> {
     fn complete(self: Box<Self>, outcome: Result<T, AskError<E>>) {
-        let Self { reply, ticket, .. } = *self;
+        let Self {
+            reply,
+            ticket,
+            claim,
+            ..
+        } = *self;
         // The caller now waits for the store, so it cannot be part of a deadlock.
         reply.passes(Handover::Away);
         let is_result = matches!(outcome, Ok(_) | Err(AskError::Handler(_)));
-        let send = |verdict: Verdict| {
+        let send = move |verdict: Verdict| {
+            let verdict = claim.check().and(verdict);
             reply.complete(
                 verdict
                     .map_err(AskFault::widen)
@@ -157,6 +189,7 @@ impl<T: Send + 'static, E: Send + 'static> SplitProbe<'_, T, E> {
             *self.0 = Reply::to_port(Box::new(GatedReply {
                 reply: std::mem::replace(self.0, Reply::none()),
                 ticket: ticket.clone(),
+                claim: ticket.gate.claim_outcome(),
                 _open: ticket.gate.open_reply(),
             }));
         }

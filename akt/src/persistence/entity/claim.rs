@@ -122,11 +122,12 @@ impl Entity {
         }
         let fault = AskFault::Store(error);
         let mut state = self.state.lock();
-        let step = state.steps.current();
         state.open = Open::default();
         state.forget_records_of(open);
         state.turn.written();
         state.abort_step(&fault, undone);
-        state.outputs.abort_late(step, fault);
+        if let Some(outcome) = &open.claim_outcome {
+            outcome.fail(fault);
+        }
     }
 }

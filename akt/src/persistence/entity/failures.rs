@@ -255,7 +255,7 @@ impl ReplySink for ErrorSink {
                 .map(Bytes::copy_from_slice),
         };
         // These are committed with the handler's changes, so the sender is told exactly once.
-        entity.write_with_reply(step, |state| {
+        entity.write_with_reply(step, &tracker.claim, |state| {
             let call = StoredCall::new(method, body);
             let Ok(records) = entity.failure_records(state, failure.clone(), call, callback) else {
                 unreachable!("invariant: a record has room for a call and an error");
@@ -263,9 +263,10 @@ impl ReplySink for ErrorSink {
             records
         });
         let reporter = Arc::downgrade(&entity);
+        let claim = tracker.claim.clone();
         // After a rollback, the call is delivered again.
         let report = move |verdict: Verdict| {
-            if verdict.is_ok()
+            if claim.check().and(verdict).is_ok()
                 && let Some(entity) = reporter.upgrade()
             {
                 entity.report_failure(&failure);

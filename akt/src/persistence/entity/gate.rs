@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use super::transaction::{Phase, Prospect, aborted};
 use super::{Entity, Verification};
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::durable::output::{OpenReply, Output};
+use crate::actor::durable::output::{ClaimOutcome, OpenReply, Output};
 use crate::actor::durable::{Access, Decision, Gate, Status, StepNumber, Transient, Undone};
 use crate::actor::meter::Measure;
 use crate::actor::undo::UndoFlag;
@@ -296,6 +296,14 @@ impl Gate for Entity {
 
     fn allow_claims(&self, fields: &dyn StoredState, access: Access) -> Option<UndoFlag> {
         self.prepare_for_claim(fields, access)
+    }
+
+    fn claim_outcome(&self) -> ClaimOutcome {
+        if !self.options.indexes().any(|index| index.is_unique) {
+            return ClaimOutcome::default();
+        }
+        let outcome = &mut self.state.lock().open.claim_outcome;
+        outcome.get_or_insert_with(ClaimOutcome::undecided).clone()
     }
 
     fn continue_with(&self, envelope: &InboundCall) -> bool {

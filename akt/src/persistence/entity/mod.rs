@@ -93,7 +93,7 @@ use super::restore::Confirmed;
 use super::store::{EntityId, Record};
 use super::{DurableOptions, StoreError, StoreErrorKind};
 use crate::actor::durable::methods::MethodTable;
-use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
 use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::meter::Measure;
 use crate::actor::undo::UndoFlag;
@@ -330,12 +330,13 @@ impl Entity {
     fn write_with_reply(
         self: &Arc<Self>,
         step: StepNumber,
+        claim: &ClaimOutcome,
         records: impl FnOnce(&mut State) -> Vec<Record>,
     ) {
         let is_in_step = self.ticket(step).running().is_some();
         let mut state = self.state.lock();
-        // The undo drops a deferred reply, whose call has already failed.
-        if state.outputs.late_fault(step).is_some() {
+        // The call of a deferred reply may already have failed.
+        if claim.check().is_err() {
             return;
         }
         let records = records(&mut state);

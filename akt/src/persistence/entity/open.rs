@@ -8,6 +8,7 @@ use super::keys::Counter;
 use super::stash::ReplyUse;
 use super::transaction::Joined;
 use crate::actor::StoreError;
+use crate::actor::durable::output::ClaimOutcome;
 use crate::actor::undo::UndoFlag;
 use crate::base::limits::DURABLE_PENDING_BYTES;
 use crate::persistence::store::Record;
@@ -31,6 +32,8 @@ pub(super) struct Open {
     pub(super) indexed: IndexedValues,
     /// Set if the step may claim a unique value outside of a transaction.
     pub(super) claim: Option<UndoFlag>,
+    /// Set if a reply depends on that claim.
+    pub(super) claim_outcome: Option<ClaimOutcome>,
     /// The due record that the step handles.
     pub(super) record: Option<Box<Record>>,
     /// Why no handler took that record.
@@ -56,6 +59,7 @@ impl Open {
                         before: None,
                         indexed,
                         claim: None,
+                        claim_outcome: None,
                         record: None,
                         refusal: None,
                         reply: ReplyUse::Held,

@@ -13,12 +13,6 @@ pub(super) struct Outputs {
     held: VecDeque<Held>,
     /// The driver has taken an output, and may still be sending it.
     is_releasing: bool,
-    lost_claim: Option<Box<LostClaim>>,
-}
-
-struct LostClaim {
-    step: StepNumber,
-    fault: AskFault,
 }
 
 struct Held {
@@ -44,14 +38,13 @@ impl Outputs {
     }
 
     pub(super) fn hold(&mut self, step: StepNumber, output: Output) {
-        let abort = self.late_fault(step).cloned();
         let position = self.held.partition_point(|held| held.step <= step);
         self.held.insert(
             position,
             Held {
                 step,
                 output,
-                abort,
+                abort: None,
             },
         );
     }
@@ -61,16 +54,6 @@ impl Outputs {
         for held in self.held.iter_mut().filter(|held| held.step == step) {
             held.abort.get_or_insert_with(|| fault.clone());
         }
-    }
-
-    /// Also fails the outputs that `step` adds while it is undone, such as a deferred reply.
-    pub(super) fn abort_late(&mut self, step: StepNumber, fault: AskFault) {
-        self.lost_claim = Some(Box::new(LostClaim { step, fault }));
-    }
-
-    pub(super) fn late_fault(&self, step: StepNumber) -> Option<&AskFault> {
-        let lost = self.lost_claim.as_ref()?;
-        (lost.step == step).then_some(&lost.fault)
     }
 
     /// Takes the first output if it has a verdict. It counts as unreleased until the next call.

@@ -58,7 +58,7 @@ impl Responder {
     fn send(self, response: Response) {
         let Self { tracker, to } = self;
         let entity = &tracker.entity;
-        entity.write_with_reply(tracker.step, |state| {
+        entity.write_with_reply(tracker.step, &tracker.claim, |state| {
             let record = entity.response_record(state, to, response);
             if !state.steps.has_ended(tracker.step) {
                 state.inbox.offers.note_response(&record);

@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use super::{Entity, State};
+use crate::actor::durable::output::ClaimOutcome;
 use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::reply::Handover;
 use crate::actor::{AskFault, InboundCall};
@@ -31,6 +32,7 @@ pub(super) enum ReplyUse {
 pub(super) struct ReplyTracker {
     pub(super) entity: Arc<Entity>,
     pub(super) step: StepNumber,
+    pub(super) claim: ClaimOutcome,
     pub(super) method: MethodId,
 }
 
@@ -39,6 +41,7 @@ impl ReplyTracker {
         Self {
             entity: Arc::clone(entity),
             step: entity.step(),
+            claim: entity.claim_outcome(),
             method,
         }
     }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::Key;
 use super::memory::Handled;
-use crate::actor::durable::output::{OpenReply, Verdict};
+use crate::actor::durable::output::{ClaimOutcome, OpenReply, Verdict};
 use crate::actor::durable::ticket::uncertain;
 use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::{AskFault, ReplySink};
@@ -21,6 +21,7 @@ pub(super) struct KeyedSink {
     step: StepNumber,
     key: Key,
     caller: Option<Box<dyn ReplySink>>,
+    claim: ClaimOutcome,
     _open: Option<OpenReply>,
 }
 
@@ -33,6 +34,7 @@ impl KeyedSink {
     ) -> Self {
         Self {
             _open: caller.as_ref().and_then(|_| entity.open_reply()),
+            claim: entity.claim_outcome(),
             entity,
             step,
             key,
@@ -53,7 +55,8 @@ impl KeyedSink {
     }
 
     fn store(&self, reply: Option<&Bytes>) {
-        self.entity.write_with_reply(self.step, |state| {
+        let claim = &self.claim;
+        self.entity.write_with_reply(self.step, claim, |state| {
             let mut records = Vec::new();
             for key in self.key.spellings() {
                 let call = state.keys.handled_mut(key);
@@ -77,7 +80,9 @@ impl KeyedSink {
             return;
         };
         let is_result = outcome.is_ok();
-        let send = move |verdict: Verdict| match verdict.map_err(on_failure).and(outcome) {
+        let claim = self.claim.clone();
+        let decide = move |verdict: Verdict| claim.check().and(verdict.map_err(on_failure));
+        let send = move |verdict: Verdict| match decide(verdict).and(outcome) {
             Ok(reply) => caller.reply(&mut |buffer| {
                 buffer.align();
                 buffer.extend_from_slice(&reply);
