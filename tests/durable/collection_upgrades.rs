@@ -114,6 +114,36 @@ impl Second {
     }
 }
 
+#[message(drop_fields("guests"))]
+struct LinesV1 {
+    lines: Vec<String>,
+}
+
+/// Converts the lines into a collection with another name.
+#[grain(key = String, name = "Hall", durable(version = 2, from(LinesV1)))]
+#[derive(Default)]
+struct Converted {
+    numbers: DurableLog<u64>,
+}
+
+impl From<LinesV1> for Converted {
+    fn from(old: LinesV1) -> Self {
+        let lines = old.lines.iter();
+        let numbers = lines.map(|line| line.trim().parse::<u64>().unwrap());
+        Self {
+            numbers: numbers.collect(),
+        }
+    }
+}
+
+#[handlers]
+impl Converted {
+    #[handler]
+    pub async fn all(&self) -> Vec<(u64, u64)> {
+        self.numbers.range(.., 9).await
+    }
+}
+
 /// Runs a release until `calls` ends.
 async fn release<G: GrainSpec<Key = String>>(store: &MemoryStore, calls: impl AsyncFnOnce(G::Ref)) {
     let node = builder(store.clone()).grain::<G>().start().await.unwrap();
@@ -202,6 +232,19 @@ async fn new_version_migrates_a_grain_that_skipped_a_release() {
     expect_guest(&store, 1).await;
     assert_eq!(record_count(&store).await, 1);
     expect_guest(&store, 1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn repair_keeps_the_entries_of_a_pending_conversion() {
+    let node = builder(with_lines(2).await).grain::<Converted>();
+    let node = node.start().await.unwrap();
+    let key = "a".to_owned();
+    let stored = node.stored::<Converted>().entity(&key).unwrap();
+    let shown = stored.state().await.unwrap();
+    let state = shown.state.unwrap();
+    stored.replace_state(shown.version, &state).await.unwrap();
+    let numbers = node.grain::<Converted>(key).all().await;
+    assert_eq!(numbers.unwrap(), [(0, 0), (1, 1)]);
 }
 
 /// The file has the state, and then each entry's name and data, all prefixed with their lengths.

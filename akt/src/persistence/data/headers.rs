@@ -42,12 +42,22 @@ pub(super) fn hide(state: &Bytes) -> Bytes {
 /// Returns `edited` with the collections of `stored`. Only `initial` shows which fields those are,
 /// because a stored one may still be a plain list or map.
 fn restore(edited: &[u8], stored: &[u8], initial: &[u8]) -> Option<Bytes> {
-    let mut headers = parse(initial)?.fields;
+    let initial = parse(initial)?;
+    let stored = parse(stored)?;
+    let mut headers = initial.fields;
     headers.retain(|field| is_header(field.value));
+    let has_stored_header = |field: &Field<'_>| {
+        let mut fields = stored.fields.iter();
+        fields.any(|it| it.shares_name(field) && is_header(it.value))
+    };
+    // Only the conversion knows which fields of another version become entries.
+    if stored.version != initial.version && !headers.iter().all(has_stored_header) {
+        return None;
+    }
     let is_collection = |field: &Field<'_>| headers.iter().any(|it| it.shares_name(field));
     let mut edited = parse(edited)?;
     edited.fields.retain(|field| !is_collection(field));
-    let stored = parse(stored)?.fields.into_iter();
+    let stored = stored.fields.into_iter();
     edited.fields.extend(stored.filter(is_collection));
     Some(encode(&edited))
 }
@@ -68,14 +78,19 @@ impl StoredEntity {
     pub(super) fn with_headers(
         &self,
         row: &Activation,
+        loaded: &mut Replica,
         edited: &Bytes,
     ) -> Result<Bytes, DataError> {
         if !self.kind.types.options().has_collections {
             return Ok(edited.clone());
         }
         let initial = format::encode_state(self.replica()?.grain.fields())?;
-        let stored = row.snapshot.state.as_ref().unwrap_or(&initial);
-        restore(edited, stored, &initial).ok_or_else(would_lose_entries)
+        let stored = match &row.snapshot.state {
+            Some(stored) if loaded.problem.is_some() => stored.clone(),
+            // This includes the entries that the conversion from an earlier version adds.
+            _ => format::encode_state(loaded.grain.fields())?,
+        };
+        restore(edited, &stored, &initial).ok_or_else(would_lose_entries)
     }
 
     /// Makes a write that replaces the state delete the collections that `drop_fields` names.

@@ -276,13 +276,13 @@ impl StoredEntity {
                 let value = self.state_converter().parse(&state);
                 let value = value.map_err(invalid)?;
                 let value = &format::rewrite(&[], |_, out| out.extend(value));
-                let value = &self.with_headers(&row, value)?;
                 let mut replica = if self.is_event_sourced() {
                     self.replica()?
                 } else {
                     // This finds the fields of a later release, which must be kept.
                     self.load(&row, row.snapshot.event).await?
                 };
+                let value = &self.with_headers(&row, &mut replica, value)?;
                 let fields = replica.grain.fields();
                 format::load_state(fields, value).map_err(|error| invalid(error.to_string()))?;
                 let mut state = format::encode_changed_state(fields, None)?;
