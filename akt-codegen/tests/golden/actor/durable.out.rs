@@ -163,27 +163,37 @@ impl ::akt::__private::ActorSpec for Account {
     ::akt::__private::durability_item!();
 }
 ::akt::__private::with_persistence! {
-    #[automatically_derived] impl ::akt::__private::StoredState for Account { fn save(&
-    self, __out : & mut ::akt::__private::NamedWriter < '_ >) { __out.structure(2, |
-    __parts | { { __parts.part("balance|sum", & self.balance,
-    ::akt::__private::stored_part_of:: < u64 > ()); } }); } fn load(& mut self, __input :
-    & mut ::akt::__private::NamedReader < '_ >,) -> ::core::result::Result < (),
-    ::akt::__private::NamedError > { const _ : () = ::core::assert!(< Old as
+    #[automatically_derived] impl ::akt::__private::StoredState for Account { fn
+    list_collections(& self, __found : & mut dyn ::core::any::Any) { use
+    ::akt::__private::NotCollection as _; ::akt::__private::CollectionProbe:: < u64 >
+    ::list(& self.balance, "balance", false, __found); } fn save(& self, __out : & mut
+    ::akt::__private::NamedWriter < '_ >) { __out.structure(2, | __parts | { { __parts
+    .part("balance|sum", & self.balance, ::akt::__private::stored_part_of:: < u64 > ());
+    } }); } fn load(& mut self, __input : & mut ::akt::__private::NamedReader < '_ >,) ->
+    ::core::result::Result < (), ::akt::__private::NamedError > { use
+    ::akt::__private::NotCollection as _; const _ : () = ::core::assert!(< Old as
     ::akt::__private::Schema > ::VERSION == 1, "{}",
     "`Old` is not version 1 of `Account`\n\nhelp: `from` must name the preceding version: set `version = 1` on this type, or name the type that has it\nsee:  akt::docs::errors#akt0093");
-    if __input.version() ? < 2 { let __before = < Old as ::akt::__private::Schema >
-    ::take(__input) ?; let mut __now : Self = ::core::convert::From::from(__before); {
-    ::core::mem::swap(& mut self.balance, & mut __now.balance); } return
+    if __input.version() ? < 2 { let __stored = __input.fork(); let __before = < Old as
+    ::akt::__private::Schema > ::take(__input) ?; let mut __now : Self =
+    ::core::convert::From::from(__before); { ::core::mem::swap(& mut self.balance, & mut
+    __now.balance); } { ::akt::__private::CollectionProbe:: < u64 > ::carry_over:: < Old
+    > (& mut self.balance, & __stored, "balance|sum", ::akt::__private::CollectionProbe::
+    < u64 > ::with_migration(::akt::__private::stored_part_of:: < u64 > ())) ?; } return
     ::core::result::Result::Ok(()); } let mut __parts = __input.structure(2) ?; __parts
     .discard(& ["note"]); { self.balance = __parts.part("balance|sum",
-    ::core::option::Option::None, ::akt::__private::stored_part_of:: < u64 > ()) ?; }
+    ::core::option::Option::None, ::akt::__private::CollectionProbe:: < u64 >
+    ::with_migration(::akt::__private::stored_part_of:: < u64 > ())) ?; }
     ::core::result::Result::Ok(()) } fn replay(& mut self, __event : &
     [::core::primitive::u8]) -> ::core::result::Result < (), ::akt::__private::NamedError
     > { ::akt::__private::replay_event:: < Self > (self, __event) } }
     #[automatically_derived] impl ::akt::__private::Durable for Account { const OPTIONS :
     ::akt::__private::DurableOptions = { let mut __options =
-    ::akt::__private::DurableOptions::DEFAULT; __options.has_events = true; __options
-    .check_arguments = true; __options.has_transient_fields = true; __options
+    ::akt::__private::DurableOptions::DEFAULT; use ::akt::__private::NotCollection as _;
+    ::akt::__private::check_recorded_field(& ::akt::__private::CollectionProbe:: < u64 >
+    ::KIND); ::akt::__private::check_transient_field(&
+    ::akt::__private::CollectionProbe:: < Cache > ::KIND); __options.has_events = true;
+    __options.check_arguments = true; __options.has_transient_fields = true; __options
     .snapshot_version = 2; __options.keep_events = 10; __options.idempotency_ttl =
     ::core::option::Option::Some(::core::time::Duration::from_millis(300000)); __options
     }; fn describe_stored(__schema : & mut ::akt::__private::StoredSchema) { __schema

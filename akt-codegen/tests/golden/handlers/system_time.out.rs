@@ -19,14 +19,22 @@ const _: () = {
             _: ::akt::__private::Sends<::akt::__private::Lent<str>>,
             _: ::akt::__private::Sends<
                 <SystemTime as ::akt::__private::StandIn<
-                    { ::akt::__private::is_time!(SystemTime) },
+                    ::akt::__private::Leaf<
+                        { ::akt::__private::is_foreign!(SystemTime) },
+                    >,
+                    { ::akt::__private::is_foreign!(SystemTime) },
                 >>::Sent,
             >,
             _: ::akt::__private::Sends<
                 <Option<
                     time::SystemTime,
                 > as ::akt::__private::StandIn<
-                    { ::akt::__private::is_time!(time::SystemTime) },
+                    (
+                        ::akt::__private::Leaf<
+                            { ::akt::__private::is_foreign!(time::SystemTime) },
+                        >,
+                    ),
+                    { ::akt::__private::is_foreign!(time::SystemTime) },
                 >>::Sent,
             >,
             _: ::akt::__private::Sends<String>,
@@ -37,7 +45,10 @@ const _: () = {
             _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol as ::akt::__private::WireProtocol>::Remoting,
                 <SystemTime as ::akt::__private::StandIn<
-                    { ::akt::__private::is_time!(SystemTime) },
+                    ::akt::__private::Leaf<
+                        { ::akt::__private::is_foreign!(SystemTime) },
+                    >,
+                    { ::akt::__private::is_foreign!(SystemTime) },
                 >>::Sent,
             >,
             _: ::akt::__private::RequiresSerializable<
@@ -45,7 +56,12 @@ const _: () = {
                 <Option<
                     time::SystemTime,
                 > as ::akt::__private::StandIn<
-                    { ::akt::__private::is_time!(time::SystemTime) },
+                    (
+                        ::akt::__private::Leaf<
+                            { ::akt::__private::is_foreign!(time::SystemTime) },
+                        >,
+                    ),
+                    { ::akt::__private::is_foreign!(time::SystemTime) },
                 >>::Sent,
             >,
             _: ::akt::__private::RequiresSerializable<
@@ -69,9 +85,15 @@ const _: () = {
             match __name {
                 "at" => {
                     let __value: <SystemTime as ::akt::__private::StandIn<
-                        { ::akt::__private::is_time!(SystemTime) },
+                        ::akt::__private::Leaf<
+                            { ::akt::__private::is_foreign!(SystemTime) },
+                        >,
+                        { ::akt::__private::is_foreign!(SystemTime) },
                     >>::Sent = <SystemTime as ::akt::__private::StandIn<
-                        { ::akt::__private::is_time!(SystemTime) },
+                        ::akt::__private::Leaf<
+                            { ::akt::__private::is_foreign!(SystemTime) },
+                        >,
+                        { ::akt::__private::is_foreign!(SystemTime) },
                     >>::leave(UNIX_EPOCH);
                     ::core::option::Option::Some(
                         ::akt::__private::std::boxed::Box::new(__value),
@@ -336,7 +358,10 @@ const _: () = {
         let __all = __all
             && ::akt::__private::TravelProbe::<
                 <SystemTime as ::akt::__private::StandIn<
-                    { ::akt::__private::is_time!(SystemTime) },
+                    ::akt::__private::Leaf<
+                        { ::akt::__private::is_foreign!(SystemTime) },
+                    >,
+                    { ::akt::__private::is_foreign!(SystemTime) },
                 >>::Sent,
             >::TRAVELS;
         let __all = __all
@@ -344,7 +369,12 @@ const _: () = {
                 <Option<
                     time::SystemTime,
                 > as ::akt::__private::StandIn<
-                    { ::akt::__private::is_time!(time::SystemTime) },
+                    (
+                        ::akt::__private::Leaf<
+                            { ::akt::__private::is_foreign!(time::SystemTime) },
+                        >,
+                    ),
+                    { ::akt::__private::is_foreign!(time::SystemTime) },
                 >>::Sent,
             >::TRAVELS;
         let __all = __all && ::akt::__private::TravelProbe::<String>::TRAVELS;
@@ -379,7 +409,10 @@ const _: () = {
                 (
                     name,
                     <SystemTime as ::akt::__private::StandIn<
-                        { ::akt::__private::is_time!(SystemTime) },
+                        ::akt::__private::Leaf<
+                            { ::akt::__private::is_foreign!(SystemTime) },
+                        >,
+                        { ::akt::__private::is_foreign!(SystemTime) },
                     >>::leave(at),
                 ),
                 __reply
@@ -387,7 +420,12 @@ const _: () = {
                         <Option<
                             time::SystemTime,
                         > as ::akt::__private::StandIn<
-                            { ::akt::__private::is_time!(time::SystemTime) },
+                            (
+                                ::akt::__private::Leaf<
+                                    { ::akt::__private::is_foreign!(time::SystemTime) },
+                                >,
+                            ),
+                            { ::akt::__private::is_foreign!(time::SystemTime) },
                         >>::back,
                     ),
             ) {
@@ -404,7 +442,10 @@ const _: () = {
                             (
                                 name,
                                 <SystemTime as ::akt::__private::StandIn<
-                                    { ::akt::__private::is_time!(SystemTime) },
+                                    ::akt::__private::Leaf<
+                                        { ::akt::__private::is_foreign!(SystemTime) },
+                                    >,
+                                    { ::akt::__private::is_foreign!(SystemTime) },
                                 >>::back(at),
                             ),
                             __reply
@@ -412,7 +453,12 @@ const _: () = {
                                     <Option<
                                         time::SystemTime,
                                     > as ::akt::__private::StandIn<
-                                        { ::akt::__private::is_time!(time::SystemTime) },
+                                        (
+                                            ::akt::__private::Leaf<
+                                                { ::akt::__private::is_foreign!(time::SystemTime) },
+                                            >,
+                                        ),
+                                        { ::akt::__private::is_foreign!(time::SystemTime) },
                                     >>::leave,
                                 ),
                         ),
@@ -430,13 +476,21 @@ const _: () = {
                         (
                             _,
                             <SystemTime as ::akt::__private::StandIn<
-                                { ::akt::__private::is_time!(SystemTime) },
+                                ::akt::__private::Leaf<
+                                    { ::akt::__private::is_foreign!(SystemTime) },
+                                >,
+                                { ::akt::__private::is_foreign!(SystemTime) },
                             >>::Sent,
                         ),
                         <Option<
                             time::SystemTime,
                         > as ::akt::__private::StandIn<
-                            { ::akt::__private::is_time!(time::SystemTime) },
+                            (
+                                ::akt::__private::Leaf<
+                                    { ::akt::__private::is_foreign!(time::SystemTime) },
+                                >,
+                            ),
+                            { ::akt::__private::is_foreign!(time::SystemTime) },
                         >>::Sent,
                         _,
                     >(__method)
@@ -444,7 +498,10 @@ const _: () = {
                         (
                             name,
                             <SystemTime as ::akt::__private::StandIn<
-                                { ::akt::__private::is_time!(SystemTime) },
+                                ::akt::__private::Leaf<
+                                    { ::akt::__private::is_foreign!(SystemTime) },
+                                >,
+                                { ::akt::__private::is_foreign!(SystemTime) },
                             >>::back(at),
                         ),
                         __reply
@@ -452,7 +509,12 @@ const _: () = {
                                 <Option<
                                     time::SystemTime,
                                 > as ::akt::__private::StandIn<
-                                    { ::akt::__private::is_time!(time::SystemTime) },
+                                    (
+                                        ::akt::__private::Leaf<
+                                            { ::akt::__private::is_foreign!(time::SystemTime) },
+                                        >,
+                                    ),
+                                    { ::akt::__private::is_foreign!(time::SystemTime) },
                                 >>::leave,
                             ),
                     ))
@@ -466,13 +528,21 @@ const _: () = {
                 (
                     ::akt::__private::Lent<str>,
                     <SystemTime as ::akt::__private::StandIn<
-                        { ::akt::__private::is_time!(SystemTime) },
+                        ::akt::__private::Leaf<
+                            { ::akt::__private::is_foreign!(SystemTime) },
+                        >,
+                        { ::akt::__private::is_foreign!(SystemTime) },
                     >>::Sent,
                 ),
                 <Option<
                     time::SystemTime,
                 > as ::akt::__private::StandIn<
-                    { ::akt::__private::is_time!(time::SystemTime) },
+                    (
+                        ::akt::__private::Leaf<
+                            { ::akt::__private::is_foreign!(time::SystemTime) },
+                        >,
+                    ),
+                    { ::akt::__private::is_foreign!(time::SystemTime) },
                 >>::Sent,
                 String,
             >,

@@ -242,7 +242,8 @@ const __PlaceTravels: ::core::primitive::bool = {
         #[cfg(feature = "machines")]
         ::akt::__private::RequiresSchema<
             <SystemTime as ::akt::__private::StandIn<
-                { ::akt::__private::is_time!(SystemTime) },
+                ::akt::__private::Leaf<{ ::akt::__private::is_foreign!(SystemTime) }>,
+                { ::akt::__private::is_foreign!(SystemTime) },
             >>::Sent,
         >,
     );
@@ -253,7 +254,8 @@ const __PlaceTravels: ::core::primitive::bool = {
     let __all = __all
         && ::akt::__private::TravelProbe::<
             <SystemTime as ::akt::__private::StandIn<
-                { ::akt::__private::is_time!(SystemTime) },
+                ::akt::__private::Leaf<{ ::akt::__private::is_foreign!(SystemTime) }>,
+                { ::akt::__private::is_foreign!(SystemTime) },
             >>::Sent,
         >::TRAVELS;
     __all
@@ -311,7 +313,10 @@ const _: () = {
             #[rkyv(omit_bounds)]
             #[rkyv(
                 with = <SystemTime
-                as::akt::__private::StandIn<{::akt::__private::is_time!(
+                as::akt::__private::StandIn<::akt::__private::Leaf<{::akt::__private::is_foreign!(
+                    SystemTime
+                )}>,
+                {::akt::__private::is_foreign!(
                     SystemTime
                 )}>>::Writer<::akt::__private::Directly<{__PlaceTravels}>>
             )]
@@ -352,7 +357,10 @@ impl ::akt::__private::Schema for Place {
                                         ::akt::__private::part_by::<
                                             ::akt::__private::Directly<{ __PlaceTravels }>,
                                             <SystemTime as ::akt::__private::StandIn<
-                                                { ::akt::__private::is_time!(SystemTime) },
+                                                ::akt::__private::Leaf<
+                                                    { ::akt::__private::is_foreign!(SystemTime) },
+                                                >,
+                                                { ::akt::__private::is_foreign!(SystemTime) },
                                             >>::Sent,
                                         >(),
                                     );
@@ -397,7 +405,10 @@ impl ::akt::__private::Schema for Place {
                                     __part0,
                                     ::akt::__private::part_by::<
                                         <SystemTime as ::akt::__private::StandIn<
-                                            { ::akt::__private::is_time!(SystemTime) },
+                                            ::akt::__private::Leaf<
+                                                { ::akt::__private::is_foreign!(SystemTime) },
+                                            >,
+                                            { ::akt::__private::is_foreign!(SystemTime) },
                                         >>::Writer<::akt::__private::Directly<{ __PlaceTravels }>>,
                                         _,
                                     >(),
@@ -435,7 +446,10 @@ impl ::akt::__private::Schema for Place {
                             ::core::option::Option::None,
                             ::akt::__private::part_by::<
                                 <SystemTime as ::akt::__private::StandIn<
-                                    { ::akt::__private::is_time!(SystemTime) },
+                                    ::akt::__private::Leaf<
+                                        { ::akt::__private::is_foreign!(SystemTime) },
+                                    >,
+                                    { ::akt::__private::is_foreign!(SystemTime) },
                                 >>::Writer<::akt::__private::Directly<{ __PlaceTravels }>>,
                                 _,
                             >(),

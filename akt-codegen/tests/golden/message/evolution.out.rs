@@ -9,7 +9,8 @@ const __TransferTravels: ::core::primitive::bool = {
             <Option<
                 SystemTime,
             > as ::akt::__private::StandIn<
-                { ::akt::__private::is_time!(SystemTime) },
+                (::akt::__private::Leaf<{ ::akt::__private::is_foreign!(SystemTime) }>,),
+                { ::akt::__private::is_foreign!(SystemTime) },
             >>::Sent,
         >,
     );
@@ -23,7 +24,8 @@ const __TransferTravels: ::core::primitive::bool = {
             <Option<
                 SystemTime,
             > as ::akt::__private::StandIn<
-                { ::akt::__private::is_time!(SystemTime) },
+                (::akt::__private::Leaf<{ ::akt::__private::is_foreign!(SystemTime) }>,),
+                { ::akt::__private::is_foreign!(SystemTime) },
             >>::Sent,
         >::TRAVELS;
     __all
@@ -71,7 +73,10 @@ const _: () = {
         pub by: String,
         #[rkyv(omit_bounds)]
         #[rkyv(
-            with = <Option<SystemTime>as::akt::__private::StandIn<{::akt::__private::is_time!(
+            with = <Option<SystemTime>as::akt::__private::StandIn<(
+                ::akt::__private::Leaf<{::akt::__private::is_foreign!(SystemTime)}>,
+            ),
+            {::akt::__private::is_foreign!(
                 SystemTime
             )}>>::Writer<::akt::__private::Directly<{__TransferTravels}>>
         )]
@@ -167,7 +172,12 @@ impl ::akt::__private::Schema for Transfer {
                                 <Option<
                                     SystemTime,
                                 > as ::akt::__private::StandIn<
-                                    { ::akt::__private::is_time!(SystemTime) },
+                                    (
+                                        ::akt::__private::Leaf<
+                                            { ::akt::__private::is_foreign!(SystemTime) },
+                                        >,
+                                    ),
+                                    { ::akt::__private::is_foreign!(SystemTime) },
                                 >>::Sent,
                             >(),
                         );
@@ -217,7 +227,12 @@ impl ::akt::__private::Schema for Transfer {
                                 <Option<
                                     SystemTime,
                                 > as ::akt::__private::StandIn<
-                                    { ::akt::__private::is_time!(SystemTime) },
+                                    (
+                                        ::akt::__private::Leaf<
+                                            { ::akt::__private::is_foreign!(SystemTime) },
+                                        >,
+                                    ),
+                                    { ::akt::__private::is_foreign!(SystemTime) },
                                 >>::Writer<
                                     ::akt::__private::Directly<{ __TransferTravels }>,
                                 >,
@@ -279,7 +294,12 @@ impl ::akt::__private::Schema for Transfer {
                         <Option<
                             SystemTime,
                         > as ::akt::__private::StandIn<
-                            { ::akt::__private::is_time!(SystemTime) },
+                            (
+                                ::akt::__private::Leaf<
+                                    { ::akt::__private::is_foreign!(SystemTime) },
+                                >,
+                            ),
+                            { ::akt::__private::is_foreign!(SystemTime) },
                         >>::Writer<::akt::__private::Directly<{ __TransferTravels }>>,
                         _,
                     >(),
