@@ -298,9 +298,30 @@ pub(super) fn add_mark(write: &mut Write) {
     write.summary = Some([summary, &id].concat().into());
 }
 
+/// Includes the names of records, because they hold the keys of a collection.
 pub(super) fn size(write: &Write) -> usize {
     let state = write.snapshot.iter().flat_map(|snapshot| &snapshot.state);
-    let records = write.put.iter().map(|record| &record.data);
+    let records = write.put.iter().flat_map(|it| [&it.name, &it.data]);
     let values = state.chain(&write.events).chain(records);
-    values.map(Bytes::len).sum()
+    values.chain(&write.delete).map(Bytes::len).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::persistence::store::Record;
+
+    #[test]
+    fn size_includes_record_names() {
+        let entity = EntityId::new("Room", vec![1]);
+        let mut write = Write::new(entity.clone(), 1, 0);
+        write.put.push(Record {
+            entity,
+            name: vec![0_u8; 100].into(),
+            data: vec![0_u8; 20].into(),
+            due: None,
+        });
+        write.delete.push(vec![0_u8; 3].into());
+        assert_eq!(size(&write), 123);
+    }
 }
