@@ -127,11 +127,12 @@ fn return_value(akt: &TokenStream, index: &Index, call: &TokenStream) -> TokenSt
         ..
     } = index;
     let name = ident.unraw().to_string();
-    let encode = at(ty.span(), quote!(#akt::index_value));
     let value = if index.is_option {
+        let encode = at(ty.span(), quote!(#akt::index_value));
         quote!(self.#ident #call.as_ref().map(#encode::<#ty>))
     } else {
-        quote!(::core::option::Option::Some(#encode::<#ty>(&self.#ident #call)))
+        let encode = at(ty.span(), quote!(#akt::index_entry));
+        quote!(#encode::<#ty>(&self.#ident #call))
     };
     quote!(#conditions if __index == #name { return #value; })
 }

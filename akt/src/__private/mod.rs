@@ -40,7 +40,7 @@ pub use crate::persistence::collections::{
     CollectionProbe, NotCollection, check_recorded_field, check_transient_field,
 };
 #[cfg(feature = "persistence")]
-pub use crate::persistence::index::{Index, IndexSpec, index_value};
+pub use crate::persistence::index::{Index, IndexSpec, index_entry, index_value};
 #[cfg(feature = "persistence")]
 pub use crate::persistence::{
     Apply, Durable, DurableOptions, EventSourced, describe_events, durability, replay_event,

@@ -3,6 +3,7 @@
 mod builds;
 mod cluster;
 mod reads;
+mod values;
 
 use akt::grain::GrainSpec;
 use akt::grain::index::IndexError;

@@ -176,6 +176,11 @@ pub fn index_value<V: OrderedKey>(value: &V) -> Vec<u8> {
     encoded
 }
 
+/// Encodes the value of a field or method, unless it is `None`.
+pub fn index_entry<V: OrderedKey>(value: &V) -> Option<Vec<u8>> {
+    value.has_index_entry().then(|| index_value(value))
+}
+
 /// Returns the name of the field or method in an [`IndexSpec::stored_name`].
 pub(crate) fn declared_name(stored_name: &str) -> &str {
     stored_name.split(':').next().unwrap_or(stored_name)

@@ -44,6 +44,12 @@ pub trait OrderedKey: Sized {
     fn ordered_format() -> String {
         "custom".to_owned()
     }
+
+    /// Returns `false` for `None`. A macro cannot recognize an `Option` behind a type alias.
+    #[doc(hidden)]
+    fn has_index_entry(&self) -> bool {
+        true
+    }
 }
 
 /// A key that can be looked up by a `Q`: by itself, a `String` by a `str`, or a `Vec<u8>` by a slice.
@@ -263,6 +269,10 @@ impl<T: OrderedKey> OrderedKey for Option<T> {
 
     fn ordered_format() -> String {
         format!("optional {}", T::ordered_format())
+    }
+
+    fn has_index_entry(&self) -> bool {
+        self.is_some()
     }
 }
 
