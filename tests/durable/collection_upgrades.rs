@@ -144,6 +144,97 @@ impl Converted {
     }
 }
 
+#[message(version = 2, from(LinesV1))]
+struct CountV2 {
+    count: u64,
+}
+
+impl From<LinesV1> for CountV2 {
+    fn from(old: LinesV1) -> Self {
+        Self {
+            count: old.lines.len() as u64,
+        }
+    }
+}
+
+#[grain(key = String, name = "Hall", durable(version = 3, from(CountV2)))]
+#[derive(Default)]
+struct Lossy {
+    count: u64,
+    numbers: DurableLog<u64>,
+}
+
+impl From<CountV2> for Lossy {
+    fn from(old: CountV2) -> Self {
+        Self {
+            count: old.count,
+            ..Self::default()
+        }
+    }
+}
+
+#[handlers]
+impl Lossy {
+    #[handler]
+    pub async fn all(&self) -> Vec<(u64, u64)> {
+        self.numbers.range(.., 9).await
+    }
+}
+
+#[message(version = 2, from(LinesV1))]
+struct NumbersV2 {
+    #[default]
+    numbers_entries: Vec<u64>,
+}
+
+impl From<LinesV1> for NumbersV2 {
+    fn from(old: LinesV1) -> Self {
+        let lines = old.lines.iter();
+        let numbers = lines.map(|line| line.trim().parse::<u64>().unwrap());
+        Self {
+            numbers_entries: numbers.collect(),
+        }
+    }
+}
+
+#[grain(key = String, name = "Hall", durable(version = 3, from(NumbersV2)))]
+#[derive(Default)]
+struct Third {
+    numbers: DurableLog<u64>,
+}
+
+impl From<NumbersV2> for Third {
+    fn from(old: NumbersV2) -> Self {
+        Self {
+            numbers: old.numbers_entries.into_iter().collect(),
+        }
+    }
+}
+
+#[handlers]
+impl Third {
+    #[handler]
+    pub async fn all(&self) -> Vec<(u64, u64)> {
+        self.numbers.range(.., 9).await
+    }
+}
+
+/// Already has the log that [`Converted`] fills.
+#[grain(key = String, name = "Hall", durable)]
+#[derive(Default)]
+struct Both {
+    lines: Vec<String>,
+    numbers: DurableLog<u64>,
+}
+
+#[handlers]
+impl Both {
+    #[handler]
+    pub fn fill(&mut self, count: u64) {
+        self.numbers = (0..count).collect();
+    }
+}
+
 /// Runs a release until `calls` ends.
 async fn release<G: GrainSpec<Key = String>>(store: &MemoryStore, calls: impl AsyncFnOnce(G::Ref)) {
     let node = builder(store.clone()).grain::<G>().start().await.unwrap();
@@ -245,6 +336,42 @@ async fn repair_keeps_the_entries_of_a_pending_conversion() {
     stored.replace_state(shown.version, &state).await.unwrap();
     let numbers = node.grain::<Converted>(key).all().await;
     assert_eq!(numbers.unwrap(), [(0, 0), (1, 1)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn skipped_conversion_must_pass_its_entries_on() {
+    for count in [0, 2] {
+        let store = with_lines(count).await;
+        release::<Lossy>(&store, async |hall: LossyRef| {
+            assert_eq!(kind(hall.all().await), Corrupt);
+        })
+        .await;
+        release::<Third>(&store, async |hall: ThirdRef| {
+            assert_eq!(hall.all().await.unwrap().len() as u64, count);
+        })
+        .await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn conversion_fills_only_an_unused_collection() {
+    let store = with_lines(2).await;
+    release::<Both>(&store, async |hall: BothRef| {
+        hall.fill(0).await.unwrap();
+    })
+    .await;
+    release::<Converted>(&store, async |hall: ConvertedRef| {
+        assert_eq!(hall.all().await.unwrap(), [(0, 0), (1, 1)]);
+    })
+    .await;
+    release::<Both>(&store, async |hall: BothRef| {
+        hall.fill(1).await.unwrap();
+    })
+    .await;
+    release::<Converted>(&store, async |hall: ConvertedRef| {
+        assert_eq!(kind(hall.all().await), Corrupt);
+    })
+    .await;
 }
 
 /// The file has the state, and then each entry's name and data, all prefixed with their lengths.

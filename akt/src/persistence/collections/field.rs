@@ -19,7 +19,9 @@ use super::values::decode_key;
 use crate::actor::StoredState;
 use crate::actor::durable::{ReadEvent, Reencode};
 use crate::persistence::{OrderedKey, format};
-use crate::wire::{NamedError, NamedReader, Part, Schema, SchemaWriter, Wire, WireType};
+use crate::wire::{
+    NamedError, NamedReader, Part, Schema, SchemaWriter, UnknownFields, Wire, WireType,
+};
 
 /// A stored field that is a collection.
 pub(crate) struct CollectionField {
@@ -98,14 +100,49 @@ impl<T: Collection> CollectionProbe<T> {
         names: &str,
         part: Part<T>,
     ) -> Result<(), NamedError> {
+        let is_filled = field.raw().len() > 0;
+        if let Some(found) = stored.field_if(names, &super::is_header, &part)? {
+            if !is_filled {
+                *field = found;
+            } else if found.raw().len() > 0 || found.raw().next_position() > 0 {
+                return Err(NamedError::new(format_args!(
+                    "the conversion fills `{names}`, which is already in use; leave it empty, or fill a new field"
+                )));
+            }
+            return Ok(());
+        }
         // `From` decides what becomes of a plain collection that it has seen.
-        let is_converted = field.raw().len() > 0 || WireType::of::<B>().has_field(names);
-        let is_wanted = |value: &[u8]| super::is_header(value) || !is_converted;
-        if let Some(found) = stored.field_if(names, &is_wanted, &part)? {
+        let before = WireType::of::<B>();
+        if is_filled || before.has_field(names) {
+            return Ok(());
+        }
+        let version = stored.version()?;
+        if version < B::VERSION {
+            let state = stored.fork().encoded_value()?;
+            let unread =
+                UnknownFields::read(state, &mut |input| <B as Schema>::take(input).map(drop))?;
+            if !unread.is_some_and(|unread| unread.contains(names)) {
+                return require_entries_field(before, names, version);
+            }
+        }
+        if let Some(found) = stored.field_if(names, &|_| true, &part)? {
             *field = found;
         }
         Ok(())
     }
+}
+
+/// The release of a skipped version may have filled the collection in its conversion. Only a field of
+/// the `from` type can pass those entries on, or show that there are none.
+fn require_entries_field(before: WireType, names: &str, version: u32) -> Result<(), NamedError> {
+    let name = names.split('|').next().unwrap_or(names);
+    if before.has_field(&format!("{name}_entries")) {
+        return Ok(());
+    }
+    Err(NamedError::new(format_args!(
+        "converting version {version} may lose entries of `{name}`; add `#[default] {name}_entries` \
+         to the `from` type, and collect it into `{name}`"
+    )))
 }
 
 pub trait NotCollection<T> {

@@ -102,6 +102,14 @@ impl UnknownFields {
         Ok(Some(Box::new(Self { root, dropped })))
     }
 
+    /// Returns `true` if the outermost value has an unknown field with one of `names`.
+    pub(crate) fn contains(&self, names: &str) -> bool {
+        let Some(Node::Record(record)) = &self.root else {
+            return false;
+        };
+        record.unknown.iter().any(|field| meet(&field.names, names))
+    }
+
     #[cfg(feature = "cluster")]
     pub(crate) fn into_names(mut self) -> BTreeSet<String> {
         self.dropped.add(self.root);
