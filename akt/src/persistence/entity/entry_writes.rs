@@ -186,6 +186,13 @@ impl Entity {
             }
         }
         page.snapshot = Some(migrated);
+        let unsent = self.carried.lock().take_unsent_indexes();
+        for index in self.options.indexes() {
+            if unsent.contains(&index.name) {
+                let change = index.change_to(index.value(fields)?);
+                page.indexes.insert(index.name, change);
+            }
+        }
         self.write_loaded(page).await?;
         taken.into_iter().for_each(StepEntries::confirm);
         Ok(())

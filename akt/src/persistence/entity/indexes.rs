@@ -10,14 +10,84 @@ use super::Entity;
 use super::changes::Changes;
 use crate::actor::durable::Access;
 use crate::actor::{StoreError, StoredState};
-use crate::persistence::format::rejected;
-use crate::persistence::index::maintains_optional;
-use crate::persistence::store::{IndexChange, IndexUpdate, Snapshot};
+use crate::persistence::format::{self, rejected};
+use crate::persistence::index::{IndexSpec, index_store, maintains_optional};
+use crate::persistence::journal::bounded;
+use crate::persistence::store::{
+    IndexChange, IndexId, IndexScan, IndexState, IndexUpdate, Snapshot, Store, ValueRange,
+};
 
 /// By the name of the index. One whose value is unknown is missing.
 pub(super) type IndexedValues = BTreeMap<&'static str, Option<Bytes>>;
 
 impl Entity {
+    /// Returns `true` if the kind declares indexes, and the fields that were just loaded do not encode as
+    /// `snapshot`. A default or a conversion may then have given the build of an index other values.
+    pub(super) fn may_differ_from_indexes(
+        &self,
+        snapshot: &Snapshot,
+        fields: &dyn StoredState,
+    ) -> bool {
+        if snapshot.state.is_none() || self.options.indexes().all(|index| index.is_optional) {
+            return false;
+        }
+        let mut encoded = format::encode_changed_state(fields, None).ok().flatten();
+        if let Some(state) = &mut encoded
+            && self.options.has_events
+        {
+            self.snapshots().add_metadata(state);
+        }
+        encoded != snapshot.state
+    }
+
+    /// Makes the next write send the loaded values, even if it does not change them.
+    pub(super) async fn resend_indexed_values(
+        &self,
+        store: &dyn Store,
+        snapshot: &Snapshot,
+        fields: &mut dyn StoredState,
+    ) -> Result<(), StoreError> {
+        for index in self.options.indexes() {
+            let needs_resend = match index.value(fields) {
+                Ok(Some(value)) if index.is_unique => {
+                    self.needs_claim(store, index, value, snapshot, fields)
+                        .await?
+                }
+                Ok(_) => true,
+                // The build reports an invalid value.
+                Err(_) => false,
+            };
+            if needs_resend {
+                self.carried.lock().add_unsent_index(index.name);
+            }
+        }
+        Ok(())
+    }
+
+    /// A needless claim would fail the write of a hook, and any write while the index is incomplete.
+    async fn needs_claim(
+        &self,
+        store: &dyn Store,
+        index: &IndexSpec,
+        value: Bytes,
+        snapshot: &Snapshot,
+        fields: &mut dyn StoredState,
+    ) -> Result<bool, StoreError> {
+        let id = IndexId::new(&*self.id.kind, index.stored_name());
+        let scan = IndexScan::new(id, ValueRange::Equal(value.clone()), 1);
+        let found = bounded(index_store(store)?.scan_index(scan)).await?;
+        if found.state == IndexState::Complete {
+            return Ok(found.rows.iter().all(|row| row.key != self.id.key));
+        }
+        // The build may not have read this grain yet, so check whether another load agrees.
+        if let Some(state) = &snapshot.state
+            && !self.options.has_events
+        {
+            format::load_state(fields, state).map_err(rejected)?;
+        }
+        Ok(index.compute(fields)? != Some(value))
+    }
+
     /// Notes the values that the indexes have, before the running step changes the fields.
     pub(super) fn note_indexed_values(&self, fields: &dyn StoredState) {
         if !self.options.has_indexes() {
@@ -63,10 +133,11 @@ impl Entity {
     /// `fields` is `None` if the step deletes the state.
     fn stage_index_changes(&self, fields: Option<&dyn StoredState>) -> Result<(), StoreError> {
         let before = std::mem::take(&mut self.state.lock().open.indexed);
+        let unsent = self.carried.lock().take_unsent_indexes();
         for index in self.options.indexes() {
             let value = fields.map_or(Ok(None), |fields| index.compute(fields))?;
             // This comes first, so that adding an index does not block a grain whose value is too long.
-            if before.get(index.name) == Some(&value) {
+            if before.get(index.name) == Some(&value) && !unsent.contains(&index.name) {
                 continue;
             }
             let change = index.change_to(index.check_length(value)?);

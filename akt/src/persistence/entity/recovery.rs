@@ -109,12 +109,8 @@ impl Entity {
             return Err(unavailable("the node lost its lease while loading"));
         }
         let snapshot_event = self
-            .snapshots()
-            .load(&*connection.store, &stored.snapshot, fields)
+            .load_fields(&*connection.store, &stored, fields)
             .await?;
-        if stored.snapshot.event < stored.last_event {
-            Box::pin(self.replay(&*connection.store, &stored, fields)).await?;
-        }
 
         self.state.lock().loaded(&stored, snapshot_event, keys);
         self.state.lock().row.require_key(key_id);
@@ -132,6 +128,27 @@ impl Entity {
             Box::pin(self.read_overdue()).await;
         }
         Ok(())
+    }
+
+    /// Loads the snapshot and the later events. Returns the event from which the next snapshot counts.
+    pub(super) async fn load_fields(
+        &self,
+        store: &dyn Store,
+        stored: &Activation,
+        fields: &mut dyn StoredState,
+    ) -> Result<u64, StoreError> {
+        let snapshot_event = self
+            .snapshots()
+            .load(store, &stored.snapshot, fields)
+            .await?;
+        let may_differ = self.may_differ_from_indexes(&stored.snapshot, fields);
+        if stored.snapshot.event < stored.last_event {
+            Box::pin(self.replay(store, stored, fields)).await?;
+        }
+        if may_differ {
+            Box::pin(self.resend_indexed_values(store, &stored.snapshot, fields)).await?;
+        }
+        Ok(snapshot_event)
     }
 
     pub(super) async fn replay(

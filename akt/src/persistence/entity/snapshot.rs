@@ -43,9 +43,25 @@ struct Extras {
     unknown: Option<Box<UnknownFields>>,
     /// The prefixes of the collections in the latest state that was loaded or saved.
     generations: Vec<Bytes>,
+    /// The indexes whose entries may differ from the loaded values.
+    unsent_indexes: Vec<&'static str>,
 }
 
 impl Carried {
+    pub(super) fn add_unsent_index(&mut self, name: &'static str) {
+        self.extras
+            .get_or_insert_default()
+            .unsent_indexes
+            .push(name);
+    }
+
+    pub(super) fn take_unsent_indexes(&mut self) -> Vec<&'static str> {
+        let extras = self.extras.as_mut();
+        extras
+            .map(|it| std::mem::take(&mut it.unsent_indexes))
+            .unwrap_or_default()
+    }
+
     pub(super) fn generations(&self) -> &[Bytes] {
         self.extras
             .as_ref()
@@ -447,7 +463,7 @@ impl<'a> Snapshots<'a> {
         Ok(())
     }
 
-    fn add_metadata(&self, state: &mut Bytes) {
+    pub(super) fn add_metadata(&self, state: &mut Bytes) {
         let first_event = self.carried.lock().origin.stored();
         let mut metadata = Vec::from_iter(first_event.map(|first| (FIRST_EVENT, first)));
         if self.options.snapshot_version > 1 {

@@ -108,10 +108,7 @@ impl Entity {
             return Err(StoreError::new(StoreErrorKind::Superseded, detail));
         }
         self.reset(fields)?;
-        self.snapshots()
-            .load(store, &stored.snapshot, fields)
-            .await?;
-        self.replay(store, &stored, fields).await?;
+        self.load_fields(store, &stored, fields).await?;
         self.finish_undo();
         Ok(())
     }
