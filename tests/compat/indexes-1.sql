@@ -20,9 +20,14 @@ BEGIN
 END $$;
 CREATE FUNCTION public.akt_claim_values(kinds text[], names text[], claimed bytea[]) RETURNS bytea[]
     LANGUAGE plpgsql
+    SET lock_timeout TO '250ms'
     AS $$
 BEGIN
-    PERFORM akt_lock_values(claimed);
+    -- The values of a kind share 1,024 locks, because the server's lock table has a fixed size.
+    PERFORM pg_advisory_xact_lock(scope, bucket) FROM (
+        SELECT DISTINCT 'akt_indexes'::regclass::int # hashtext(kind), hashtext(name || encode(value, 'hex')) & 1023
+        FROM unnest(kinds, names, claimed) c (kind, name, value) ORDER BY 1, 2
+    ) locks (scope, bucket);
     RETURN ARRAY (
         SELECT (
             SELECT v.key FROM akt_index_values v WHERE v.value = c.value
@@ -92,9 +97,6 @@ BEGIN
     IF NOT FOUND THEN
         RETURN;
     END IF;
-    IF is_unique THEN
-        PERFORM akt_lock_values(filled);
-    END IF;
     changed := '{}';
     holders := '{}';
     FOR w IN SELECT * FROM unnest(keys, epochs, sequences, filled) u (key, epoch, sequence, value) LOOP
@@ -116,15 +118,6 @@ BEGIN
         holders := array_append(holders, holder);
     END LOOP;
     UPDATE akt_indexes SET progress = new_progress WHERE (kind, name) = (of_kind, of_name);
-END $$;
-CREATE FUNCTION public.akt_lock_values(claimed bytea[]) RETURNS void
-    LANGUAGE plpgsql
-    SET lock_timeout TO '1s'
-    AS $$
-BEGIN
-    PERFORM pg_advisory_xact_lock('akt_indexes'::regclass::int, bucket) FROM (
-        SELECT DISTINCT hashtext(encode(value, 'hex')) & 1023 AS bucket FROM unnest(claimed) value ORDER BY 1
-    ) buckets;
 END $$;
 SET default_tablespace = '';
 SET default_table_access_method = heap;

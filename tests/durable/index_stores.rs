@@ -11,6 +11,7 @@ use akt::persistence::store::{
 };
 use akt::persistence::{KindRename, MemoryStore, Store, StoreErrorKind, StoreSource, backup};
 use bytes::Bytes;
+use tokio_postgres::error::SqlState;
 
 use crate::durable::postgres::{connect, database};
 
@@ -44,6 +45,11 @@ async fn claim(store: &dyn Store, key: &'static str) -> WriteOutcome {
 }
 
 async fn commit(store: &dyn Store, key: &'static str, change: IndexChange) -> WriteOutcome {
+    let write = new_write(store, key, change).await;
+    store.commit(vec![write]).await.unwrap()[0]
+}
+
+async fn new_write(store: &dyn Store, key: &'static str, change: IndexChange) -> Write {
     let id = EntityId::new("User", key);
     let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
     let mut write = Write::new(id, row.epoch, row.sequence);
@@ -55,7 +61,7 @@ async fn commit(store: &dyn Store, key: &'static str, change: IndexChange) -> Wr
         name: by_email().name,
         change,
     });
-    store.commit(vec![write]).await.unwrap()[0]
+    write
 }
 
 async fn find(store: &dyn Store) -> ScannedIndex {
@@ -177,6 +183,35 @@ async fn role_without_privileges_keeps_writing() {
         WriteOutcome::Committed
     );
     assert_eq!(find(&*owner).await.state, Stale);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn claim_waits_only_for_claims_of_its_kind() {
+    let url = database("index_claim_locks").await;
+    let store = open(&url).await;
+    complete_index(&*store).await;
+    execute(&url, "SELECT akt_begin_build('User', 'login', 1)").await;
+    let values = format!("ARRAY['{EMAIL}'::bytea]");
+    let other_claim = format!("SELECT akt_claim_values(ARRAY['Team'], ARRAY['email'], {values})");
+    let hold = format!(
+        "BEGIN; {other_claim};
+        SELECT akt_fill_index('User', 'login', 1, true, '', '', '{{b}}', '{{1}}', '{{0}}', {values})"
+    );
+    let holder = connect(&url).await;
+    holder.batch_execute(&hold).await.unwrap();
+    let mut write = new_write(&*store, "a", IndexChange::Claim(EMAIL.into())).await;
+    write.indexes.push(IndexUpdate {
+        name: "login".into(),
+        change: IndexChange::Keep,
+    });
+    let outcomes = store.commit(vec![write]).await.unwrap();
+    assert_eq!(outcomes, [WriteOutcome::Committed]);
+
+    // With a longer wait, the other writes of a large batch would expire while it is halved.
+    let wait = format!("SET statement_timeout = '900ms'; {other_claim}");
+    let error = connect(&url).await.batch_execute(&wait).await.unwrap_err();
+    assert_eq!(error.code(), Some(&SqlState::LOCK_NOT_AVAILABLE));
 }
 
 #[tokio::test]

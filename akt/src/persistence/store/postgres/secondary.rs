@@ -4,8 +4,9 @@
 //! that for all other writers. Both hold a `ROW EXCLUSIVE` lock on `akt_indexes` from before they read it,
 //! so a build can wait for the writers that have not seen it begin.
 //!
-//! A unique constraint would fail a whole batch. Instead, whoever stores a unique value takes an advisory
-//! lock for it, and then looks for its holder. These locks are taken in order, and before any row lock.
+//! A unique constraint would fail a whole batch. Instead, a commit takes an advisory lock for each value
+//! that it claims, and then looks for its holder. These locks are taken in order, and before any row lock.
+//! A build needs none of them, because claims are refused until it has finished.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -205,9 +206,12 @@ impl SecondaryIndexStore for PostgresStore {
     }
 
     fn finish_build(&self, index: IndexId, build: u64, cursor: Bytes) -> StoreFuture<'_, bool> {
+        // The lock waits for a running fill, whose values a claim would not see.
         const FINISH: &str = "
             UPDATE akt_indexes SET state = 'complete'
-            WHERE kind = $1 AND name = $2 AND build = $3 AND progress = $4 AND state <> 'stale' RETURNING id";
+            WHERE kind = $1 AND name = $2 AND build = $3 AND progress = $4 AND state <> 'stale'
+                AND pg_advisory_xact_lock(id) IS NOT NULL
+            RETURNING id";
         Box::pin(async move {
             let kind = &*index.kind;
             let name = &*index.name;

@@ -26,18 +26,16 @@ CREATE TABLE akt_index_values (
 -- Searches by value name `~index_id`, so that the planner never uses the primary key for them.
 CREATE INDEX akt_index_values_order ON akt_index_values ((~index_id), value, key) WHERE value IS NOT NULL;
 
--- Locks unique values until the commit. Sharing 1,024 locks keeps the server's lock table from overflowing.
-CREATE FUNCTION akt_lock_values(claimed BYTEA[]) RETURNS void LANGUAGE plpgsql SET lock_timeout = '1s' AS $$
-BEGIN
-    PERFORM pg_advisory_xact_lock('akt_indexes'::regclass::int, bucket) FROM (
-        SELECT DISTINCT hashtext(encode(value, 'hex')) & 1023 AS bucket FROM unnest(claimed) value ORDER BY 1
-    ) buckets;
-END $$;
-
 -- Locks unique values, and returns the key that has each. Unlike its caller, it sees the commits that it waited for.
-CREATE FUNCTION akt_claim_values(kinds TEXT[], names TEXT[], claimed BYTEA[]) RETURNS BYTEA[] LANGUAGE plpgsql AS $$
+-- The timeout applies to each step of halving a batch, and all steps must end before its other writes expire.
+CREATE FUNCTION akt_claim_values(kinds TEXT[], names TEXT[], claimed BYTEA[]) RETURNS BYTEA[]
+LANGUAGE plpgsql SET lock_timeout = '250ms' AS $$
 BEGIN
-    PERFORM akt_lock_values(claimed);
+    -- The values of a kind share 1,024 locks, because the server's lock table has a fixed size.
+    PERFORM pg_advisory_xact_lock(scope, bucket) FROM (
+        SELECT DISTINCT 'akt_indexes'::regclass::int # hashtext(kind), hashtext(name || encode(value, 'hex')) & 1023
+        FROM unnest(kinds, names, claimed) c (kind, name, value) ORDER BY 1, 2
+    ) locks (scope, bucket);
     RETURN ARRAY (
         SELECT (
             SELECT v.key FROM akt_index_values v WHERE v.value = c.value
@@ -74,9 +72,6 @@ BEGIN
     WHERE (kind, name, build, progress, state) = (of_kind, of_name, of_build, old_progress, 'building');
     IF NOT FOUND THEN
         RETURN;
-    END IF;
-    IF is_unique THEN
-        PERFORM akt_lock_values(filled);
     END IF;
     changed := '{}';
     holders := '{}';
@@ -158,7 +153,7 @@ CREATE TRIGGER akt_entity_removed AFTER DELETE ON akt_entities FOR EACH ROW EXEC
 
 REVOKE ALL ON FUNCTION akt_entity_changed FROM PUBLIC;
 -- These run with the privileges of their caller.
-GRANT EXECUTE ON FUNCTION akt_lock_values, akt_claim_values, akt_begin_build, akt_fill_index, akt_drop_index TO PUBLIC;
+GRANT EXECUTE ON FUNCTION akt_claim_values, akt_begin_build, akt_fill_index, akt_drop_index TO PUBLIC;
 
 -- Each role may use the new tables as it may use `akt_entities`.
 DO $$
