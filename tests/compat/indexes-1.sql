@@ -226,4 +226,4 @@ CREATE INDEX akt_records_due ON public.akt_records USING btree (kind, key, name)
 CREATE INDEX akt_records_wake ON public.akt_records USING btree (kind, wake) WHERE (wake IS NOT NULL);
 CREATE TRIGGER akt_entity_imported AFTER INSERT ON public.akt_entities FOR EACH ROW WHEN (((new.state IS NOT NULL) OR (new.last_event > new.state_event))) EXECUTE FUNCTION public.akt_entity_changed();
 CREATE TRIGGER akt_entity_removed AFTER DELETE ON public.akt_entities FOR EACH ROW EXECUTE FUNCTION public.akt_entity_changed();
-CREATE TRIGGER akt_entity_updated AFTER UPDATE OF kind, state ON public.akt_entities FOR EACH ROW WHEN (((current_setting('akt.checks_indexes'::text, true) IS DISTINCT FROM 'on'::text) OR ((new.state IS NULL) AND (new.last_event <= new.state_event)))) EXECUTE FUNCTION public.akt_entity_changed();
+CREATE TRIGGER akt_entity_updated AFTER UPDATE OF kind, state ON public.akt_entities FOR EACH ROW WHEN ((current_setting('akt.checks_indexes'::text, true) IS DISTINCT FROM 'on'::text)) EXECUTE FUNCTION public.akt_entity_changed();

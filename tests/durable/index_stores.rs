@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore, SqliteKeyStore};
 use akt::persistence::store::IndexState::{Complete, Stale};
@@ -212,6 +213,35 @@ async fn claim_waits_only_for_claims_of_its_kind() {
     let wait = format!("SET statement_timeout = '900ms'; {other_claim}");
     let error = connect(&url).await.batch_execute(&wait).await.unwrap_err();
     assert_eq!(error.code(), Some(&SqlState::LOCK_NOT_AVAILABLE));
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn deletion_locks_values_in_key_order() {
+    const WAITERS: &str =
+        "SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))";
+    let url = database("index_lock_order").await;
+    let store = open(&url).await;
+    write_sample(&*store).await;
+    let outcome = commit(&*store, "b", IndexChange::Set("old".into())).await;
+    assert_eq!(outcome, WriteOutcome::Committed);
+    let mut deletion = new_write(&*store, "a", IndexChange::Keep).await;
+    deletion.snapshot.as_mut().unwrap().state = None;
+    let update = new_write(&*store, "b", IndexChange::Set("new".into())).await;
+
+    // Locks the rows in the order of a fill.
+    let builder = connect(&url).await;
+    let first = "BEGIN; SELECT FROM akt_index_values WHERE key = 'a' FOR UPDATE";
+    builder.batch_execute(first).await.unwrap();
+    let fill = tokio::time::timeout(Duration::from_secs(10), async {
+        while builder.query(WAITERS, &[]).await.unwrap().is_empty() {}
+        let second = "SELECT FROM akt_index_values WHERE key = 'b' FOR UPDATE NOWAIT; COMMIT";
+        builder.batch_execute(second).await.unwrap();
+    });
+    let (outcomes, filled) = tokio::join!(store.commit(vec![deletion, update]), fill);
+    filled.unwrap();
+    assert_eq!(outcomes.unwrap(), [WriteOutcome::Committed; 2]);
+    assert!(find(&*store).await.rows.is_empty());
 }
 
 #[tokio::test]

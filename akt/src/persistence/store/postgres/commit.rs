@@ -177,13 +177,7 @@ async fn run_statement(
     {
         statement.write_records(writes);
     }
-    if checks_indexes
-        && writes
-            .iter()
-            .flat_map(Write::changed_indexes)
-            .next()
-            .is_some()
-    {
+    if checks_indexes && writes.iter().flat_map(index_values).next().is_some() {
         statement.write_index_values(writes);
     }
     statement.text += " SELECT ARRAY (SELECT i FROM accepted)";
@@ -216,6 +210,27 @@ fn each<'a, I: IntoIterator>(
             .into_iter()
             .map(move |item| (index, write, item))
     })
+}
+
+/// A value that a write stores in an index, or removes from it.
+#[derive(Default)]
+struct IndexValue<'a> {
+    /// `None` selects all indexes of the kind.
+    name: Option<&'a str>,
+    value: Option<&'a [u8]>,
+}
+
+/// Includes the removals for a deleted state. A trigger would lock their rows after all others, and
+/// could deadlock with a build.
+fn index_values(write: &Write) -> Vec<IndexValue<'_>> {
+    if write.deletes_state() {
+        return vec![IndexValue::default()];
+    }
+    let values = write.changed_indexes().map(|update| IndexValue {
+        name: Some(&*update.name),
+        value: update.change.value().map(|bytes| &**bytes),
+    });
+    values.collect()
 }
 
 impl<'a> Statement<'a> {
@@ -338,19 +353,19 @@ impl<'a> Statement<'a> {
     }
 
     fn write_index_values(&mut self, writes: &'a [Write]) {
-        let rows = table!(self, for (index, write, update) in each(writes, Write::changed_indexes) =>
+        let rows = table!(self, for (index, write, entry) in each(writes, index_values) =>
             i: int = index,
             kind: text = &*write.entity.kind,
-            name: text = &*update.name,
+            name: text = entry.name,
             key: bytea = &*write.entity.key,
             sequence: bigint = int(write.sequence),
-            value: bytea = update.change.value().map(|bytes| &**bytes)
+            value: bytea = entry.value
         );
         // `OFFSET 0` keeps the order of the entities, in which a build locks these rows too.
         self.text += &format!(
             ", index_values AS (
                 INSERT INTO akt_index_values SELECT x.id, key, sequence + 1, value FROM {rows}, LATERAL (
-                    SELECT id FROM akt_indexes WHERE (kind, name) = (w.kind, w.name) OFFSET 0
+                    SELECT id FROM akt_indexes WHERE kind = w.kind AND (w.name IS NULL OR name = w.name) OFFSET 0
                 ) x WHERE {IS_ACCEPTED}
                 ON CONFLICT (index_id, key) DO UPDATE SET sequence = excluded.sequence, value = excluded.value
             )"

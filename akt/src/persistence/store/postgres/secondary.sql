@@ -140,10 +140,9 @@ BEGIN
     RETURN NULL;
 END $$;
 
--- A commit that sets `akt.checks_indexes` leaves only its deletions to the trigger.
+-- A commit that sets `akt.checks_indexes` maintains the indexes itself.
 CREATE TRIGGER akt_entity_updated AFTER UPDATE OF kind, state ON akt_entities FOR EACH ROW
-WHEN (current_setting('akt.checks_indexes', true) IS DISTINCT FROM 'on'
-    OR NEW.state IS NULL AND NEW.last_event <= NEW.state_event)
+WHEN (current_setting('akt.checks_indexes', true) IS DISTINCT FROM 'on')
 EXECUTE FUNCTION akt_entity_changed();
 
 CREATE TRIGGER akt_entity_imported AFTER INSERT ON akt_entities FOR EACH ROW
