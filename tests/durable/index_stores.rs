@@ -244,6 +244,35 @@ async fn deletion_locks_values_in_key_order() {
     assert!(find(&*store).await.rows.is_empty());
 }
 
+async fn check_refused_write(store: &dyn Store) {
+    write_sample(store).await;
+    let accepted = new_write(store, "a", IndexChange::Keep).await;
+    let mut omitting = new_write(store, "b", IndexChange::Keep).await;
+    omitting.indexes.clear();
+    let mut refused = omitting.clone();
+    refused.sequence += 1;
+    let outcomes = store.commit(vec![accepted, refused]).await.unwrap();
+    assert_eq!(outcomes, [WriteOutcome::Committed, WriteOutcome::Conflict]);
+    assert_eq!(find(store).await.state, Complete);
+    store.commit(vec![omitting]).await.unwrap();
+    assert_eq!(find(store).await.state, Stale);
+}
+
+#[tokio::test]
+async fn refused_write_leaves_index_complete() {
+    check_refused_write(&MemoryStore::new()).await;
+    let folder = tempfile::tempdir().unwrap();
+    let url = sqlite_url(&folder.path().join("store.db"));
+    check_refused_write(&*open(&url).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn refused_write_leaves_postgres_index_complete() {
+    let url = database("index_refused").await;
+    check_refused_write(&*open(&url).await).await;
+}
+
 #[tokio::test]
 async fn hashes_survive_rotation_but_not_erasure() {
     let plain = Arc::new(MemoryStore::new());

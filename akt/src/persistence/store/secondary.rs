@@ -22,7 +22,7 @@ pub(crate) const INDEX_VALUE_BYTES: usize = 1024;
 /// - If the write [deletes the state](Write::deletes_state), it removes the entity's value.
 /// - If the write [changes the state](Write::changes_state) and has no entry for the index, it makes
 ///   the index [stale](IndexState::Stale). So must any other writer of the database, such as an import or
-///   an earlier version of the store. A write that conflicts may make the index stale too.
+///   an earlier version of the store. A write that conflicts leaves the index unchanged.
 ///
 /// So a complete index stays correct without any node watching it.
 pub trait SecondaryIndexStore: Send + Sync {

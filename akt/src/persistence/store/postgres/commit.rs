@@ -326,28 +326,29 @@ impl<'a> Statement<'a> {
         )
     }
 
-    /// Makes each index stale unless all writes that change a state of its kind maintain it.
+    /// Makes each index stale unless all accepted writes that change a state of its kind maintain it.
     fn mark_missed_indexes(&mut self, writes: &'a [Write]) {
-        let mut by_kind = BTreeMap::<&'a str, Vec<&'a str>>::new();
-        for write in writes.iter().filter(|write| write.changes_state()) {
-            by_kind
-                .entry(&*write.entity.kind)
-                .or_insert_with(|| write.indexes.iter().map(|update| &*update.name).collect())
-                .retain(|name| write.index_change(name).is_some());
-        }
-        let changed = self.bind_array(Vec::from_iter(by_kind.keys().copied()), "text");
+        let mut writers = Vec::new();
         let mut kinds = Vec::new();
+        let mut maintainers = Vec::new();
         let mut names = Vec::new();
-        for (kind, maintained) in by_kind {
-            names.extend(maintained);
-            kinds.resize(names.len(), kind);
+        for (index, write) in indexed(writes).filter(|(_, write)| write.changes_state()) {
+            writers.push(index);
+            kinds.push(&*write.entity.kind);
+            names.extend(write.indexes.iter().map(|update| &*update.name));
+            maintainers.resize(names.len(), index);
         }
+        let writers = self.bind_array(writers, "int");
         let kinds = self.bind_array(kinds, "text");
+        let maintainers = self.bind_array(maintainers, "int");
         let names = self.bind_array(names, "text");
         self.text += &format!(
             ", missed AS (
-                UPDATE akt_indexes SET state = 'stale' WHERE kind = ANY ({changed}) AND state <> 'stale'
-                    AND (kind, name) NOT IN (SELECT unnest({kinds}), unnest({names}))
+                UPDATE akt_indexes x SET state = 'stale' WHERE kind = ANY ({kinds}) AND state <> 'stale' AND (
+                    SELECT true FROM unnest({writers}, {kinds}) w (i, kind) WHERE w.kind = x.kind
+                        AND (w.i, x.name) NOT IN (SELECT unnest({maintainers}), unnest({names})) AND {IS_ACCEPTED}
+                    LIMIT 1
+                )
             )"
         );
     }
