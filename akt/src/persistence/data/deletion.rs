@@ -54,7 +54,12 @@ impl StoredEntity {
     pub(super) async fn with_entry_deletion(&self, mut write: Write) -> Result<Write, DataError> {
         let store = &*self.kind.journal.connect().await?.unencrypted;
         let tasks = generations::deletion_tasks(store, &self.id).await?;
-        write.put.extend(tasks);
+        // A record that is already due cannot be claimed for a while. Expiry repeats this write until
+        // the entries are gone, so a short lifetime would postpone such a task forever.
+        let due = Some(write.time + 1);
+        write
+            .put
+            .extend(tasks.into_iter().map(|task| Record { due, ..task }));
         Ok(write)
     }
 
