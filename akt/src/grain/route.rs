@@ -27,7 +27,7 @@ use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KeyError, MethodId};
 
 /// Returns the fault for a system without a grain service. After a shutdown, another node can take the call.
-fn no_service(system: &ActorSystem) -> SendFault {
+pub(super) fn no_service(system: &ActorSystem) -> SendFault {
     if system.is_shutting_down() {
         SendFault::Stopped
     } else {

@@ -13,6 +13,7 @@ use crate::actor::{AskFault, Caller, MessageContext, SendFault};
 use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::grain::client::Gateway;
+use crate::grain::route::no_service;
 use crate::grain::service::Service;
 use crate::persistence::data::Page;
 use crate::persistence::index::IndexSpec;
@@ -144,7 +145,7 @@ impl Target {
         }
         let gateway = self.system.extension::<Gateway>();
         let Some(members) = gateway.and_then(|gateway| gateway.0.upgrade()) else {
-            return Err(SendFault::NoGrains.into());
+            return Err(no_service(&self.system).into());
         };
         request.origin =
             MessageContext::current().and_then(|it| it.caller().credentials().cloned());
