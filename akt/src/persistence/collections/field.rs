@@ -33,6 +33,7 @@ pub(crate) struct CollectionField {
 
 /// The types of a collection's entries, for the schema check and for operators.
 #[derive(Clone, Copy)]
+#[cfg_attr(not(feature = "json"), allow(dead_code))]
 pub(crate) struct EntryTypes {
     pub(crate) is_log: bool,
     pub(crate) value_type: WireType,
