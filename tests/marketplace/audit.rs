@@ -157,6 +157,9 @@ async fn check_projections(auditor: &User, mut sales: Vec<Entry>) -> Checked {
     for name in projection_names(world) {
         let mut copied = auditor.ask(|| report.entries((*name).to_owned())).await?;
         copied.sort();
+        // A handler that is running during a restore can still pass on an event that was lost.
+        copied.retain(|entry| sales.contains(entry) || !world.is_marked(Mark::Lost(entry.op)));
+        copied.dedup_by(|a, b| a == b && world.is_marked(Mark::Lost(a.op)));
         // A handler that a fault has delayed can finish after the setup of the next build.
         if *name == "sales" && world.is_marked(Mark::Rebuilding) && !world.plan.faults.is_empty() {
             copied.dedup();

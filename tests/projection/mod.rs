@@ -13,6 +13,7 @@ mod idle_streams;
 mod kafka;
 mod queries;
 mod rebuilds;
+mod restores;
 mod retention;
 mod sql;
 mod versions;

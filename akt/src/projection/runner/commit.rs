@@ -98,6 +98,7 @@ impl Runner {
             if ranges.is_empty() {
                 return Ok(None);
             }
+            self.check_before_commit(batch, cuts).await?;
             // The store runs the statements only if each offset is still at the start of its range. So
             // if two nodes both believe that they own a slice, only one commits each event.
             let change = ProjectionChange::Advance(ranges);
@@ -114,6 +115,7 @@ impl Runner {
                 }
             }
         }
+        self.check_after_commit(batch, cuts).await?;
         for cut in cuts {
             if let Some(handled) = batch.get_mut(cut.page) {
                 self.note_committed(handled, cut.event);

@@ -12,6 +12,7 @@ mod batch;
 mod commit;
 mod deferred;
 mod idle;
+mod lost;
 mod ownership;
 mod retry;
 mod versions;

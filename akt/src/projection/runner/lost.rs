@@ -1,0 +1,104 @@
+//! Keeps the offsets from passing events that the store has lost since they were read.
+//!
+//! After a restore, new events take the lost positions, and an offset beyond those would skip them.
+//! So a batch is checked before its commit. The store can also go back between the two, so it is
+//! checked again afterward.
+
+use super::Runner;
+use super::batch::{Handled, HandledEvent};
+use super::commit::Cut;
+use crate::actor::StoreError;
+use crate::persistence::journal::{bounded, unavailable};
+use crate::persistence::store::{Event, ProjectionChange, SliceRange, positions};
+use crate::projection::BoxError;
+use crate::projection::page::position;
+use crate::projection::rewind::{Mark, events_at};
+
+fn events_before(batch: &[Handled], cut: Cut) -> &[HandledEvent] {
+    let page = batch.get(cut.page);
+    page.and_then(|page| page.events.get(..cut.event))
+        .unwrap_or_default()
+}
+
+/// A store that has the last event of a page also has the earlier ones.
+fn last_events<'a>(batch: &'a [Handled], cuts: &[Cut]) -> Vec<&'a Event> {
+    cuts.iter()
+        .filter_map(|cut| Some(&events_before(batch, *cut).last()?.stored))
+        .collect()
+}
+
+fn went_back() -> BoxError {
+    unavailable("the store went back in time while a batch was handled").into()
+}
+
+impl Runner {
+    /// Returns `true` if the store has lost one of `events`, which are in distinct slices.
+    async fn has_lost(&self, events: &[&Event]) -> Result<bool, StoreError> {
+        let kind = self.definition.options.kind;
+        let at = positions(
+            events
+                .iter()
+                .map(|event| (event.entity.slice().into(), event.position)),
+        );
+        let marks: Vec<_> = events.iter().map(|event| Mark::of(event)).collect();
+        let is_replacement = |event: &Event| !marks.contains(&Mark::of(event));
+        let mut found = events_at(&*self.store, kind, &at).await?;
+        if found.len() < events.len() {
+            // Retention also removes events, but never lowers a head.
+            let heads = bounded(self.store.projections().heads(kind)).await?;
+            if events
+                .iter()
+                .any(|event| position(&heads, event.entity.slice()) < event.position)
+            {
+                return Ok(true);
+            }
+            // New events may have filled the positions before the heads were read.
+            found = events_at(&*self.store, kind, &at).await?;
+        }
+        Ok(found.iter().any(is_replacement))
+    }
+
+    pub(super) async fn check_before_commit(
+        &self,
+        batch: &[Handled],
+        cuts: &[Cut],
+    ) -> Result<(), BoxError> {
+        if self.has_lost(&last_events(batch, cuts)).await? {
+            return Err(went_back());
+        }
+        Ok(())
+    }
+
+    /// Moves each committed offset back to just before the first lost event, and then fails.
+    pub(super) async fn check_after_commit(
+        &self,
+        batch: &[Handled],
+        cuts: &[Cut],
+    ) -> Result<(), BoxError> {
+        if !self.has_lost(&last_events(batch, cuts)).await? {
+            return Ok(());
+        }
+        for cut in cuts {
+            let Some(page) = batch.get(cut.page) else {
+                continue;
+            };
+            let committed = page.range_before(cut.event);
+            let mut back = SliceRange {
+                after: committed.to,
+                ..committed
+            };
+            for event in events_before(batch, *cut).iter().rev() {
+                if !self.has_lost(&[&event.stored]).await? {
+                    break;
+                }
+                back.to = event.stored.position - 1;
+            }
+            if back.to < back.after {
+                // This conflicts if the commit was lost too, which leaves nothing to undo.
+                let change = ProjectionChange::Advance(vec![back]);
+                self.record.save(&*self.store, change, Vec::new()).await?;
+            }
+        }
+        Err(went_back())
+    }
+}
