@@ -17,11 +17,11 @@ pub use crate::actor::{
     Durability, Facet, ForOtherNodes, Handles, HasHandlers, HasStates, Hides, HookProbe,
     HookResult, HookSlot, IfAllTravel, Implemented, Implements, InboundCall, MailboxKind,
     MakesRequests, Manner, ManyArguments, Message, MessageContext, MethodInfo, Moment, NarrowRef,
-    NoStates, NotBoxed, NotClone, NotGated, NotMoved, NotShared, NotShown, Otherwise, Outbound,
-    Overflow, Passivation, Protocol, Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo,
-    RemoteYes, Remoting, Reply, Requirement, RequiresSerializable, ResultParts, Sends, ShareProbe,
-    ShowProbe, Side, Signal, Slot, SplitProbe, StartError, Step, Terminated, Ticket,
-    TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol, WithStates,
+    NoSchema, NoStates, NotBoxed, NotClone, NotGated, NotMoved, NotShared, NotShown, Otherwise,
+    Outbound, Overflow, Passivation, Protocol, Reach, Reentrancy, Reentrant, RejectedCall,
+    RemoteNo, RemoteYes, Remoting, Reply, Requirement, RequiresSerializable, ResultParts, Sends,
+    ShareProbe, ShowProbe, Side, Signal, Slot, SpanProbe, SplitProbe, StartError, Step, Terminated,
+    Ticket, TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol, WithStates,
     assert_future_fits, assert_orders_by_urgency, capacity, declared_argument, declared_reply,
     declared_view, decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried,
     future_bytes, inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried,
@@ -54,11 +54,11 @@ pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
     CodedResolver, DecodeError, Directly, FieldWriter, ForeignProbe, GenericField, GrainKey,
     HashKey, Json, KeyError, KeyFields, KeyReader, KeyWriter, Leaf, Lends, Lent, MessageCodec,
-    Method, MethodId, NamedError, NamedReader, NamedWriter, NotForeign, NotRead, NotTravelling,
-    Offered, Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter, StandIn, TravelProbe,
-    Travels, VariantWriter, ViaCodec, Wire, assert_protocol_apart, assert_unique_methods,
-    describe_coded, part_by, part_of, put_coded, resolve_coded, serialize_coded, stable_id,
-    stored_part_of, take_coded, text,
+    Method, MethodId, NamedError, NamedReader, NamedWriter, NotForeign, NotRead, NotTime,
+    NotTravelling, Offered, Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter,
+    StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire, assert_protocol_apart,
+    assert_unique_methods, describe_coded, part_by, part_of, put_coded, resolve_coded,
+    serialize_coded, stable_id, stored_part_of, take_coded, text,
 };
 #[cfg(not(feature = "cluster"))]
 pub use no_grain::{Grain, GrainReference, GrainSpec};
@@ -75,6 +75,17 @@ macro_rules! __is_foreign {
     }};
 }
 pub use __is_foreign as is_foreign;
+
+/// Evaluates to a constant that is `true` if the type is `std::time::SystemTime`.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __is_time {
+    ($ty:ty) => {{
+        use $crate::__private::NotTime as _;
+        $crate::__private::TimeProbe::<$ty>::IS_TIME
+    }};
+}
+pub use __is_time as is_time;
 
 /// The never type `!`, which stable Rust can name only as a return type. It is the reply type of a
 /// method whose reply type is not known yet.

@@ -125,7 +125,9 @@ pub use self::{
     durable::Durability,
     durable::ticket::Ticket,
     macro_support::clone_probe::{CloneProbe, NotClone, SplitProbe, duplicate_carried},
-    macro_support::debug_probe::{Hides, NotShown, ShowProbe, is_hidden, show, shown},
+    macro_support::debug_probe::{
+        Hides, NoSchema, NotShown, ShowProbe, SpanProbe, is_hidden, show, shown,
+    },
     macro_support::defer_probe::{DeferProbe, NotGated},
     macro_support::envelope::{dispatch_carried, unwrap_carried},
     macro_support::future_size::{assert_future_fits, future_bytes},

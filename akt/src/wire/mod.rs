@@ -83,7 +83,7 @@ pub use self::{
         Arguments, BorrowedDefault, DefaultArgument, FromText, Storable, part_by, stored_part_of,
         text,
     },
-    times::Carries,
+    times::{Carries, NotTime, TimeProbe},
     view::{NotRead, Offered, Offers},
 };
 

@@ -1,6 +1,7 @@
 //! Support for timestamps and `Bytes` in messages.
 
 use core::hash::{Hash, Hasher};
+use core::marker::PhantomData;
 use core::time::Duration;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -154,6 +155,23 @@ impl Schema for UnixTime {
         Self::take_as(input).map(Self)
     }
 }
+
+/// Detects whether `T` is [`SystemTime`]. Only kept for compatibility.
+#[derive(Debug)]
+pub struct TimeProbe<T>(PhantomData<fn() -> T>);
+
+impl TimeProbe<SystemTime> {
+    /// `T` is `SystemTime`.
+    pub const IS_TIME: bool = true;
+}
+
+/// The fallback of [`TimeProbe`] for all other types.
+pub trait NotTime {
+    /// The type is not `SystemTime`.
+    const IS_TIME: bool = false;
+}
+
+impl<T> NotTime for TimeProbe<T> {}
 
 impl Adapter<SystemTime> for Leaf<true> {
     type Owned = UnixTime;

@@ -151,14 +151,14 @@ fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
                 let value = if sent.redacted {
                     quote!({ let _ = #ident; ::core::option::Option::None })
                 } else if hidden.is_empty() {
-                    quote!(#akt::ShowProbe(#ident).shown())
+                    quote!(#akt::SpanProbe(#ident).shown())
                 } else {
                     let index = Literal::usize_unsuffixed(index);
                     quote! {
                         if #akt::is_hidden(__hidden, self, #index) {
                             ::core::option::Option::None
                         } else {
-                            #akt::ShowProbe(#ident).shown()
+                            #akt::SpanProbe(#ident).shown()
                         }
                     }
                 };
@@ -180,7 +180,7 @@ fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     });
     quote! {
         fn show(&self, __formatter: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
-            use #akt::NotShown as _;
+            use #akt::NoSchema as _;
             #hidden
             match self {
                 #(#arms,)*

@@ -465,29 +465,29 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __ReaderProtocol::Rename { name, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("name", ::akt::__private::ShowProbe(name).shown())],
+                        &[("name", ::akt::__private::SpanProbe(name).shown())],
                     )
                 }
                 __ReaderProtocol::Compare { one, number, other, rows, .. } => {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("one", ::akt::__private::ShowProbe(one).shown()),
-                            ("number", ::akt::__private::ShowProbe(number).shown()),
-                            ("other", ::akt::__private::ShowProbe(other).shown()),
-                            ("rows", ::akt::__private::ShowProbe(rows).shown()),
+                            ("one", ::akt::__private::SpanProbe(one).shown()),
+                            ("number", ::akt::__private::SpanProbe(number).shown()),
+                            ("other", ::akt::__private::SpanProbe(other).shown()),
+                            ("rows", ::akt::__private::SpanProbe(rows).shown()),
                         ],
                     )
                 }
                 __ReaderProtocol::Later { name, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("name", ::akt::__private::ShowProbe(name).shown())],
+                        &[("name", ::akt::__private::SpanProbe(name).shown())],
                     )
                 }
                 __ReaderProtocol::Inside { name, r#type, .. } => {
@@ -501,7 +501,7 @@ const _: () = {
                                     ::core::option::Option::None
                                 },
                             ),
-                            ("type", ::akt::__private::ShowProbe(r#type).shown()),
+                            ("type", ::akt::__private::SpanProbe(r#type).shown()),
                         ],
                     )
                 }
@@ -509,9 +509,9 @@ const _: () = {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("name", ::akt::__private::ShowProbe(name).shown()),
-                            ("bytes", ::akt::__private::ShowProbe(bytes).shown()),
-                            ("rows", ::akt::__private::ShowProbe(rows).shown()),
+                            ("name", ::akt::__private::SpanProbe(name).shown()),
+                            ("bytes", ::akt::__private::SpanProbe(bytes).shown()),
+                            ("rows", ::akt::__private::SpanProbe(rows).shown()),
                         ],
                     )
                 }
@@ -519,8 +519,8 @@ const _: () = {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("item", ::akt::__private::ShowProbe(item).shown()),
-                            ("count", ::akt::__private::ShowProbe(count).shown()),
+                            ("item", ::akt::__private::SpanProbe(item).shown()),
+                            ("count", ::akt::__private::SpanProbe(count).shown()),
                             (
                                 "by",
                                 {

@@ -353,13 +353,13 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 #[cfg_attr(test, cfg(windows))]
                 __MeterProtocol::Tock { tock, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("tock", ::akt::__private::ShowProbe(tock).shown())],
+                        &[("tock", ::akt::__private::SpanProbe(tock).shown())],
                     )
                 }
                 __MeterProtocol::__Carried(__carried) => {

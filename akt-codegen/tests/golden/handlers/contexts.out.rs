@@ -307,24 +307,24 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __WatcherProtocol::Untyped { by, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("by", ::akt::__private::ShowProbe(by).shown())],
+                        &[("by", ::akt::__private::SpanProbe(by).shown())],
                     )
                 }
                 __WatcherProtocol::UntypedMut { by, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("by", ::akt::__private::ShowProbe(by).shown())],
+                        &[("by", ::akt::__private::SpanProbe(by).shown())],
                     )
                 }
                 __WatcherProtocol::Render { context, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("context", ::akt::__private::ShowProbe(context).shown())],
+                        &[("context", ::akt::__private::SpanProbe(context).shown())],
                     )
                 }
                 __WatcherProtocol::__Carried(__carried) => {

@@ -386,18 +386,18 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __LedgerProtocol::Audit { year, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("year", ::akt::__private::ShowProbe(year).shown())],
+                        &[("year", ::akt::__private::SpanProbe(year).shown())],
                     )
                 }
                 __LedgerProtocol::OnEntry { entry, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("entry", ::akt::__private::ShowProbe(entry).shown())],
+                        &[("entry", ::akt::__private::SpanProbe(entry).shown())],
                     )
                 }
                 __LedgerProtocol::__Carried(__carried) => {

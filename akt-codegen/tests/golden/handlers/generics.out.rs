@@ -403,20 +403,20 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __CacheProtocol::Get { key, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("key", ::akt::__private::ShowProbe(key).shown())],
+                        &[("key", ::akt::__private::SpanProbe(key).shown())],
                     )
                 }
                 __CacheProtocol::Replace { other, by, .. } => {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("other", ::akt::__private::ShowProbe(other).shown()),
-                            ("by", ::akt::__private::ShowProbe(by).shown()),
+                            ("other", ::akt::__private::SpanProbe(other).shown()),
+                            ("by", ::akt::__private::SpanProbe(by).shown()),
                         ],
                     )
                 }
@@ -424,8 +424,8 @@ const _: () = {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("width", ::akt::__private::ShowProbe(width).shown()),
-                            ("last", ::akt::__private::ShowProbe(last).shown()),
+                            ("width", ::akt::__private::SpanProbe(width).shown()),
+                            ("last", ::akt::__private::SpanProbe(last).shown()),
                         ],
                     )
                 }

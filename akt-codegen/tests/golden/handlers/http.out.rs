@@ -272,12 +272,12 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __AccountProtocol::Balance { days_ago, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("days_ago", ::akt::__private::ShowProbe(days_ago).shown())],
+                        &[("days_ago", ::akt::__private::SpanProbe(days_ago).shown())],
                     )
                 }
                 __AccountProtocol::Watch { last_event_id, .. } => {
@@ -286,7 +286,7 @@ const _: () = {
                         &[
                             (
                                 "last_event_id",
-                                ::akt::__private::ShowProbe(last_event_id).shown(),
+                                ::akt::__private::SpanProbe(last_event_id).shown(),
                             ),
                         ],
                     )

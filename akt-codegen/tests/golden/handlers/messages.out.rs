@@ -236,18 +236,18 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __AccountProtocol::OnTransfer { transfer, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("transfer", ::akt::__private::ShowProbe(transfer).shown())],
+                        &[("transfer", ::akt::__private::SpanProbe(transfer).shown())],
                     )
                 }
                 __AccountProtocol::OnTick { _tick, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("_tick", ::akt::__private::ShowProbe(_tick).shown())],
+                        &[("_tick", ::akt::__private::SpanProbe(_tick).shown())],
                     )
                 }
                 __AccountProtocol::__Carried(__carried) => {

@@ -411,18 +411,18 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __DoorProtocol::Unlock { code, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("code", ::akt::__private::ShowProbe(code).shown())],
+                        &[("code", ::akt::__private::SpanProbe(code).shown())],
                     )
                 }
                 __DoorProtocol::Engrave { text, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("text", ::akt::__private::ShowProbe(text).shown())],
+                        &[("text", ::akt::__private::SpanProbe(text).shown())],
                     )
                 }
                 __DoorProtocol::__Carried(__carried) => {

@@ -295,13 +295,13 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 #[cfg(feature = "fire")]
                 __DoorProtocol::Alarm { alarm, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("alarm", ::akt::__private::ShowProbe(alarm).shown())],
+                        &[("alarm", ::akt::__private::SpanProbe(alarm).shown())],
                     )
                 }
                 __DoorProtocol::__Carried(__carried) => {

@@ -269,20 +269,20 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __CounterProtocol::Add { amount, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("amount", ::akt::__private::ShowProbe(amount).shown())],
+                        &[("amount", ::akt::__private::SpanProbe(amount).shown())],
                     )
                 }
                 __CounterProtocol::Slow { amount, times, .. } => {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("amount", ::akt::__private::ShowProbe(amount).shown()),
-                            ("times", ::akt::__private::ShowProbe(times).shown()),
+                            ("amount", ::akt::__private::SpanProbe(amount).shown()),
+                            ("times", ::akt::__private::SpanProbe(times).shown()),
                         ],
                     )
                 }

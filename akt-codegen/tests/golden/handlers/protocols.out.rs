@@ -223,7 +223,7 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use facade::__private::NotShown as _;
+            use facade::__private::NoSchema as _;
             let __hidden: &[::core::option::Option<facade::__private::Hides<Self>>] = &[
                 Ledger! {
                     sound { ::core::option::Option::Some(< Self as
@@ -244,7 +244,7 @@ const _: () = {
                                 if facade::__private::is_hidden(__hidden, self, 0) {
                                     ::core::option::Option::None
                                 } else {
-                                    facade::__private::ShowProbe(amount).shown()
+                                    facade::__private::SpanProbe(amount).shown()
                                 },
                             ),
                         ],
@@ -259,7 +259,7 @@ const _: () = {
                                 if facade::__private::is_hidden(__hidden, self, 0) {
                                     ::core::option::Option::None
                                 } else {
-                                    facade::__private::ShowProbe(close).shown()
+                                    facade::__private::SpanProbe(close).shown()
                                 },
                             ),
                         ],

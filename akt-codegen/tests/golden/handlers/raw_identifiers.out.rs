@@ -224,14 +224,14 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __structProtocol::Match { r#type, r#in, .. } => {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("type", ::akt::__private::ShowProbe(r#type).shown()),
-                            ("in", ::akt::__private::ShowProbe(r#in).shown()),
+                            ("type", ::akt::__private::SpanProbe(r#type).shown()),
+                            ("in", ::akt::__private::SpanProbe(r#in).shown()),
                         ],
                     )
                 }

@@ -384,37 +384,37 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __DeskProtocol::Add { a, b, .. } => {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("a", ::akt::__private::ShowProbe(a).shown()),
-                            ("b", ::akt::__private::ShowProbe(b).shown()),
+                            ("a", ::akt::__private::SpanProbe(a).shown()),
+                            ("b", ::akt::__private::SpanProbe(b).shown()),
                         ],
                     )
                 }
                 __DeskProtocol::Here { threads, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("threads", ::akt::__private::ShowProbe(threads).shown())],
+                        &[("threads", ::akt::__private::SpanProbe(threads).shown())],
                     )
                 }
                 __DeskProtocol::Large { byte, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("byte", ::akt::__private::ShowProbe(byte).shown())],
+                        &[("byte", ::akt::__private::SpanProbe(byte).shown())],
                     )
                 }
                 __DeskProtocol::Copy { _to, from, a, _a, .. } => {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("_to", ::akt::__private::ShowProbe(_to).shown()),
-                            ("from", ::akt::__private::ShowProbe(from).shown()),
-                            ("a", ::akt::__private::ShowProbe(a).shown()),
-                            ("_a", ::akt::__private::ShowProbe(_a).shown()),
+                            ("_to", ::akt::__private::SpanProbe(_to).shown()),
+                            ("from", ::akt::__private::SpanProbe(from).shown()),
+                            ("a", ::akt::__private::SpanProbe(a).shown()),
+                            ("_a", ::akt::__private::SpanProbe(_a).shown()),
                         ],
                     )
                 }

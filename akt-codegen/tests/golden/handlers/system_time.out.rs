@@ -276,14 +276,14 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __DeskProtocol::Due { name, at, .. } => {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("name", ::akt::__private::ShowProbe(name).shown()),
-                            ("at", ::akt::__private::ShowProbe(at).shown()),
+                            ("name", ::akt::__private::SpanProbe(name).shown()),
+                            ("at", ::akt::__private::SpanProbe(at).shown()),
                         ],
                     )
                 }

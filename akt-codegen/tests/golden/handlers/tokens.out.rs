@@ -327,26 +327,26 @@ const _: () = {
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,
         ) -> ::core::fmt::Result {
-            use ::akt::__private::NotShown as _;
+            use ::akt::__private::NoSchema as _;
             match self {
                 __DeskProtocol::Find { name, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("name", ::akt::__private::ShowProbe(name).shown())],
+                        &[("name", ::akt::__private::SpanProbe(name).shown())],
                     )
                 }
                 __DeskProtocol::OnNote { note, .. } => {
                     ::akt::__private::show(
                         __formatter,
-                        &[("note", ::akt::__private::ShowProbe(note).shown())],
+                        &[("note", ::akt::__private::SpanProbe(note).shown())],
                     )
                 }
                 __DeskProtocol::Own { reply, list, .. } => {
                     ::akt::__private::show(
                         __formatter,
                         &[
-                            ("reply", ::akt::__private::ShowProbe(reply).shown()),
-                            ("list", ::akt::__private::ShowProbe(list).shown()),
+                            ("reply", ::akt::__private::SpanProbe(reply).shown()),
+                            ("list", ::akt::__private::SpanProbe(list).shown()),
                         ],
                     )
                 }

@@ -182,12 +182,12 @@ impl facade::__private::Protocol for __matchProtocol {
         }
     }
     fn show(&self, __formatter: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
-        use facade::__private::NotShown as _;
+        use facade::__private::NoSchema as _;
         match self {
             __matchProtocol::Type { r#fn, .. } => {
                 facade::__private::show(
                     __formatter,
-                    &[("fn", facade::__private::ShowProbe(r#fn).shown())],
+                    &[("fn", facade::__private::SpanProbe(r#fn).shown())],
                 )
             }
             __matchProtocol::__Carried(__carried) => {

@@ -218,14 +218,14 @@ impl ::akt::__private::Protocol for __LedgerProtocol {
         }
     }
     fn show(&self, __formatter: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
-        use ::akt::__private::NotShown as _;
+        use ::akt::__private::NoSchema as _;
         match self {
             __LedgerProtocol::Post { amount, times, pin, .. } => {
                 ::akt::__private::show(
                     __formatter,
                     &[
-                        ("amount", ::akt::__private::ShowProbe(amount).shown()),
-                        ("times", ::akt::__private::ShowProbe(times).shown()),
+                        ("amount", ::akt::__private::SpanProbe(amount).shown()),
+                        ("times", ::akt::__private::SpanProbe(times).shown()),
                         (
                             "pin",
                             {

@@ -11,9 +11,9 @@ use crate::wire::{Schema, may_show_redacted};
 
 /// Probes whether a message argument implements `Debug`.
 #[derive(Debug)]
-pub struct ShowProbe<'a, T>(pub &'a T);
+pub struct SpanProbe<'a, T>(pub &'a T);
 
-impl<'a, T: fmt::Debug + Schema> ShowProbe<'a, T> {
+impl<'a, T: fmt::Debug + Schema> SpanProbe<'a, T> {
     /// Returns the argument for formatting, unless that could show a redacted field.
     #[must_use]
     pub fn shown(&self) -> Option<&'a dyn fmt::Debug> {
@@ -23,21 +23,47 @@ impl<'a, T: fmt::Debug + Schema> ShowProbe<'a, T> {
 }
 
 /// The fallback for types that lack `Debug` or a schema. Generated code imports it.
-pub trait NotShown<'a>: Sized {
+pub trait NoSchema<'a>: Sized {
     /// Returns the argument if it is `Debug`.
     fn shown(self) -> Option<&'a dyn fmt::Debug> {
         None
     }
 }
 
-impl<'a, T: fmt::Debug> NotShown<'a> for &ShowProbe<'a, T> {
+impl<'a, T: fmt::Debug> NoSchema<'a> for &SpanProbe<'a, T> {
     fn shown(self) -> Option<&'a dyn fmt::Debug> {
         Some(self.0)
     }
 }
 
 // Method resolution tries a mutable reference last.
-impl<'a, T> NotShown<'a> for &mut ShowProbe<'a, T> {}
+impl<'a, T> NoSchema<'a> for &mut SpanProbe<'a, T> {}
+
+/// Like [`SpanProbe`], but ignores redacted fields. Only kept for compatibility.
+#[derive(Debug)]
+pub struct ShowProbe<'a, T>(pub &'a T);
+
+impl<'a, T: fmt::Debug> ShowProbe<'a, T> {
+    /// Returns the argument for formatting.
+    #[must_use]
+    #[allow(
+        clippy::unnecessary_wraps,
+        reason = "the method of types that cannot be shown has the same form"
+    )]
+    pub fn shown(&self) -> Option<&'a dyn fmt::Debug> {
+        Some(self.0)
+    }
+}
+
+/// The fallback for types that are not `Debug`.
+pub trait NotShown {
+    /// Returns `None`.
+    fn shown(&self) -> Option<&'static dyn fmt::Debug> {
+        None
+    }
+}
+
+impl<T> NotShown for ShowProbe<'_, T> {}
 
 /// [`Implements::hides`](crate::actor::Implements::hides) of one protocol of an actor.
 pub type Hides<P> = fn(&P, usize) -> bool;
