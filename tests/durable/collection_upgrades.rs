@@ -242,6 +242,17 @@ async fn release<G: GrainSpec<Key = String>>(store: &MemoryStore, calls: impl As
     node.shutdown().await;
 }
 
+/// Like [`release`], as if the check at startup had not reached the grain.
+async fn unchecked_release<G: GrainSpec<Key = String>>(
+    store: &MemoryStore,
+    calls: impl AsyncFnOnce(G::Ref),
+) {
+    let builder = builder(store.clone()).accept_schema("Hall");
+    let node = builder.grain::<G>().start().await.unwrap();
+    calls(node.grain::<G>("a".to_owned())).await;
+    node.shutdown().await;
+}
+
 async fn with_lines(count: u64) -> MemoryStore {
     let store = MemoryStore::new();
     release::<Plain>(&store, async |hall: PlainRef| {
@@ -342,7 +353,7 @@ async fn repair_keeps_the_entries_of_a_pending_conversion() {
 async fn skipped_conversion_must_pass_its_entries_on() {
     for count in [0, 2] {
         let store = with_lines(count).await;
-        release::<Lossy>(&store, async |hall: LossyRef| {
+        unchecked_release::<Lossy>(&store, async |hall: LossyRef| {
             assert_eq!(kind(hall.all().await), Corrupt);
         })
         .await;
@@ -356,19 +367,19 @@ async fn skipped_conversion_must_pass_its_entries_on() {
 #[tokio::test(start_paused = true)]
 async fn conversion_fills_only_an_unused_collection() {
     let store = with_lines(2).await;
-    release::<Both>(&store, async |hall: BothRef| {
+    unchecked_release::<Both>(&store, async |hall: BothRef| {
         hall.fill(0).await.unwrap();
     })
     .await;
-    release::<Converted>(&store, async |hall: ConvertedRef| {
+    unchecked_release::<Converted>(&store, async |hall: ConvertedRef| {
         assert_eq!(hall.all().await.unwrap(), [(0, 0), (1, 1)]);
     })
     .await;
-    release::<Both>(&store, async |hall: BothRef| {
+    unchecked_release::<Both>(&store, async |hall: BothRef| {
         hall.fill(1).await.unwrap();
     })
     .await;
-    release::<Converted>(&store, async |hall: ConvertedRef| {
+    unchecked_release::<Converted>(&store, async |hall: ConvertedRef| {
         assert_eq!(kind(hall.all().await), Corrupt);
     })
     .await;

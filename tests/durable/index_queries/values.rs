@@ -75,7 +75,8 @@ async fn first_write_corrects_a_default_that_differs_between_loads() {
     let old = deploy::<OldRoom>(&store).await;
     old.grain::<OldRoom>(1).set_slug("a".into()).await.unwrap();
     old.shutdown().await;
-    let node = deploy::<NumberedRoom>(&store).await;
+    let builder = builder(store).accept_schema("Room");
+    let node = builder.grain::<NumberedRoom>().start().await.unwrap();
     let number = node.grain::<NumberedRoom>(1).save().await.unwrap();
     let unique = node.index(NumberedRoom::by_number());
     assert_eq!(unique.get(&number).await, Ok(Some(1)));
