@@ -104,36 +104,47 @@ pub(super) fn apply(db: &Connection, writes: &[Write]) -> Result<bool> {
     Ok(true)
 }
 
+/// One statement reads the state and the entries from one snapshot.
+///
+/// The index's ID must not be a parameter: SQLite compiles the statement again whenever it is bound to 1.
+/// Without the first `INDEXED BY`, it sorts the whole range once someone has run `ANALYZE`.
+fn page_query(is_reverse: bool) -> String {
+    let order = if is_reverse { "DESC" } else { "ASC" };
+    format!(
+        "SELECT state, value, key FROM akt_indexes INDEXED BY sqlite_autoindex_akt_indexes_1
+         LEFT JOIN akt_index_values INDEXED BY akt_index_values_order
+         ON index_id = id AND (value, key) >= (?, ?) AND (value, key) < (?, ?) AND value IS NOT NULL
+         WHERE kind = ? AND name = ? ORDER BY value {order}, key {order}"
+    )
+}
+
 fn read_page(db: &Connection, scan: &IndexScan) -> Result<ScannedIndex> {
-    // The state and the entries must come from one snapshot.
-    let db = db.unchecked_transaction()?;
-    let Some(index) = find(&db, &scan.index)? else {
-        return Ok(ScannedIndex::default());
-    };
-    let order = if scan.is_reverse { "DESC" } else { "ASC" };
-    let mut select = db.prepare_cached(&format!(
-        "SELECT value, key FROM akt_index_values INDEXED BY akt_index_values_order
-         WHERE index_id = ? AND (value, key) >= (?, ?) AND (value, key) < (?, ?) AND value IS NOT NULL
-         ORDER BY value {order}, key {order}"
-    ))?;
+    let mut select = db.prepare_cached(&page_query(scan.is_reverse))?;
     let bounds = scan.bounds();
-    let parameters = (
-        index.id,
+    let mut rows = select.query((
         &*bounds.start.value,
         &*bounds.start.key,
         &*bounds.end.value,
         &*bounds.end.key,
-    );
-    let rows = select.query_map(parameters, |row| {
-        Ok(IndexRow {
-            value: bytes(row, 0)?,
-            key: bytes(row, 1)?,
-        })
-    })?;
-    Ok(ScannedIndex {
-        state: index.stored.state,
-        rows: rows.take(scan.limit).collect::<Result<_>>()?,
-    })
+        &*scan.index.kind,
+        &*scan.index.name,
+    ))?;
+    let mut page = ScannedIndex::default();
+    while let Some(row) = rows.next()? {
+        if page.rows.is_empty() {
+            page.state = IndexState::from_column(&row.get::<_, String>(0)?);
+        }
+        // If no entry matches, the only row has no value.
+        let value: Option<Vec<u8>> = row.get(1)?;
+        let Some(value) = value.filter(|_| page.rows.len() < scan.limit) else {
+            break;
+        };
+        page.rows.push(IndexRow {
+            value: value.into(),
+            key: bytes(row, 2)?,
+        });
+    }
+    Ok(page)
 }
 
 fn fill_value(db: &Connection, id: i64, fill: &IndexFill, row: &FillValue) -> Result<FillOutcome> {
@@ -178,7 +189,10 @@ impl SecondaryIndexStore for SqliteStore {
     }
 
     fn scan_index(&self, scan: IndexScan) -> StoreFuture<'_, ScannedIndex> {
-        self.read(move |db| read_page(db, &scan))
+        self.read(move |db| match read_page(db, &scan) {
+            Err(_) if !has_tables(db)? => Ok(ScannedIndex::default()),
+            result => result,
+        })
     }
 
     fn begin_build(&self, index: IndexId, build: u64) -> StoreFuture<'_, ()> {
@@ -244,5 +258,39 @@ impl SecondaryIndexStore for SqliteStore {
             db.execute(sql, [index.id])?;
             Ok(is_empty)
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rusqlite::StatementStatus;
+
+    use super::*;
+    use crate::persistence::store::ValueRange;
+
+    #[test]
+    fn lookup_neither_sorts_nor_compiles_again() {
+        let db = Connection::open_in_memory().unwrap();
+        for sql in [
+            "CREATE TABLE akt_entities (kind, key, state)",
+            include_str!("secondary.sql"),
+            "INSERT INTO akt_indexes VALUES (1, 'Room', 'slug', 'complete', 0, x'')",
+            "INSERT INTO akt_index_values VALUES (1, x'01', 1, x'61'), (1, x'02', 1, x'61')",
+        ] {
+            db.execute_batch(sql).unwrap();
+        }
+        let values = ValueRange::Equal(Bytes::from_static(b"a"));
+        let mut scan = IndexScan::new(IndexId::new("Room", "slug"), values, 1);
+        for is_reverse in [false, true] {
+            scan.is_reverse = is_reverse;
+            assert_eq!(read_page(&db, &scan).unwrap().rows.len(), 1);
+            let select = db.prepare_cached(&page_query(is_reverse)).unwrap();
+            assert_eq!(select.get_status(StatementStatus::RePrepare), 0);
+            assert_eq!(select.get_status(StatementStatus::Sort), 0);
+        }
+        db.execute_batch("ANALYZE").unwrap();
+        read_page(&db, &scan).unwrap();
+        let select = db.prepare_cached(&page_query(scan.is_reverse)).unwrap();
+        assert_eq!(select.get_status(StatementStatus::Sort), 0);
     }
 }
