@@ -185,7 +185,7 @@ async fn deleted_events_are_detected_in_a_store_without_histories() {
 }
 
 /// A store that implements only the required methods.
-struct WithoutHistories(MemoryStore);
+pub struct WithoutHistories(pub MemoryStore);
 
 impl Store for WithoutHistories {
     fn id(&self) -> u64 {

@@ -194,6 +194,16 @@ impl Record {
         change: ProjectionChange,
         statements: Vec<Statement>,
     ) -> Result<SaveOutcome, StoreError> {
+        self.save_on_timeline(store, change, statements, None).await
+    }
+
+    pub(super) async fn save_on_timeline(
+        &self,
+        store: &dyn Store,
+        change: ProjectionChange,
+        statements: Vec<Statement>,
+        timeline: Option<u64>,
+    ) -> Result<SaveOutcome, StoreError> {
         let write = ProjectionWrite {
             name: self.name.clone(),
             kind: self.kind.clone(),
@@ -201,7 +211,7 @@ impl Record {
             change,
             statements,
         };
-        bounded(store.projections().save(write)).await
+        bounded(store.projections().save_on_timeline(write, timeline)).await
     }
 
     /// Returns the positions that the offsets have not reached.

@@ -10,6 +10,10 @@ pub type Positions = [u64; SLICES as usize];
 /// The name of the record that an entity has once it was erased. It is part of the stored format.
 pub(crate) const ERASURE_RECORD: &[u8] = b"\0generation";
 
+/// Why [`ProjectionStore::save_on_timeline`] has refused a write.
+pub(super) const TIMELINE_CHANGED: &str =
+    "the store was restarted, restored or failed over while a handler ran";
+
 /// Selects a key and a [`History::from_code`] for each entity. The parameters are
 /// [`ERASURE_RECORD`], the kind, the first key and the limit.
 ///
@@ -42,6 +46,27 @@ pub trait ProjectionStore: Send + Sync {
 
     /// Durably applies the whole write, or none of it.
     fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome>;
+
+    /// Returns a number that changes whenever the store may have lost commits, as in a failover.
+    ///
+    /// The default returns `None`. An offset can then be committed although the store has just lost
+    /// what the event's handler wrote.
+    fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// Like [`save`](Self::save), but fails with [`Unavailable`](crate::persistence::StoreErrorKind::Unavailable)
+    /// if `timeline` is given and is not the current one. The check must be atomic with the write.
+    ///
+    /// Implement it together with [`timeline`](Self::timeline).
+    fn save_on_timeline(
+        &self,
+        write: ProjectionWrite,
+        timeline: Option<u64>,
+    ) -> StoreFuture<'_, SaveOutcome> {
+        let _ = timeline;
+        self.save(write)
+    }
 
     /// Deletes up to `limit` [expired](super::Write::delete_events_to) events of `kind` that all of
     /// its projections have read, and returns their number.

@@ -103,7 +103,7 @@ impl Runner {
             // if two nodes both believe that they own a slice, only one commits each event.
             let change = ProjectionChange::Advance(ranges);
             // After an error, the next reload shows whether the commit took effect.
-            match self.record.save(&*self.store, change, statements).await? {
+            match self.save(change, statements).await? {
                 SaveOutcome::Committed => break,
                 SaveOutcome::Conflict => self.discard_outdated(batch).await?,
                 SaveOutcome::Rejected { reason, .. } if sources.is_empty() => {

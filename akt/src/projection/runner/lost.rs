@@ -1,15 +1,20 @@
-//! Keeps the offsets from passing events that the store has lost since they were read.
+//! Keeps the offsets from passing events, or effects of their handlers, that the store has lost.
 //!
 //! After a restore, new events take the lost positions, and an offset beyond those would skip them.
-//! So a batch is checked before its commit. The store can also go back between the two, so it is
-//! checked again afterward.
+//! So a batch is checked before its commit.
+//!
+//! The store can also keep an event, but lose what its handler wrote through a grain on any node. So the
+//! commit requires the timeline on which the handlers began. On a store without timelines, the events
+//! are checked again after the commit instead.
 
 use super::Runner;
 use super::batch::{Handled, HandledEvent};
 use super::commit::Cut;
 use crate::actor::StoreError;
 use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::store::{Event, ProjectionChange, SliceRange, positions};
+use crate::persistence::store::{
+    Event, ProjectionChange, SaveOutcome, SliceRange, Statement, positions,
+};
 use crate::projection::BoxError;
 use crate::projection::page::position;
 use crate::projection::rewind::{Mark, events_at};
@@ -32,6 +37,23 @@ fn went_back() -> BoxError {
 }
 
 impl Runner {
+    pub(super) async fn read_timeline(&mut self) -> Result<(), StoreError> {
+        let timeline = bounded(self.store.projections().timeline()).await;
+        self.timeline = timeline.map_err(StoreError::unwritten)?;
+        Ok(())
+    }
+
+    /// Fails if the timeline has changed since this step read it.
+    pub(super) async fn save(
+        &self,
+        change: ProjectionChange,
+        statements: Vec<Statement>,
+    ) -> Result<SaveOutcome, StoreError> {
+        self.record
+            .save_on_timeline(&*self.store, change, statements, self.timeline)
+            .await
+    }
+
     /// Returns `true` if the store has lost one of `events`, which are in distinct slices.
     async fn has_lost(&self, events: &[&Event]) -> Result<bool, StoreError> {
         let kind = self.definition.options.kind;
@@ -75,7 +97,7 @@ impl Runner {
         batch: &[Handled],
         cuts: &[Cut],
     ) -> Result<(), BoxError> {
-        if !self.has_lost(&last_events(batch, cuts)).await? {
+        if self.timeline.is_some() || !self.has_lost(&last_events(batch, cuts)).await? {
             return Ok(());
         }
         for cut in cuts {

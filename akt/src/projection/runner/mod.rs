@@ -53,6 +53,8 @@ pub(super) struct Runner {
     /// on an outdated version or offset.
     record: Record,
     reload_at: Instant,
+    /// The store's timeline before this step ran a handler or the setup hook. Its writes require it.
+    timeline: Option<u64>,
     /// The projection may have been paused since this node's last batch.
     was_suspended: bool,
     heads: Heads,
@@ -85,6 +87,7 @@ impl Runner {
             store: registered.store,
             record: registered.record,
             reload_at: time::now(),
+            timeline: None,
             was_suspended: true,
             heads,
             signal,
@@ -125,6 +128,7 @@ impl Runner {
     }
 
     async fn step(&mut self, is_stopping: bool) -> Result<(), BoxError> {
+        self.timeline = None;
         if time::now() >= self.reload_at || self.signal.has_changed().unwrap_or(false) {
             self.reload().await?;
             if !is_stopping {
@@ -139,6 +143,7 @@ impl Runner {
             && self.record.control.owns(&self.node, 0)
             && self.pin_deadline.is_none()
         {
+            self.read_timeline().await?;
             return self.set_up().await;
         }
         let offsets = self.record.offsets;
@@ -156,6 +161,7 @@ impl Runner {
         if self.was_suspended {
             self.notify_resumed().await?;
         }
+        self.read_timeline().await?;
         self.process(pages).await
     }
 

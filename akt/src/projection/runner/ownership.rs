@@ -72,7 +72,7 @@ impl Runner {
             data: control.encode()?,
             rewinds: false,
         };
-        let outcome = self.record.save(&*self.store, change, statements).await?;
+        let outcome = self.save(change, statements).await?;
         match outcome {
             // Other nodes keep advancing their offsets, so those of a new slice may be outdated.
             SaveOutcome::Committed | SaveOutcome::Conflict => self.reload().await?,

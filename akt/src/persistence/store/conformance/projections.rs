@@ -15,6 +15,7 @@ use crate::persistence::store::{
 pub(super) async fn check(store: &dyn Store, other: &dyn Store) -> Checked {
     slices(store).await?;
     offsets(store, other).await?;
+    timelines(store, other).await?;
     retention(store).await?;
     histories(store).await
 }
@@ -117,6 +118,29 @@ async fn offsets(store: &dyn Store, other: &dyn Store) -> Checked {
     assert_eq!(other.projections().load(None).await?.len(), 1);
     assert_eq!(save(store, name, 9, Delete).await?, Committed);
     assert_eq!(load().await?, None);
+    Ok(())
+}
+
+async fn timelines(store: &dyn Store, other: &dyn Store) -> Checked {
+    let Some(timeline) = other.projections().timeline().await? else {
+        return Ok(());
+    };
+    let name = "timelines";
+    assert_eq!(save(store, name, 1, create(0)).await?, Committed);
+    let write = ProjectionWrite {
+        name: name.to_owned(),
+        kind: name.to_owned(),
+        version: 1,
+        change: Delete,
+        statements: Vec::new(),
+    };
+    let projections = store.projections();
+    let refused = projections
+        .save_on_timeline(write.clone(), Some(timeline ^ 1))
+        .await;
+    assert!(refused.is_err(), "another timeline is refused");
+    let outcome = projections.save_on_timeline(write, Some(timeline)).await?;
+    assert_eq!(outcome, Committed);
     Ok(())
 }
 

@@ -67,6 +67,8 @@ struct Data {
     wakes: BTreeSet<(Arc<str>, u64, Bytes, Bytes)>,
     indexes: secondary::Indexes,
     commits: u64,
+    /// The number of restores so far.
+    timeline: u64,
     /// The number of records that were put so far.
     puts: u64,
     keeps_all_events: bool,
@@ -162,8 +164,10 @@ impl MemoryStore {
     /// Replaces the data with that of a [`backup`](Self::backup), like a failover to a standby that
     /// lags.
     pub fn restore(&self, backup: &Self) {
-        let data = backup.data.lock().clone();
-        *self.data.lock() = data;
+        let mut restored = backup.data.lock().clone();
+        let mut data = self.data.lock();
+        restored.timeline = data.timeline + 1;
+        *data = restored;
     }
 
     /// Returns the number of write transactions so far, not counting activations, offsets and the

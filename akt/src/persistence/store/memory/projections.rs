@@ -2,6 +2,8 @@
 
 use super::{Data, MemoryStore, Stored};
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::persistence::journal::unavailable;
+use crate::persistence::store::projections::TIMELINE_CHANGED;
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, EntityId, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value,
@@ -97,13 +99,31 @@ impl ProjectionStore for MemoryStore {
     }
 
     fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+        self.save_on_timeline(write, None)
+    }
+
+    fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
+        self.run(|data| Some(data.timeline))
+    }
+
+    fn save_on_timeline(
+        &self,
+        write: ProjectionWrite,
+        timeline: Option<u64>,
+    ) -> StoreFuture<'_, SaveOutcome> {
         if !write.statements.is_empty() {
             return no_sql();
         }
-        self.write(move |data| match data.save(write) {
-            Some(()) => SaveOutcome::Committed,
-            None => SaveOutcome::Conflict,
-        })
+        let saved = self.write(move |data| {
+            if timeline.is_some_and(|expected| expected != data.timeline) {
+                return Err(unavailable(TIMELINE_CHANGED));
+            }
+            Ok(match data.save(write) {
+                Some(()) => SaveOutcome::Committed,
+                None => SaveOutcome::Conflict,
+            })
+        });
+        Box::pin(async move { saved.await? })
     }
 
     fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {

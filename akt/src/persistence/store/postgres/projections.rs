@@ -18,13 +18,19 @@ use super::transaction::Transaction;
 use super::{PostgresStore, bytes, number, polls, range_columns};
 use crate::actor::StoreError;
 use crate::persistence::format::rejected;
-use crate::persistence::store::projections::SELECT_HISTORIES;
+use crate::persistence::journal::unavailable;
+use crate::persistence::store::projections::{SELECT_HISTORIES, TIMELINE_CHANGED};
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int, positions,
 };
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
+
+/// A failover or a physical restore changes the server's start time, and a logical restore the table's file.
+const SELECT_TIMELINE: &str = "
+    SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint
+        # coalesce(pg_relation_filenode('akt_offsets')::bigint, 0)";
 
 impl ProjectionStore for PostgresStore {
     fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
@@ -55,28 +61,52 @@ impl ProjectionStore for PostgresStore {
     }
 
     fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+        self.save_on_timeline(write, None)
+    }
+
+    fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async move {
+            let rows = self.readers.query(SELECT_TIMELINE, &[]).await?;
+            Ok(rows.first().map(|row| number(row, 0)))
+        })
+    }
+
+    fn save_on_timeline(
+        &self,
+        write: ProjectionWrite,
+        timeline: Option<u64>,
+    ) -> StoreFuture<'_, SaveOutcome> {
         Box::pin(async move {
             let mut connection = self.tables.acquire().await?;
             let saved = async {
                 let transaction = connection.begin("").await?;
-                let outcome = match change(&transaction, &write).await? {
+                let is_changed = change(&transaction, &write).await?;
+                // The change has locked the table, so no restore can replace it after this check.
+                if timeline.is_some() {
+                    let rows = transaction.query(SELECT_TIMELINE, &[]).await?;
+                    if rows.into_iter().next().map(|row| number(&row, 0)) != timeline {
+                        transaction.rollback().await?;
+                        return Ok(None);
+                    }
+                }
+                let outcome = match is_changed {
                     true => execute(&transaction, &write.statements).await?,
                     false => SaveOutcome::Conflict,
                 };
                 if outcome != SaveOutcome::Committed {
                     transaction.rollback().await?;
-                    return Ok(outcome);
+                    return Ok(Some(outcome));
                 }
                 match transaction.commit().await {
-                    Ok(()) => Ok(outcome),
+                    Ok(()) => Ok(Some(outcome)),
                     Err(error) if write.statements.is_empty() => Err(error),
                     // A deferred constraint or trigger that fails aborts the transaction.
-                    Err(error) => rejection(write.statements.len(), error),
+                    Err(error) => rejection(write.statements.len(), error).map(Some),
                 }
             };
             let outcome = saved.await.map_err(classify)?;
             connection.release();
-            Ok(outcome)
+            outcome.ok_or_else(|| unavailable(TIMELINE_CHANGED))
         })
     }
 
