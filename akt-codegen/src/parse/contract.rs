@@ -215,7 +215,7 @@ fn macro_name(ident: &Ident, item: &TokenStream) -> Ident {
 }
 
 /// Computes the FNV-1a hash, which is stable across builds.
-fn fnv(text: &str) -> u64 {
+pub(super) fn fnv(text: &str) -> u64 {
     text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
     })

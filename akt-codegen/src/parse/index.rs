@@ -1,12 +1,13 @@
 //! Parses `#[index]` on stored fields and on methods.
 
-use proc_macro2::{Ident, TokenStream};
+use proc_macro2::{Delimiter, Ident, TokenStream, TokenTree};
 use quote::ToTokens;
 use syn::{
     Attribute, Field, Fields, GenericArgument, Generics, Meta, PathArguments, ReturnType, Type,
 };
 
 use super::args::{Options, Spec};
+use super::contract::fnv;
 use super::impl_block::RawMethod;
 use super::message::under_a_condition;
 use crate::diagnostic::{Code, Diagnostics};
@@ -22,12 +23,12 @@ const INDEX: Spec = Spec {
 
 struct Declared {
     is_unique: bool,
-    version: u64,
+    version: Option<u64>,
     conditions: TokenStream,
 }
 
 impl Declared {
-    fn on(self, ident: &Ident, ty: &Type) -> Index {
+    fn on(self, ident: &Ident, ty: &Type, default_version: u64) -> Index {
         let inner = inside_option(ty);
         Index {
             ident: ident.clone(),
@@ -35,7 +36,7 @@ impl Declared {
             ty: inner.unwrap_or(ty).clone(),
             is_option: inner.is_some(),
             is_unique: self.is_unique,
-            version: self.version,
+            version: self.version.unwrap_or(default_version),
         }
     }
 }
@@ -64,7 +65,7 @@ fn of_field(field: &Field, diagnostics: &mut Diagnostics) -> Option<Index> {
         let help = "remove `#[transient]` or `#[index]`";
         diagnostics.report(&Code::INVALID_INDEX, ident, text, help);
     }
-    Some(declared.on(ident, &field.ty))
+    Some(declared.on(ident, &field.ty, 1))
 }
 
 pub(crate) fn of_method(
@@ -90,12 +91,36 @@ pub(crate) fn of_method(
         && !ty.to_token_stream().to_string().contains('&')
         && !matches!(peeled(ty), Type::ImplTrait(_))
     {
-        return Some(declared.on(ident, ty));
+        return Some(declared.on(ident, ty, version_of(&method.body)));
     }
     let text = "an indexed method must be synchronous, take only `&self` and return an owned value";
     let help = format!("write `fn {ident}(&self) -> Value`");
     diagnostics.report(&Code::INVALID_INDEX, ident, text, help);
     None
+}
+
+/// Hashes a method's body, so that an edit makes a new index. The result is stored in the index's name.
+fn version_of(body: &TokenStream) -> u64 {
+    fnv(&canonical(body.clone()))
+}
+
+/// Unlike `to_string`, this does not depend on the compiler's version, spacing or trailing commas.
+fn canonical(tokens: TokenStream) -> String {
+    let text = |token: TokenTree| {
+        let TokenTree::Group(group) = &token else {
+            return token.to_string();
+        };
+        let inner = canonical(group.stream());
+        match group.delimiter() {
+            Delimiter::Parenthesis => format!("({inner})"),
+            Delimiter::Brace => format!("{{{inner}}}"),
+            Delimiter::Bracket => format!("[{inner}]"),
+            Delimiter::None => inner,
+        }
+    };
+    let mut parts: Vec<_> = tokens.into_iter().map(text).collect();
+    parts.pop_if(|last| *last == ",");
+    parts.join(" ")
 }
 
 fn declared(attributes: &[Attribute], diagnostics: &mut Diagnostics) -> Option<Declared> {
@@ -121,7 +146,7 @@ fn declared(attributes: &[Attribute], diagnostics: &mut Diagnostics) -> Option<D
     let version = options.number("version", 1..=u64::MAX, "version = 2", diagnostics);
     Some(Declared {
         is_unique: options.flag("unique", diagnostics),
-        version: version.unwrap_or(1),
+        version,
         conditions: ForwardedAttrs::from(attributes).conditions,
     })
 }
@@ -136,4 +161,18 @@ fn inside_option(ty: &Type) -> Option<&Type> {
         return Some(inner);
     }
     None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_is_stable_and_ignores_layout() {
+        const VERSION: u64 = 0x0f5d_8d49_66ad_5f52;
+        let version = |body: &str| version_of(&body.parse().unwrap());
+        assert_eq!(version("{ (self.team, [1]) }"), VERSION);
+        assert_eq!(version("{(self\n.team, /* rank */ [1],)}"), VERSION);
+        assert_ne!(version("{ (self.team, [2]) }"), VERSION);
+    }
 }

@@ -1,6 +1,11 @@
 //! Which value a grain has in an index.
 
+use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+use akt::grain::GrainSpec;
+use akt::grain::index::IndexError;
+use akt_tests::support::Warnings;
 
 use super::{OldRoom, deploy};
 use crate::durable::fixtures::*;
@@ -69,17 +74,162 @@ impl NumberedRoom {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn first_write_corrects_a_default_that_differs_between_loads() {
-    let store = MemoryStore::new();
-    let old = deploy::<OldRoom>(&store).await;
+/// Stores room 1 with the slug `a`, and deploys `G`.
+async fn upgrade<G: GrainSpec>(store: &MemoryStore) -> Node {
+    let old = deploy::<OldRoom>(store).await;
     old.grain::<OldRoom>(1).set_slug("a".into()).await.unwrap();
     old.shutdown().await;
-    let builder = builder(store).accept_schema("Room");
-    let node = builder.grain::<NumberedRoom>().start().await.unwrap();
-    let number = node.grain::<NumberedRoom>(1).save().await.unwrap();
+    let builder = builder(store.clone()).accept_schema("Room");
+    builder.grain::<G>().start().await.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn random_default_blocks_the_build_until_it_is_stored() {
+    let node = upgrade::<NumberedRoom>(&MemoryStore::new()).await;
     let unique = node.index(NumberedRoom::by_number());
-    assert_eq!(unique.get(&number).await, Ok(Some(1)));
     let shared = node.index(NumberedRoom::by_double());
+    for ready in [soon(unique.ready()).await, soon(shared.ready()).await] {
+        let error = ready.unwrap_err();
+        assert!(matches!(error, IndexError::Blocked(_)), "{error}");
+        assert!(error.to_string().contains("differs between loads"));
+    }
+    let number = node.grain::<NumberedRoom>(1).save().await.unwrap();
+    soon(unique.ready()).await.unwrap();
+    assert_eq!(unique.get(&number).await, Ok(Some(1)));
+    soon(shared.ready()).await.unwrap();
     assert_eq!(shared.get(&(number * 2)).await, Ok(Some(1)));
+}
+
+thread_local! {
+    /// Stands for a clock, or for a function that changes between releases.
+    static OUTSIDE: Cell<Option<u64>> = const { Cell::new(None) };
+}
+
+#[grain(key = u64, name = "Room", durable)]
+#[derive(Default)]
+struct DatedRoom {
+    #[index(unique)]
+    #[default(OUTSIDE.get().unwrap_or(0))]
+    day: u64,
+}
+
+#[handlers]
+impl DatedRoom {
+    #[handler]
+    pub fn save(&mut self) -> u64 {
+        self.day
+    }
+
+    #[index]
+    fn deadline(&self) -> u64 {
+        self.day + 7
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn clock_based_default_is_reported_and_corrected() {
+    OUTSIDE.set(Some(1));
+    let node = upgrade::<DatedRoom>(&MemoryStore::new()).await;
+    pass(5).await;
+    OUTSIDE.set(Some(2));
+    let warnings = Warnings::capture();
+    assert_eq!(node.grain::<DatedRoom>(1).save().await.unwrap(), 2);
+    assert_eq!(warnings.take().matches("not in the index").count(), 2);
+    assert_eq!(
+        node.index(DatedRoom::by_day()).get(&2_u64).await,
+        Ok(Some(1))
+    );
+    let deadlines = node.index(DatedRoom::by_deadline());
+    assert_eq!(deadlines.get(&9_u64).await, Ok(Some(1)));
+}
+
+#[grain(key = u64, name = "Ticket", idle = "10s", durable(events = u64))]
+struct Ticket {
+    #[index]
+    number: u64,
+    rides: u64,
+}
+
+impl Default for Ticket {
+    fn default() -> Self {
+        Self {
+            number: next_number(),
+            rides: 0,
+        }
+    }
+}
+
+#[handlers]
+impl Ticket {
+    #[handler]
+    pub fn ride(&self, ctx: &mut Ctx<Self>) -> u64 {
+        ctx.emit(1_u64);
+        self.number
+    }
+
+    #[on(event)]
+    fn apply(&mut self, rides: u64) {
+        self.rides += rides;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn random_initial_value_of_an_event_sourced_grain_is_reported() {
+    let node = deploy::<Ticket>(&MemoryStore::new()).await;
+    pass(5).await;
+    node.grain::<Ticket>(1).ride().await.unwrap();
+    pass(60).await;
+    let warnings = Warnings::capture();
+    let number = node.grain::<Ticket>(1).ride().await.unwrap();
+    assert!(warnings.take().contains("not in the index"));
+    assert_eq!(
+        node.index(Ticket::by_number()).get(&number).await,
+        Ok(Some(1))
+    );
+}
+
+#[grain(key = u64, name = "Room", durable)]
+#[derive(Default)]
+struct EditedRoom {
+    day: u64,
+}
+
+#[handlers]
+impl EditedRoom {
+    #[handler]
+    pub fn save(&mut self) -> u64 {
+        self.day
+    }
+
+    #[index]
+    fn deadline(&self) -> Option<u64> {
+        Some(self.day + OUTSIDE.get()?)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn index_follows_changed_code_without_a_new_version() {
+    OUTSIDE.set(None);
+    let store = MemoryStore::new();
+    let old = deploy::<DatedRoom>(&store).await;
+    old.grain::<DatedRoom>(1).save().await.unwrap();
+    old.shutdown().await;
+    let warnings = Warnings::capture();
+    let check = async |days: Option<u64>, is_reported: bool| {
+        OUTSIDE.set(days);
+        let node = deploy::<EditedRoom>(&store).await;
+        pass(5).await;
+        let all = node.index(EditedRoom::by_deadline()).all();
+        let entry = all.page(9).await.unwrap().entries.pop();
+        assert_eq!(entry.map(|entry| entry.value), days);
+        assert_eq!(warnings.take().contains("new `version`"), is_reported);
+        node.shutdown().await;
+    };
+    // The method's body has changed, and then nothing.
+    check(Some(14), false).await;
+    check(Some(14), false).await;
+    // Only the code that it calls has changed.
+    for days in [Some(30), None, Some(3)] {
+        check(days, true).await;
+    }
 }

@@ -199,7 +199,7 @@ impl<'a> Build<'a> {
         let index = self.index;
         let loads = stream::iter(keys).map(|key: Bytes| async move {
             let entity = index.kind.entity(key);
-            let result = entity.fill_value(index.spec).await;
+            let result = entity.stable_fill_value(index.spec).await;
             (entity, result)
         });
         let mut loads = loads.buffered(CONCURRENT_LOADS);

@@ -122,6 +122,8 @@ pub(in crate::grain) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
             next_build: time::now(),
             last_cursor: Bytes::new(),
             logged: Vec::new(),
+            // An optional index runs no user code.
+            needs_sample: !index.spec.is_optional,
         };
         tasks.push(task::spawn_on(runtime, maintainer.run()));
     }
@@ -144,6 +146,7 @@ struct Maintainer {
     next_build: Instant,
     last_cursor: Bytes,
     logged: Vec<IndexProblem>,
+    needs_sample: bool,
 }
 
 impl Maintainer {
@@ -184,6 +187,9 @@ impl Maintainer {
             IndexState::Complete => {
                 self.logged.clear();
                 index.completed.notify_waiters();
+                if self.needs_sample {
+                    return Box::pin(self.check_sample()).await;
+                }
                 self.triggered(restores).await;
             }
             IndexState::Stale if index.is_maintained(self.service.coordinator()) => {
@@ -206,6 +212,22 @@ impl Maintainer {
                 }
             }
         }
+        Ok(())
+    }
+
+    /// Runs once per start, so hosts with different code do not keep rebuilding the index.
+    async fn check_sample(&mut self) -> Result<(), StoreError> {
+        let index = &self.index;
+        if let Some(key) = index.find_outdated().await? {
+            let entity = index.kind.entity(key).path();
+            tracing::error!(
+                entity,
+                index = index.spec.name,
+                "an index does not match the code, and is rebuilt; set a new `version` in `#[index]`"
+            );
+            index.begin_build().await?;
+        }
+        self.needs_sample = false;
         Ok(())
     }
 

@@ -11,6 +11,7 @@ mod maintenance;
 mod proto;
 mod query;
 mod route;
+mod sample;
 mod status;
 
 pub use self::cursor::{IndexCursor, ParseCursorError};

@@ -41,7 +41,7 @@ pub enum IndexProblem {
         /// The path of the grain that is.
         holder: String,
     },
-    /// The grain cannot be loaded, or its value is too long or cannot be computed.
+    /// The grain cannot be loaded, or its value is too long, cannot be computed or differs between loads.
     Invalid {
         /// The grain's path.
         grain: String,

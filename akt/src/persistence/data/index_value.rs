@@ -1,9 +1,13 @@
 //! Computes the indexed values of stored entities, for the build of an index.
 
+use super::load::Replica;
 use super::{DataError, StoredEntity, StoredKind};
 use crate::persistence::StoreError;
 use crate::persistence::index::{IndexSpec, index_store};
-use crate::persistence::store::{FillValue, SecondaryIndexStore};
+use crate::persistence::store::{Activation, FillValue, SecondaryIndexStore};
+
+const UNSTABLE: &str = "its value differs between loads, as with a random or clock-based default; \
+                        write the grain to store the value";
 
 impl StoredKind {
     pub(crate) async fn index_store(&self) -> Result<&dyn SecondaryIndexStore, StoreError> {
@@ -23,21 +27,48 @@ impl StoredEntity {
         index: &IndexSpec,
     ) -> Result<Option<FillValue>, DataError> {
         let load = Box::pin(async {
-            let (row, mut replica) = self.load_current().await?;
-            if let Some(problem) = &replica.problem {
-                return Err(DataError::Invalid(problem.to_string()));
-            }
-            if row.snapshot.state.is_none() && row.last_event <= row.snapshot.event {
-                return Ok(None);
-            }
-            let value = index.value(replica.grain.fields())?;
-            Ok(Some(FillValue {
-                key: self.id.key.clone(),
-                epoch: row.epoch,
-                sequence: row.sequence,
-                value,
-            }))
+            let (row, replica) = self.load_current().await?;
+            self.value_in(index, &row, replica)
         });
         self.kind.run_user_code(load).await
+    }
+
+    /// Like [`fill_value`](Self::fill_value), but fails if a second load of the row gives another value.
+    pub(crate) async fn stable_fill_value(
+        &self,
+        index: &IndexSpec,
+    ) -> Result<Option<FillValue>, DataError> {
+        let load = Box::pin(async {
+            let (row, replica) = self.load_current().await?;
+            let value = self.value_in(index, &row, replica)?;
+            let second = self.load(&row, row.last_event).await?;
+            // A write may have deleted the events since the first load.
+            if second.problem.is_none() && self.value_in(index, &row, second)? != value {
+                return Err(DataError::Invalid(UNSTABLE.to_owned()));
+            }
+            Ok(value)
+        });
+        self.kind.run_user_code(load).await
+    }
+
+    fn value_in(
+        &self,
+        index: &IndexSpec,
+        row: &Activation,
+        mut replica: Replica,
+    ) -> Result<Option<FillValue>, DataError> {
+        if let Some(problem) = &replica.problem {
+            return Err(DataError::Invalid(problem.to_string()));
+        }
+        if row.snapshot.state.is_none() && row.last_event <= row.snapshot.event {
+            return Ok(None);
+        }
+        let value = index.value(replica.grain.fields())?;
+        Ok(Some(FillValue {
+            key: self.id.key.clone(),
+            epoch: row.epoch,
+            sequence: row.sequence,
+            value,
+        }))
     }
 }

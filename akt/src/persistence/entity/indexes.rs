@@ -11,25 +11,27 @@ use super::changes::Changes;
 use crate::actor::durable::Access;
 use crate::actor::{StoreError, StoredState};
 use crate::persistence::format::{self, rejected};
-use crate::persistence::index::{IndexSpec, index_store, maintains_optional};
-use crate::persistence::journal::bounded;
-use crate::persistence::store::{
-    IndexChange, IndexId, IndexScan, IndexState, IndexUpdate, Snapshot, Store, ValueRange,
-};
+use crate::persistence::index::{has_entry, index_store, maintains_optional};
+use crate::persistence::store::{Activation, IndexChange, IndexId, IndexUpdate, Snapshot, Store};
 
 /// By the name of the index. One whose value is unknown is missing.
 pub(super) type IndexedValues = BTreeMap<&'static str, Option<Bytes>>;
 
 impl Entity {
     /// Returns `true` if the kind declares indexes, and the fields that were just loaded do not encode as
-    /// `snapshot`. A default or a conversion may then have given the build of an index other values.
+    /// the snapshot. A default or a conversion may then have given an earlier load other values.
     pub(super) fn may_differ_from_indexes(
         &self,
-        snapshot: &Snapshot,
+        stored: &Activation,
         fields: &dyn StoredState,
     ) -> bool {
-        if snapshot.state.is_none() || self.options.indexes().all(|index| index.is_optional) {
+        if self.options.indexes().all(|index| index.is_optional) {
             return false;
+        }
+        let snapshot = &stored.snapshot;
+        if snapshot.state.is_none() {
+            // The events are applied to the initial state, which is not stored.
+            return snapshot.event < stored.last_event;
         }
         let mut encoded = format::encode_changed_state(fields, None).ok().flatten();
         if let Some(state) = &mut encoded
@@ -40,20 +42,24 @@ impl Entity {
         encoded != snapshot.state
     }
 
-    /// Makes the next write send the loaded values, even if it does not change them.
+    /// Makes the next write send the loaded values that the indexes may lack, even if it does not change them.
     pub(super) async fn resend_indexed_values(
         &self,
         store: &dyn Store,
-        snapshot: &Snapshot,
         fields: &mut dyn StoredState,
     ) -> Result<(), StoreError> {
         for index in self.options.indexes() {
             let needs_resend = match index.value(fields) {
-                Ok(Some(value)) if index.is_unique => {
-                    self.needs_claim(store, index, value, snapshot, fields)
-                        .await?
+                Ok(Some(value)) => {
+                    let id = IndexId::new(&*self.id.kind, index.stored_name());
+                    let is_listed = has_entry(index_store(store)?, id, &self.id.key, value).await?;
+                    if is_listed == Some(false) {
+                        tracing::warn!(entity = ?self.path(), index = index.name, "the loaded value is not in the index until the next write; is its default random or clock-based?");
+                    }
+                    // An incomplete index refuses claims, and its build may be waiting for this write.
+                    !is_listed.unwrap_or(index.is_unique)
                 }
-                Ok(_) => true,
+                Ok(None) => true,
                 // The build reports an invalid value.
                 Err(_) => false,
             };
@@ -62,30 +68,6 @@ impl Entity {
             }
         }
         Ok(())
-    }
-
-    /// A needless claim would fail the write of a hook, and any write while the index is incomplete.
-    async fn needs_claim(
-        &self,
-        store: &dyn Store,
-        index: &IndexSpec,
-        value: Bytes,
-        snapshot: &Snapshot,
-        fields: &mut dyn StoredState,
-    ) -> Result<bool, StoreError> {
-        let id = IndexId::new(&*self.id.kind, index.stored_name());
-        let scan = IndexScan::new(id, ValueRange::Equal(value.clone()), 1);
-        let found = bounded(index_store(store)?.scan_index(scan)).await?;
-        if found.state == IndexState::Complete {
-            return Ok(found.rows.iter().all(|row| row.key != self.id.key));
-        }
-        // The build may not have read this grain yet, so check whether another load agrees.
-        if let Some(state) = &snapshot.state
-            && !self.options.has_events
-        {
-            format::load_state(fields, state).map_err(rejected)?;
-        }
-        Ok(index.compute(fields)? != Some(value))
     }
 
     /// Notes the values that the indexes have, before the running step changes the fields.

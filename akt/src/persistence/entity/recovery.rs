@@ -141,12 +141,12 @@ impl Entity {
             .snapshots()
             .load(store, &stored.snapshot, fields)
             .await?;
-        let may_differ = self.may_differ_from_indexes(&stored.snapshot, fields);
+        let may_differ = self.may_differ_from_indexes(stored, fields);
         if stored.snapshot.event < stored.last_event {
             Box::pin(self.replay(store, stored, fields)).await?;
         }
         if may_differ {
-            Box::pin(self.resend_indexed_values(store, &stored.snapshot, fields)).await?;
+            Box::pin(self.resend_indexed_values(store, fields)).await?;
         }
         Ok(snapshot_event)
     }

@@ -13,8 +13,10 @@ use tokio::sync::Notify;
 
 pub(super) use self::claims::{has_claims, submit_claim, submit_claims};
 use super::format::rejected;
+use super::journal::bounded;
 use super::store::{
-    INDEX_VALUE_BYTES, IndexChange, IndexId, IndexUpdate, SecondaryIndexStore, Store,
+    INDEX_VALUE_BYTES, IndexChange, IndexId, IndexRow, IndexScan, IndexState, IndexUpdate,
+    SecondaryIndexStore, Store, ValueRange,
 };
 use super::{DurableOptions, OrderedKey, StoreError, StoreErrorKind};
 use crate::actor::StoredState;
@@ -194,6 +196,25 @@ pub(crate) fn index_store(store: &dyn Store) -> Result<&dyn SecondaryIndexStore,
         .secondary_indexes()
         .filter(|_| store.indexed().is_some() && store.inspectable().is_some())
         .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
+}
+
+/// Returns whether the index has `value` for the entity `key`, or `None` if the index is incomplete.
+pub(crate) async fn has_entry(
+    store: &dyn SecondaryIndexStore,
+    index: IndexId,
+    key: &[u8],
+    value: Bytes,
+) -> Result<Option<bool>, StoreError> {
+    let mut scan = IndexScan::new(index, ValueRange::Equal(value.clone()), 1);
+    // A cursor is exclusive, and a key has a successor but no predecessor.
+    scan.is_reverse = true;
+    scan.after = Some(IndexRow {
+        value,
+        key: [key, &[0]].concat().into(),
+    });
+    let found = bounded(store.scan_index(scan)).await?;
+    let is_listed = found.rows.iter().any(|row| row.key == key);
+    Ok((found.state == IndexState::Complete).then_some(is_listed))
 }
 
 /// Adds the updates of an entity's next write to those of the write before it.
