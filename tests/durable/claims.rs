@@ -1,5 +1,7 @@
 //! Writes maintain their indexes, and a lost claim undoes its handler and nothing else.
 
+use std::time::UNIX_EPOCH;
+
 use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::data::DataError;
@@ -201,7 +203,7 @@ impl Saga for SignUp {
         let calls = (room.rename("held".into()), other.note("aborted".into()));
         let transaction = ctx.try_transaction(calls).await.err();
         let mut parallel = ctx.call_all([room.rename("held".into())]).await;
-        ctx.sleep(secs(5)).await;
+        ctx.sleep(secs(30)).await;
         ctx.try_call(room.rename("own".into())).await.unwrap();
         let failures = [call, transaction, parallel.remove(0).err()];
         let indexes = failures
@@ -436,18 +438,52 @@ async fn saga_replays_a_taken_value_and_compensates() {
     // Neither a retry nor a replay may find the value free.
     node.grain::<Room>(0).delete().await.unwrap();
     node.shutdown().await;
-    check_sign_up(&hosting(store).start().await.unwrap()).await;
+    let node = hosting(store).start().await.unwrap();
+    pass(75).await;
+    check_sign_up(&node).await;
+}
+
+/// With `AKT_GOLDEN=write`, it first writes the file if that is missing.
+#[tokio::test]
+async fn golden_journal_replays_a_taken_value() {
+    const GOLDEN: &str = "compat/saga-taken-1.sqlite";
+    let folder = tempfile::tempdir().unwrap();
+    let start = async |name: &str, seconds: u64| {
+        let builder = hosting(format!("sqlite:{}", folder.path().join(name).display()));
+        let builder = builder.system(|system| system.wall_clock_from(UNIX_EPOCH + secs(seconds)));
+        let node = builder.start().await.unwrap();
+        ready(&node).await;
+        node
+    };
+    let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
+    if may_write && !std::path::Path::new(GOLDEN).exists() {
+        let node = start("new.db", 0).await;
+        node.grain::<Room>(0).rename("held".into()).await.unwrap();
+        let saga = node.saga::<SignUp>("a");
+        saga.start(SignUp).await.unwrap();
+        let sleeping = SagaStatus::Running("sleep".into());
+        soon(async { while saga.status().await.unwrap() != sleeping {} }).await;
+        // From here on, only the journal shows that the value was taken.
+        node.grain::<Room>(0).delete().await.unwrap();
+        node.shutdown().await;
+        let db = rusqlite::Connection::open(folder.path().join("new.db")).unwrap();
+        db.execute("VACUUM INTO ?", [GOLDEN]).unwrap();
+    }
+    std::fs::copy(GOLDEN, folder.path().join("copy.db")).unwrap();
+    let node = start("copy.db", 1000).await;
+    soon(check_sign_up(&node)).await;
+    node.shutdown().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn saga_waits_for_an_incomplete_index() {
     let node = with_lost_index().await;
     node.saga::<SignUp>("a").start(SignUp).await.unwrap();
+    pass(75).await;
     check_sign_up(&node).await;
 }
 
 async fn check_sign_up(node: &Node) {
-    pass(50).await;
     let result = node.saga::<SignUp>("a").result().await;
     assert_eq!(result, Err(SagaError::Failed("slug slug slug".to_owned())));
     assert_eq!(node.grain::<Room>(2).view().await.unwrap(), ["compensated"]);
