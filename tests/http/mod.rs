@@ -11,6 +11,7 @@ mod fixtures;
 mod memory;
 mod nginx;
 mod requests;
+mod responses;
 mod sagas;
 mod shutdown;
 mod streams;

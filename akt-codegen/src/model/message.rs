@@ -65,6 +65,8 @@ pub(crate) struct Variant {
     pub(crate) name: String,
     /// `#[rename_from = "old"]`
     pub(crate) earlier: Vec<LitStr>,
+    /// `#[message(status = 404)]`
+    pub(crate) status: Option<u16>,
     /// Helper attributes that failed to parse.
     pub(crate) unread: Vec<Attribute>,
     pub(crate) fields: Vec<Field>,

@@ -19,6 +19,7 @@ use crate::parse::args::{Options, Spec, bad_value};
 use crate::parse::attributes::{conditional, earlier_names, is_named, strip_named};
 use crate::parse::head::{Head, expected};
 use crate::parse::self_type;
+use crate::parse::status::status;
 use crate::parse::surrogate::surrogate;
 use crate::span::{around, at, item_of};
 use crate::syntax::{mentions, peeled};
@@ -68,7 +69,7 @@ pub(super) fn with_options(
     let codec = codec(&mut options, &akt, diagnostics);
     let head = Head::read(item, "`#[message]`", diagnostics)?;
     let shape = match syn::parse2::<DeriveInput>(item.clone()) {
-        Ok(input) => shape(&input, &akt),
+        Ok(input) => shape(&input, &akt, diagnostics),
         Err(error) => {
             diagnostics.report_at(
                 &Code::UNREADABLE,
@@ -201,7 +202,7 @@ fn field_codec(attribute: &Attribute) -> Option<Path> {
 pub(crate) const FIELD_HELPERS: [&str; 4] = ["default", "message", "redact", "rename_from"];
 
 /// Those that a variant can have.
-const VARIANT_HELPERS: [&str; 1] = ["rename_from"];
+const VARIANT_HELPERS: [&str; 2] = ["message", "rename_from"];
 
 /// Removes the helper attributes. `#[default]` on a variant is kept for `#[derive(Default)]`.
 pub(crate) fn without_helpers(item: &TokenStream) -> TokenStream {
@@ -291,7 +292,7 @@ fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
     declared
 }
 
-fn shape(input: &DeriveInput, akt: &TokenStream) -> Shape {
+fn shape(input: &DeriveInput, akt: &TokenStream, diagnostics: &mut Diagnostics) -> Shape {
     let self_ty = self_type(&input.ident, &input.generics);
     match &input.data {
         Data::Struct(data) => Shape::Struct(fields(&data.fields, input, &self_ty, akt)),
@@ -299,13 +300,19 @@ fn shape(input: &DeriveInput, akt: &TokenStream) -> Shape {
             data.variants
                 .iter()
                 .map(|variant| {
-                    let declared = declared(&variant.attrs, &VARIANT_HELPERS);
+                    let (options, others): (Vec<_>, Vec<_>) = variant
+                        .attrs
+                        .iter()
+                        .cloned()
+                        .partition(|attribute| attribute.path().is_ident("message"));
+                    let declared = declared(&others, &VARIANT_HELPERS);
                     Variant {
                         docs: ForwardedAttrs::from(&variant.attrs).doc_text(),
                         conditions: ForwardedAttrs::from(&variant.attrs).conditions,
                         ident: variant.ident.clone(),
                         name: variant.ident.unraw().to_string(),
                         earlier: declared.earlier,
+                        status: status(&options, diagnostics),
                         unread: declared.unread,
                         fields: fields(&variant.fields, input, &self_ty, akt),
                     }

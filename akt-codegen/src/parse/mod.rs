@@ -23,4 +23,5 @@ pub(crate) mod recovery;
 pub(crate) mod reply;
 pub(crate) mod self_type;
 pub(crate) mod specialization;
+mod status;
 pub(crate) mod surrogate;

@@ -105,6 +105,16 @@ fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
             "put `#[redact]` on the fields that have this type instead",
         );
     }
+    if let Shape::Enum(variants) = &model.shape
+        && variants.iter().any(|variant| variant.status.is_some())
+    {
+        diagnostics.report(
+            &Code::CODEC_EVOLVES,
+            &codec.key,
+            format!("`{}` cannot combine `codec` with `status`", model.ident),
+            "put `#[message(codec = …)]` on the fields that need it instead",
+        );
+    }
     let declared = model.version.is_some()
         || model.from.is_some()
         || !model.dropped.is_empty()

@@ -41,6 +41,7 @@ mod path;
 mod problem;
 mod query;
 mod request;
+mod response;
 mod route;
 #[cfg(feature = "saga")]
 mod saga;
@@ -51,4 +52,6 @@ pub use api::Api;
 pub use method::HttpHandlers;
 #[doc(hidden)]
 pub use method::{HttpError, HttpMethod, PlainData, RequiresPlainData};
+pub use problem::Problem;
+pub use response::{HandlerError, Json};
 pub use serve::serve;

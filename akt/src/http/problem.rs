@@ -10,7 +10,7 @@ use serde_json::{Map, Value};
 
 use crate::actor::{AskFault, SendFault, StoreErrorKind, StreamError};
 use crate::base::text::Sanitized;
-use crate::wire::json::InputError;
+use crate::wire::json::{InputError, Shape, Shapes, Variant};
 
 pub(super) const PROBLEM_JSON: &str = "application/problem+json";
 
@@ -57,11 +57,29 @@ classes! {
     INTERRUPTED SERVICE_UNAVAILABLE "interrupted" "The stream was interrupted; open it again"
 }
 
-/// An error response. It is boxed, because it is in the result of every step of a request.
-#[derive(Debug)]
-pub(crate) struct Problem(Box<Details>);
+impl Class {
+    /// Returns the class of a handler's error that has this variant.
+    pub(super) fn of_variant(variant: &Variant) -> Self {
+        let status = variant
+            .status
+            .and_then(|code| StatusCode::from_u16(code).ok());
+        Self {
+            status: status.unwrap_or(Self::HANDLER_ERROR.status),
+            ..Self::HANDLER_ERROR
+        }
+    }
+}
 
-#[derive(Debug)]
+/// An error response, as RFC 9457 problem details.
+///
+/// Return it from a hand-written route to respond as the generated routes do. The `?` operator
+/// converts the errors of asks, tells, transactions, sagas and queries. The cause of an internal
+/// error is logged, and not sent.
+// It is boxed, because it is in the result of every step of a request.
+#[derive(Debug, Clone)]
+pub struct Problem(Box<Details>);
+
+#[derive(Debug, Clone)]
 struct Details {
     class: Class,
     detail: Option<Cow<'static, str>>,
@@ -89,8 +107,21 @@ impl Problem {
         problem
     }
 
-    /// Reports bad input. `field` is empty if it is wrong as a whole.
-    pub(super) fn invalid(field: &str, reason: impl fmt::Display) -> Self {
+    /// Creates a 401 response.
+    #[must_use]
+    pub fn unauthenticated() -> Self {
+        Class::UNAUTHENTICATED.into()
+    }
+
+    /// Creates a 403 response.
+    #[must_use]
+    pub fn forbidden() -> Self {
+        Class::FORBIDDEN.into()
+    }
+
+    /// Creates a 400 response. Pass an empty `field` if the input is invalid as a whole.
+    #[must_use]
+    pub fn invalid(field: &str, reason: impl fmt::Display) -> Self {
         if field.is_empty() {
             return Self::new(Class::INVALID_INPUT, reason.to_string());
         }
@@ -122,8 +153,19 @@ impl Problem {
         problem
     }
 
-    pub(super) fn handler_error(error: Value) -> Self {
-        let mut problem = Self::from(Class::HANDLER_ERROR);
+    /// Reports a handler's `Err`, with the status that its variant declares.
+    pub(super) fn handler_error(shapes: &Shapes, shape: &Shape, encoded: &[u8]) -> Self {
+        let Some(error) = shapes.render(shape, encoded) else {
+            return Self::internal("the handler's error has no JSON form");
+        };
+        let name = match &error {
+            Value::String(name) => Some(name),
+            Value::Object(tagged) => tagged.keys().next(),
+            _ => None,
+        };
+        let mut variants = shapes.variants(shape).iter();
+        let variant = variants.find(|variant| Some(&variant.name) == name);
+        let mut problem = Self::from(variant.map_or(Class::HANDLER_ERROR, Class::of_variant));
         problem.0.detail = error.as_str().map(|text| text.to_owned().into());
         problem.0.error = Some(error);
         problem
@@ -133,6 +175,12 @@ impl Problem {
     pub(super) fn internal(error: impl fmt::Display) -> Self {
         tracing::error!(error = %Sanitized(&error), "HTTP call failed");
         Class::INTERNAL.into()
+    }
+
+    /// Returns the HTTP status.
+    #[must_use]
+    pub fn status(&self) -> StatusCode {
+        self.0.class.status
     }
 
     /// Returns `true` if the same request may succeed later.
@@ -200,8 +248,18 @@ impl From<StreamError> for Problem {
     }
 }
 
-impl From<AskFault> for Problem {
-    fn from(fault: AskFault) -> Self {
+impl Problem {
+    /// Reports why a transaction was aborted. Nothing was committed, even after a timeout, but
+    /// other handlers of the transaction may have run.
+    pub(super) fn from_abort(fault: AskFault) -> Self {
+        let problem = Self::from_fault(fault);
+        if problem.is_transient() {
+            return Class::NOT_STORED.into();
+        }
+        problem
+    }
+
+    pub(super) fn from_fault(fault: AskFault) -> Self {
         let class = match &fault {
             AskFault::NotSent(SendFault::Unauthorized) => Class::FORBIDDEN,
             AskFault::NotSent(SendFault::TooLarge { .. }) => Class::TOO_LARGE,

@@ -10,6 +10,7 @@ use futures_util::future::{Either, select};
 use super::Api;
 use super::operation::{Answer, Input, Invocation, KeyUse, Operation, Output, Verbs, encode};
 use super::problem::{Class, Problem};
+use super::response::HandlerError;
 use crate::actor::AskError;
 use crate::base::time;
 use crate::saga::{Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, SignalError};
@@ -171,15 +172,31 @@ async fn result<S: Saga>(saga: SagaRef<S>, invocation: Invocation) -> Result<Ans
     let Either::Left((Some(result), _)) = select(ended, shutting_down).await else {
         return Ok(Answer::Pending);
     };
-    let reason = match result {
-        Ok(output) => return encode(&output).map(Answer::Value),
-        Err(SagaError::Failed(error)) => return encode(&error).map(Answer::Error),
-        Err(SagaError::Ask(fault)) => return Err(fault.into()),
-        Err(SagaError::NotFound) => return Err(not_found()),
-        Err(SagaError::TimedOut) => "the saga missed its deadline and was compensated",
-        Err(SagaError::Canceled) => "the saga was canceled and compensated",
-        Err(SagaError::Abandoned) => "the saga was abandoned",
-        Err(SagaError::Suspended(_)) => "the saga is suspended",
+    match result {
+        Ok(output) => encode(&output).map(Answer::Value),
+        Err(error) => encode(&returned_error(error)?).map(Answer::Error),
+    }
+}
+
+impl<E: HandlerError> From<SagaError<E>> for Problem {
+    fn from(error: SagaError<E>) -> Self {
+        match returned_error(error) {
+            Ok(error) => Self::from_error(error),
+            Err(problem) => problem,
+        }
+    }
+}
+
+/// Returns the error that the saga's function returned, or else the reason that it has no result.
+fn returned_error<E>(error: SagaError<E>) -> Result<E, Problem> {
+    let reason = match error {
+        SagaError::Failed(error) => return Ok(error),
+        SagaError::Ask(fault) => return Err(fault.into()),
+        SagaError::NotFound => return Err(not_found()),
+        SagaError::TimedOut => "the saga missed its deadline and was compensated",
+        SagaError::Canceled => "the saga was canceled and compensated",
+        SagaError::Abandoned => "the saga was abandoned",
+        SagaError::Suspended(_) => "the saga is suspended",
     };
     Err(Problem::new(Class::WRONG_STATE, reason))
 }

@@ -6,6 +6,7 @@
 //! linear in the number of types.
 
 use core::any::{TypeId, type_name};
+use std::collections::BTreeMap;
 
 use rkyv::{Archive, Deserialize, Serialize, bytecheck::CheckBytes};
 
@@ -158,6 +159,8 @@ pub(crate) struct Outline {
     /// The name of the codec that writes the type.
     pub(crate) codec: String,
     pub(crate) annotations: Vec<Annotation>,
+    /// The HTTP statuses of the variants that declare one.
+    pub(crate) statuses: BTreeMap<&'static str, u16>,
 }
 
 #[derive(Debug)]
@@ -289,6 +292,14 @@ impl SchemaWriter {
                 docs,
                 has_default,
             });
+        }
+    }
+
+    /// Records the HTTP status of an error's variant.
+    #[doc(hidden)]
+    pub fn annotate_status(&mut self, variant: &'static str, status: u16) {
+        if let Some(outline) = &mut self.outline {
+            outline.statuses.insert(variant, status);
         }
     }
 

@@ -1,12 +1,12 @@
-//! Adds what an OpenAPI document needs to a message's description: doc comments and defaults.
-//! Neither is part of the fingerprint.
+//! Adds what an OpenAPI document needs to a message's description: doc comments, defaults and statuses.
+//! None is part of the fingerprint.
 
 use proc_macro2::TokenStream;
 use quote::quote;
 
 use crate::model::message::{Field, Message, Shape};
 
-/// Generates a statement for each item that has docs or a default. An item is named by its variant and
+/// Generates a statement for each item that has an annotation. An item is named by its variant and
 /// its field, which are empty where they do not apply.
 pub(super) fn annotations(model: &Message) -> TokenStream {
     let mut statements = annotation("", "", &model.forwarded.doc_text(), false);
@@ -16,6 +16,12 @@ pub(super) fn annotations(model: &Message) -> TokenStream {
             for variant in variants {
                 statements.extend(annotation(&variant.name, "", &variant.docs, false));
                 statements.extend(of_fields(&variant.name, &variant.fields));
+                if let Some(status) = variant.status {
+                    let name = &variant.name;
+                    let conditions = &variant.conditions;
+                    statements
+                        .extend(quote!(#conditions __schema.annotate_status(#name, #status);));
+                }
             }
         }
         Shape::Unknown => {}

@@ -2,6 +2,8 @@
 
 mod schema;
 
+use std::collections::BTreeSet;
+
 use serde_json::{Map, Value, json};
 
 use self::schema::{Direction, Schemas, described, integer_text};
@@ -261,16 +263,41 @@ impl Writer<'_> {
             );
         }
         if let Some(error) = &operation.error {
-            let error = described(
-                self.schemas.of(error, Direction::Output),
-                "The handler's error.",
-            );
-            let with_error = json!({ "type": "object", "required": ["error"], "properties": { "error": error } });
-            let schema = json!({ "allOf": [schema::problem_reference(), with_error] });
-            let class = Class::HANDLER_ERROR;
-            responses.insert(class.status.as_str().to_owned(), problem(class, schema));
+            self.add_handler_errors(error, &mut responses);
         }
         responses.into()
+    }
+
+    /// Adds a response for each status that the handler's error can have.
+    fn add_handler_errors(&mut self, error: &Shape, responses: &mut Object) {
+        let variants = self.api.shapes.variants(error).iter();
+        let mut statuses: BTreeSet<_> = variants
+            .map(|variant| Class::of_variant(variant).status)
+            .collect();
+        if statuses.is_empty() {
+            statuses.insert(Class::HANDLER_ERROR.status);
+        }
+        let error = described(
+            self.schemas.of(error, Direction::Output),
+            "The handler's error.",
+        );
+        for status in statuses {
+            let mut description = Class::HANDLER_ERROR.title.to_owned();
+            let mut required = vec!["error"];
+            // akt's own problems with the same status have no `error`.
+            if let Some(own) = responses.get(status.as_str())
+                && let Some(Value::String(text)) = own.get("description")
+            {
+                description = format!("{description}. Or: {text}");
+                required.clear();
+            }
+            let with_error =
+                json!({ "type": "object", "required": required, "properties": { "error": error } });
+            let schema = json!({ "allOf": [schema::problem_reference(), with_error] });
+            let response =
+                json!({ "description": description, "content": content(PROBLEM_JSON, schema) });
+            responses.insert(status.as_str().to_owned(), response);
+        }
     }
 }
 

@@ -99,6 +99,8 @@ pub(crate) enum Body {
 pub(crate) struct Variant {
     pub(crate) name: String,
     pub(crate) docs: &'static str,
+    /// The HTTP status if this is a handler's error.
+    pub(crate) status: Option<u16>,
     pub(crate) fields: Fields,
 }
 
@@ -257,6 +259,7 @@ impl Shapes {
                 Member::Variant(name) => variants.push(Variant {
                     name: name.clone(),
                     docs: docs_of(outline, name, ""),
+                    status: outline.statuses.get(name.as_str()).copied(),
                     fields: Fields::default(),
                 }),
                 Member::Field(name, ty) => {
@@ -286,6 +289,7 @@ impl Shapes {
             Ok(Variant {
                 name: (*name).to_owned(),
                 docs: "",
+                status: None,
                 fields: Fields(vec![Field::new("0", self.add(*ty)?)]),
             })
         });
@@ -308,6 +312,16 @@ impl Shapes {
             shape = &inner.shape;
         }
         shape
+    }
+
+    /// Returns the variants of an enum, or none for any other shape.
+    pub(crate) fn variants(&self, shape: &Shape) -> &[Variant] {
+        if let Shape::Message(index) = self.resolve(shape)
+            && let Body::Enum(variants) = &self.message(*index).body
+        {
+            return variants;
+        }
+        &[]
     }
 
     /// Returns `true` if a value can be `null`. An option of it is then written as `{"Some": …}`.
