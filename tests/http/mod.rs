@@ -4,6 +4,7 @@ mod authorization;
 mod calls;
 mod client;
 mod connections;
+mod cors;
 mod events;
 #[cfg(target_os = "linux")]
 mod files;

@@ -31,6 +31,7 @@
 
 mod api;
 mod capacity;
+mod cors;
 mod events;
 mod gap;
 mod grain;
