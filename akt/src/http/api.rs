@@ -9,6 +9,7 @@ use axum::http::request::Parts;
 use serde_json::{Value, json};
 
 use super::capacity::Budget;
+use super::cors::Origins;
 use super::operation::{Kind, Operation};
 use super::route::{self, Access};
 use super::{HttpHandlers, events, grain, openapi};
@@ -35,6 +36,7 @@ pub struct Api {
     pub(super) shapes: Shapes,
     pub(super) kinds: BTreeMap<&'static str, Kind>,
     pub(super) has_query_keys: bool,
+    pub(super) origins: Origins,
     pub(super) body_limit: usize,
     pub(super) timeout: Duration,
     pub(super) title: String,
@@ -52,6 +54,7 @@ impl Api {
             shapes: Shapes::default(),
             kinds: BTreeMap::new(),
             has_query_keys: false,
+            origins: Origins::default(),
             body_limit: HTTP_BODY_BYTES,
             timeout: HTTP_TIMEOUT,
             title: system.name().to_owned(),

@@ -45,6 +45,7 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
     document: Value,
 ) -> Router<S> {
     let budget = Budget::of(&api.system);
+    let origins = api.origins.clone();
     let service = Arc::new(Service {
         api,
         access,
@@ -65,7 +66,8 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
         let response = service.describe(&request.into_parts().0);
         response.unwrap_or_else(Problem::into_response)
     };
-    capacity::limit(router.route("/openapi.json", any(describe)), budget)
+    let router = router.route("/openapi.json", any(describe));
+    origins.apply(capacity::limit(router, budget))
 }
 
 /// What an authorized request is addressed to.
@@ -238,7 +240,9 @@ impl Service {
             Answer::Error(error) => {
                 let shape = operation.error.as_ref().unwrap_or(&Shape::Unit);
                 Err(Problem::handler_error(
-                    self.render(shape, error.as_slice())?,
+                    &self.api.shapes,
+                    shape,
+                    error.as_slice(),
                 ))
             }
             Answer::Stream(items) => {
