@@ -9,6 +9,7 @@ mod events;
 #[cfg(target_os = "linux")]
 mod files;
 mod fixtures;
+mod logs;
 mod memory;
 mod nginx;
 mod requests;

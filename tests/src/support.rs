@@ -329,12 +329,17 @@ pub struct Warnings {
 
 impl Warnings {
     pub fn capture() -> Self {
+        Self::capture_from(tracing::Level::WARN)
+    }
+
+    /// Collects the lines of `level`, and more severe ones.
+    pub fn capture_from(level: tracing::Level) -> Self {
         let text = SharedText::default();
         let [second, subscriber] = [(); 2].map(|()| {
             let writer = text.clone();
             tracing_subscriber::fmt()
                 .with_ansi(false)
-                .with_max_level(tracing::Level::WARN)
+                .with_max_level(level)
                 .with_writer(move || writer.clone())
                 .into()
         });

@@ -42,16 +42,9 @@ impl Admin {
     #[cfg(feature = "dashboard")]
     #[must_use]
     pub fn dashboard_url(&self) -> Option<String> {
-        use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-
         use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-        let mut address = self.address?;
-        match address.ip() {
-            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => address.set_ip(Ipv4Addr::LOCALHOST.into()),
-            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => address.set_ip(Ipv6Addr::LOCALHOST.into()),
-            _ => {}
-        }
+        let address = crate::server::browsable(self.address?);
         let token = utf8_percent_encode(self.token(), NON_ALPHANUMERIC);
         Some(format!("http://{address}/dashboard#token={token}"))
     }

@@ -12,7 +12,9 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, info, warn};
 
+use crate::base::text::Sanitized;
 use crate::base::{limits, time};
+use crate::cluster::MemberEvent;
 use crate::cluster::contacts::Contacts;
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, Notice, Wire};
@@ -21,6 +23,29 @@ use crate::cluster::membership::Membership;
 use crate::cluster::proto::{Duplicate, Health, Join, Monitor, Phase, Verdict, View};
 
 const DATA_DIRECTORY: &str = "The data directory";
+
+fn log_event(event: &MemberEvent) {
+    let change = match event {
+        MemberEvent::Up(_) => "is up",
+        MemberEvent::Suspected(_) => "is suspected, because its heartbeat is overdue",
+        MemberEvent::Recovered(_) => "responds again",
+        MemberEvent::Left(_) => "has left the cluster",
+        MemberEvent::Down(_) => "is down",
+    };
+    let member = event.member();
+    info!(
+        event = %event.label(),
+        address = %member.node.addr,
+        incarnation = member.node.incarnation,
+        "member {} {change}",
+        Sanitized(&member.name)
+    );
+}
+
+fn list<'a>(addresses: impl IntoIterator<Item = &'a SocketAddr>) -> String {
+    let texts: Vec<_> = addresses.into_iter().map(ToString::to_string).collect();
+    texts.join(", ")
+}
 
 /// A command from a handle. The driver stops when all handles are dropped.
 #[derive(Debug)]
@@ -187,7 +212,7 @@ impl Driver {
             if broken.is_empty() {
                 info!("this node reaches all members again");
             } else {
-                warn!(members = ?broken, "no direct link to members that are alive");
+                warn!(members = %list(&broken), "no direct link to members that are alive");
             }
         }
         self.announce_health().await;
@@ -259,7 +284,7 @@ impl Driver {
         }
         let mut events = Vec::new();
         while let Some(event) = self.view.poll_event() {
-            info!(event = ?event, "cluster membership changed");
+            log_event(&event);
             self.contacts.observe(&event);
             events.push(event);
         }
@@ -320,7 +345,7 @@ impl Driver {
         if goodbye.unheard.is_empty() {
             debug!("all members acknowledged the leave notice");
         } else {
-            warn!(unheard = ?goodbye.unheard, "left the cluster without acknowledgment from some members");
+            warn!(unheard = %list(&goodbye.unheard), "left the cluster without acknowledgment from some members");
         }
         for done in goodbye.done {
             let _ = done.send(());

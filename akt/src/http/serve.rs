@@ -25,8 +25,8 @@ use tokio::task::JoinSet;
 use super::capacity::{self, Activity, CONNECTIONS, OpenConnections, Socket};
 use crate::base::limits::{HTTP_CONNECTIONS, HTTP_DRAIN, HTTP_IDLE_GRACE, HTTP_IDLE_TIMEOUT};
 use crate::base::time;
-use crate::server::files;
 use crate::server::unread::{self, UnreadBody};
+use crate::server::{browsable, files};
 use crate::system::{ActorSystem, Phase, ShutdownReport};
 
 /// The pause after a failed `accept`, for example when no file descriptor is left.
@@ -62,6 +62,10 @@ pub async fn serve(
     system
         .on_shutdown_of_part(Phase::BEFORE_STOP, "http", hook)
         .map_err(io::Error::other)?;
+
+    if let Ok(address) = listener.local_addr() {
+        tracing::info!(%address, "serving HTTP at http://{}", browsable(address));
+    }
 
     let mut connections = accept_until_shutdown(system, &listener, &app).await;
     // Closing the listener would reset the connections in its backlog, which may have sent requests.
