@@ -49,7 +49,7 @@ fn reports_members_grains_and_a_crash() {
     assert!(
         handlers
             .iter()
-            .all(|row| row["kind"] == "Cart" && row["method"] == "add"),
+            .all(|row| row["kind"] == "Cart" && row["method"] == "add" && row["errors"] == 0),
         "{handlers:?}"
     );
     let busy = || {

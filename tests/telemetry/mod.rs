@@ -4,6 +4,7 @@
 
 mod cardinality;
 mod fixtures;
+mod handler_errors;
 mod manual;
 mod metrics;
 mod otlp;

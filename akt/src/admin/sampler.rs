@@ -25,6 +25,7 @@ const WINDOW: usize = 5;
 #[derive(Default, Clone)]
 struct Totals {
     messages: f64,
+    errors: f64,
     /// Upper bounds in seconds and cumulative counts.
     buckets: Vec<(f64, u64)>,
     timed: u64,
@@ -83,6 +84,9 @@ impl Reading {
                     ("akt_messages_total", Value::Number(count)) => {
                         handlers.entry(handler()).or_default().messages += count;
                     }
+                    ("akt_handler_errors_total", Value::Number(count)) => {
+                        handlers.entry(handler()).or_default().errors += count;
+                    }
                     ("akt_handler_duration_seconds", Value::Histogram { buckets, count, .. }) => {
                         let totals = handlers.entry(handler()).or_default();
                         totals.buckets = buckets.clone();
@@ -109,14 +113,16 @@ impl Reading {
         self.handlers.values().map(|totals| totals.messages).sum()
     }
 
-    /// Returns how a handler's totals have grown since `earlier`, with messages per second.
+    /// Returns how a handler's totals have grown since `earlier`, with messages and errors per second.
     fn growth(&self, earlier: &Self, key: &(String, String), totals: &Totals) -> Totals {
         let mut grown = totals.clone();
         if let Some(before) = earlier.handlers.get(key) {
             grown.messages -= before.messages;
+            grown.errors -= before.errors;
             grown.combine(before, u64::saturating_sub);
         }
         grown.messages = per_second(grown.messages, self.at - earlier.at);
+        grown.errors = per_second(grown.errors, self.at - earlier.at);
         grown
     }
 }
@@ -202,9 +208,11 @@ impl Samples {
                 "kind": key.0,
                 "method": key.1,
                 "rate": grown.messages,
+                "error_rate": grown.errors,
                 "p50": grown.quantile(0.5),
                 "p99": grown.quantile(0.99),
                 "messages": whole(totals.messages),
+                "errors": whole(totals.errors),
             })
         });
         rows.collect()
@@ -243,5 +251,27 @@ pub(super) async fn run(state: Arc<State>) {
         let took = sample.await.unwrap_or_default();
         // A sample that was preempted must not leave a long gap in the charts.
         time::sleep((took * PAUSE_FACTOR).clamp(INTERVAL, INTERVAL * 3)).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_rate_covers_the_window() {
+        let start = time::now();
+        let mut samples = Samples::default();
+        for (seconds, errors) in [(0, 4.0), (2, 10.0)] {
+            let mut reading = Reading::new(start + Duration::from_secs(seconds), &[]);
+            let key = ("Cart".to_owned(), "add".to_owned());
+            let totals = reading.handlers.entry(key).or_default();
+            totals.messages = 2.0 * errors;
+            totals.errors = errors;
+            samples.push(reading, 0);
+        }
+        let rows = samples.handlers();
+        assert_eq!(rows[0]["error_rate"], json!(3.0));
+        assert_eq!(rows[0]["errors"], json!(10));
     }
 }

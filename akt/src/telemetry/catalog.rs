@@ -100,7 +100,10 @@ macro_rules! metrics {
 
 const ACTORS: &[Definition] = metrics! {
     Counter akt_messages_total(kind, method) "Messages passed to a handler."
-        => |s| s.messages();
+        => |s| s.count_by_handler(|totals| totals.count);
+    Counter akt_handler_errors_total(kind, method)
+        "Calls in which a handler returned an error or panicked. Errors that it sends through a Reply argument are not counted."
+        => |s| s.count_by_handler(|totals| totals.errors);
     Histogram akt_handler_duration_seconds(kind, method)
         "Time from the start of a handler to its completion, including awaits. Sampled for fast handlers."
         => |s| s.handler_durations();

@@ -40,13 +40,14 @@ impl<'a> Scrape<'a> {
         }
     }
 
-    pub(super) fn messages(&self) -> Rows {
+    /// Returns a counter for each handler.
+    pub(super) fn count_by_handler(&self, read: fn(&Totals) -> u64) -> Rows {
         let handlers = self.handlers.iter();
         handlers
             .map(|(labels, totals)| {
                 (
                     labels.map(Cow::Borrowed),
-                    Value::Number(totals.count as f64),
+                    Value::Number(read(totals) as f64),
                 )
             })
             .collect()

@@ -77,7 +77,64 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let variant = &handler.variant;
     let call = call(block, &handler.method);
     let akt = block.akt;
-    let result = |answer: TokenStream| match &handler.reply {
+    let name = &handler.name;
+    let begin = quote!(let __errors = #akt::ErrorCounter(&#name););
+    let disarm = quote!(__errors.disarm(););
+    let answer = to_result(akt, &handler.reply, quote!(__answer));
+    let send = match handler.reply {
+        Reply::Nothing | Reply::Plain(_) => quote!(#disarm __reply.send(#answer);),
+        Reply::Sides { .. } | Reply::Alias(_) => quote!(__reply.send(__errors.check(#answer));),
+    };
+    // The handler may store or forward the `Reply`, so the runtime must track who holds it.
+    let hand = quote!(let __reply = #akt::Ctx::hand(__ctx, __reply););
+    let open_views = open_views(block, handler);
+    let body = match (handler.answer, handler.method.is_async()) {
+        (ReplyMode::Returned, true) if takes_context(&handler.method) => {
+            let future = quote! {
+                #begin
+                let __answer = {
+                    let __handler = ::core::pin::pin!(#call);
+                    #akt::Answering::new(&__reply, __handler).await
+                };
+                #send
+            };
+            run(block, handler, &future)
+        }
+        (ReplyMode::Returned, true) => {
+            let future = quote!(#begin let __answer = #call.await; #send);
+            run(block, handler, &future)
+        }
+        (ReplyMode::Returned, false) => {
+            quote! { #begin let __answer = #call; #send __slot.done() }
+        }
+        (ReplyMode::Token, true) => {
+            let run = run(block, handler, &quote!(#begin #call.await; #disarm));
+            quote!(#hand #run)
+        }
+        (ReplyMode::Token, false) => quote! { #hand #begin #call; #disarm __slot.done() },
+        (ReplyMode::Deferred, _) => {
+            let future = match &handler.reply {
+                Reply::Sides { .. } => quote!(__future),
+                _ => {
+                    let result = to_result(akt, &handler.reply, quote!(__future.await));
+                    quote!(async move { #result })
+                }
+            };
+            // Use the span of the method's name, as `run` does.
+            let span = handler.method.ident().span();
+            let detach = at(
+                span,
+                quote!(#akt::Ctx::__detach(__ctx, #future, __reply, __errors)),
+            );
+            quote! { #begin let __future = #call; #detach; __slot.done() }
+        }
+    };
+    quote!(#conditions #protocol::#variant { #(#arguments,)* __reply } => { #open_views #body })
+}
+
+/// Converts what a handler returns to a `Result`.
+fn to_result(akt: &TokenStream, reply: &Reply, answer: TokenStream) -> TokenStream {
+    match reply {
         Reply::Nothing | Reply::Plain(_) => quote!(::core::result::Result::Ok(#answer)),
         Reply::Sides { named: None, .. } => answer,
         // A type named `Result` may not be the standard one. Let rustc check it at that span.
@@ -92,49 +149,7 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
                 &answer,
             )
         }
-    };
-    let answer = result(quote!(__answer));
-    // The handler may store or forward the `Reply`, so the runtime must track who holds it.
-    let hand = quote!(let __reply = #akt::Ctx::hand(__ctx, __reply););
-    let open_views = open_views(block, handler);
-    let body = match (handler.answer, handler.method.is_async()) {
-        (ReplyMode::Returned, true) if takes_context(&handler.method) => {
-            let future = quote! {
-                let __answer = {
-                    let __handler = ::core::pin::pin!(#call);
-                    #akt::Answering::new(&__reply, __handler).await
-                };
-                __reply.send(#answer);
-            };
-            run(block, handler, &future)
-        }
-        (ReplyMode::Returned, true) => {
-            let future = quote!(let __answer = #call.await; __reply.send(#answer););
-            run(block, handler, &future)
-        }
-        (ReplyMode::Returned, false) => {
-            quote! { let __answer = #call; __reply.send(#answer); __slot.done() }
-        }
-        (ReplyMode::Token, true) => {
-            let run = run(block, handler, &quote!(#call.await;));
-            quote!(#hand #run)
-        }
-        (ReplyMode::Token, false) => quote! { #hand #call; __slot.done() },
-        (ReplyMode::Deferred, _) => {
-            let future = match &handler.reply {
-                Reply::Sides { .. } => quote!(__future),
-                _ => {
-                    let result = result(quote!(__future.await));
-                    quote!(async move { #result })
-                }
-            };
-            // Use the span of the method's name, as `run` does.
-            let span = handler.method.ident().span();
-            let detach = at(span, quote!(#akt::Ctx::detach(__ctx, #future, __reply)));
-            quote! { let __future = #call; #detach; __slot.done() }
-        }
-    };
-    quote!(#conditions #protocol::#variant { #(#arguments,)* __reply } => { #open_views #body })
+    }
 }
 
 fn into_result(akt: &TokenStream, span: Span, answer: &TokenStream) -> TokenStream {

@@ -54,6 +54,15 @@ impl Base {
         }
     }
 
+    /// Counts a call in which a handler returned `Err` or panicked, if metrics are on.
+    pub(crate) fn count_handler_error(&self, method: &'static str) {
+        if let (Some(meter), _) = self.services().instruments() {
+            let vtable = self.vtable();
+            let kind_id = std::ptr::from_ref(vtable).addr();
+            meter.count_error(kind_id, || (vtable.name)().text, method);
+        }
+    }
+
     /// Returns `true` if metrics or spans need every message of this actor.
     pub(super) fn is_instrumented(&self) -> bool {
         HomeServices::observing(self.home()).1.inspects || self.clocked().is_some()

@@ -33,6 +33,7 @@ use crate::actor::cell::pending::in_flight::Later;
 use crate::actor::cell::{Base, current};
 use crate::actor::durable::ticket::after_commit;
 use crate::actor::error::SpawnError;
+use crate::actor::macro_support::error_counter::ErrorCounter;
 use crate::actor::message::Signal;
 use crate::actor::path::ActorPath;
 use crate::actor::refs::actor_ref::ActorRef;
@@ -342,12 +343,41 @@ impl<A> Ctx<A> {
         T: Send + 'static,
         E: Send + 'static,
     {
+        self.spawn_reply(future, reply, None);
+    }
+
+    /// Like [`detach`](Self::detach), and counts a failure as an error of the handler.
+    #[doc(hidden)]
+    pub fn __detach<F, T, E>(&mut self, future: F, reply: Reply<T, E>, errors: ErrorCounter)
+    where
+        F: Future<Output = Result<T, E>> + Send + 'static, // runs on any thread, so it can capture only `Send` values
+        T: Send + 'static,
+        E: Send + 'static,
+    {
+        self.spawn_reply(future, reply, Some(errors));
+    }
+
+    fn spawn_reply<T: Send + 'static, E: Send + 'static>(
+        &mut self,
+        future: impl Future<Output = Result<T, E>> + Send + 'static,
+        reply: Reply<T, E>,
+        errors: Option<ErrorCounter>,
+    ) {
         reply.passes(Handover::Away);
         let actor = AnyRef::borrow(self.base_ptr());
+        let errors = errors.and_then(|errors| errors.detach(&actor));
         let open = self.later().begin(actor);
         let task = async move {
             let _open = open;
-            reply.send(future.await);
+            // `reply` is moved before the await, so a panic drops it before `_open`.
+            reply.send({
+                let counter = errors;
+                let result = future.await;
+                if let Some(counter) = counter.filter(|_| result.is_err()) {
+                    counter.count();
+                }
+                result
+            });
         };
         let task = self.spawn_owned(task);
         let tasks = &mut self.extras().tasks;

@@ -4,6 +4,7 @@ pub(super) mod clone_probe;
 pub(super) mod debug_probe;
 pub(super) mod defer_probe;
 pub(super) mod envelope;
+pub(super) mod error_counter;
 pub(super) mod future_size;
 pub(super) mod handler_future;
 pub(super) mod hook_probe;

@@ -62,6 +62,7 @@ pub(crate) struct Sample {
 #[derive(Default)]
 pub(crate) struct Totals {
     pub(crate) count: u64,
+    pub(crate) errors: u64,
     /// Not cumulative. The last holds the durations beyond all [`BOUNDS`].
     pub(crate) buckets: [u64; BOUNDS.len() + 1],
     pub(crate) sum: Duration,
@@ -87,6 +88,16 @@ impl Meter {
         let (slot, series) = self.handlers.find(kind_id, kind, method);
         let weight = series.counter().count()?;
         Some(Sample { slot, weight })
+    }
+
+    pub(crate) fn count_error(
+        &self,
+        kind_id: usize,
+        kind: impl FnOnce() -> &'static str,
+        method: &'static str,
+    ) {
+        let (_, series) = self.handlers.find(kind_id, kind, method);
+        series.counter().count_error();
     }
 
     /// Returns this thread's counter of a handler, unless the handler has never been called.

@@ -36,6 +36,8 @@ struct Stripe {
     /// Whole seconds are separate, so that many slow concurrent calls do not overflow `nanos`.
     seconds: AtomicU64,
     buckets: [AtomicU64; BOUNDS.len() + 1],
+    /// The calls of a handler that failed.
+    errors: AtomicU64,
 }
 
 /// A thread's stripe in every series.
@@ -103,6 +105,7 @@ impl Series {
     pub(crate) fn add_to(&self, totals: &mut Totals) {
         for stripe in &self.0 {
             totals.count += stripe.owner_count.load(Relaxed) + stripe.shared_count.load(Relaxed);
+            totals.errors += stripe.errors.load(Relaxed);
             totals.sum += Duration::from_secs(stripe.seconds.load(Relaxed))
                 + Duration::from_nanos(stripe.nanos.load(Relaxed));
             for (total, bucket) in totals.buckets.iter_mut().zip(&stripe.buckets) {
@@ -146,6 +149,10 @@ impl<'a> Counter<'a> {
     #[inline]
     pub(super) fn count(self) -> Option<u64> {
         self.weight(self.add(1))
+    }
+
+    pub(super) fn count_error(self) {
+        self.stripe.errors.fetch_add(1, Relaxed);
     }
 
     /// Counts a call and returns `true`, unless it is to be timed.

@@ -40,7 +40,7 @@ export function overview(main, signal, tables) {
       /** @type {Page} */
       const page = await get(`tables/${name}`, { limit: seen ? 100 : SUMMARY_ROWS });
       seen?.(page);
-      const columns = page.columns.filter(({ key }) => !["sender", "processed"].includes(key));
+      const columns = page.columns.filter(({ key }) => !["sender", "processed", "messages", "errors"].includes(key));
       const hasPath = columns.some(({ key }) => key === "path");
       const rows = page.rows.slice(0, SUMMARY_ROWS);
       render(body, table({ ...page, rows, columns: columns.filter(({ key }) => !hasPath || key !== "kind") }, { empty }));

@@ -30,15 +30,17 @@ pub(super) const GRAINS: Table = Table {
 pub(super) const HANDLERS: Table = Table {
     name: "handlers",
     title: "Handlers",
-    description: "Throughput and handler time by method, over the last five samples.",
+    description: "Throughput, errors and handler time by method, over the last five samples.",
     columns: &[
         KIND,
         Column::new("method", "Method", Format::Text),
         NODE,
         Column::new("rate", "Msg/s", Format::Rate),
+        Column::new("error_rate", "Errors/s", Format::Rate),
         Column::new("p50", "p50", Format::Seconds),
         Column::new("p99", "p99", Format::Seconds),
         Column::new("messages", "Total", Format::Count),
+        Column::new("errors", "Errors", Format::Count),
     ],
     sort: "rate",
     scope: Scope::EachMember,
