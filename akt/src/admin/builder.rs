@@ -6,9 +6,11 @@ use std::sync::Arc;
 use futures_core::future::BoxFuture;
 use tokio::net::TcpListener;
 
-use crate::admin::http::{self, DataTokens, Token};
+use crate::admin::error::AdminError;
+use crate::admin::handle::Admin;
 use crate::admin::state::State;
-use crate::admin::{Admin, AdminError, sampler};
+use crate::admin::token::{DataTokens, Token};
+use crate::admin::{http, sampler, service};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::system::{ActorSystem, Phase};
 
@@ -21,6 +23,13 @@ pub struct AdminBuilder {
     token: Option<String>,
     data_read_token: Option<String>,
     data_write_token: Option<String>,
+}
+
+impl Admin {
+    /// Returns the default options: `127.0.0.1:7900` and a random token.
+    pub fn builder() -> AdminBuilder {
+        AdminBuilder::default()
+    }
 }
 
 impl Default for AdminBuilder {
@@ -95,13 +104,18 @@ impl AdminBuilder {
                 None => None,
             };
             let address = listener.as_ref().and_then(|tcp| tcp.local_addr().ok());
-            let state = Arc::new(State::new(system, token, data_tokens));
+            let state = Arc::new(State::new(
+                system,
+                token,
+                data_tokens,
+                service::handle_query,
+            ));
             let runtime = system.runtime();
             let mut tasks = vec![task::spawn_on(runtime, sampler::run(Arc::clone(&state)))];
             if let Some(listener) = listener {
                 tasks.push(task::spawn_on(
                     runtime,
-                    http::serve(listener, Arc::clone(&state)),
+                    http::serve(listener, http::routes(&state), Arc::clone(&state)),
                 ));
             }
             let running: Vec<_> = tasks.iter().map(TaskHandle::new).collect();

@@ -11,7 +11,8 @@ use futures_util::stream::FuturesUnordered;
 use serde_json::Value;
 
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::peers::{self, Missing, Query};
+use crate::admin::peers::{self, Missing};
+use crate::admin::query::Query;
 use crate::admin::state::State;
 use crate::dispatch::task;
 

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::peers::{self, Query};
+use crate::admin::peers;
+use crate::admin::query::Query;
 use crate::admin::state::State;
 use crate::admin::tree;
 use crate::grain::inspect::Located;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::admin::state::State;
-use crate::admin::{AdminBuilder, http, peers, tables};
+use crate::admin::{http, service, tables};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::grain::Grains;
@@ -19,12 +19,7 @@ pub struct Admin {
 }
 
 impl Admin {
-    /// Returns the default options: `127.0.0.1:7900` and a random token.
-    pub fn builder() -> AdminBuilder {
-        AdminBuilder::default()
-    }
-
-    /// Returns the bound address, or `None` [without a listener](AdminBuilder::without_listener).
+    /// Returns the bound address, or `None` [without a listener](super::AdminBuilder::without_listener).
     #[must_use]
     pub fn local_addr(&self) -> Option<SocketAddr> {
         self.address
@@ -66,7 +61,7 @@ impl Admin {
     /// Starts to answer other members.
     pub(crate) fn joined(&self, cluster: &Cluster) {
         if self.state.cluster.set(cluster.clone()).is_ok() {
-            peers::serve(&self.state, cluster);
+            service::serve(&self.state, cluster);
             let recording = tables::members::record(Arc::downgrade(&self.state), cluster.events());
             task::spawn_on(self.state.system.runtime(), recording);
         }

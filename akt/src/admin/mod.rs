@@ -15,15 +15,22 @@
 //! HTTP port. No request sends a message to an actor.
 
 mod builder;
+mod dead_letters;
 mod drain;
 mod error;
 mod explain;
 mod handle;
 mod http;
 mod peers;
+mod query;
+mod rankings;
+mod rows;
 mod sampler;
+mod samples;
+mod service;
 mod state;
 mod tables;
+mod token;
 mod tree;
 
 pub use builder::AdminBuilder;

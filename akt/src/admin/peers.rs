@@ -2,55 +2,15 @@
 
 use std::sync::Arc;
 
-use futures_core::future::BoxFuture;
 use futures_util::future::join_all;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::actor::{AskFault, SendFault};
 use crate::admin::error::{ApiError, ApiResult};
+use crate::admin::query::Query;
 use crate::admin::state::State;
-use crate::admin::{drain, explain, tables, tree};
 use crate::base::{limits, time};
-use crate::cluster::{Cluster, Member, MemberStatus};
-use crate::remote::Request;
-
-#[derive(Clone, Serialize, Deserialize)]
-pub(super) enum Query {
-    Status,
-    History {
-        seconds: u64,
-    },
-    /// The first `limit` rows of the node's part of a table.
-    Table {
-        name: String,
-        sort: Option<String>,
-        limit: usize,
-    },
-    Actors(tree::Browse),
-    Locate {
-        kind: String,
-        key: String,
-    },
-    Drain,
-    /// Whether the node could take over the grains of another.
-    IsStaying,
-    /// The problems that the node has detected, by subject.
-    Misconfigurations,
-}
-
-impl Request for Query {
-    const NAME: &'static str = "akt.admin.query";
-    type Response = ApiResult<Value>;
-
-    /// Small queries use the control lane, so that a busy node is not reported as unreachable.
-    fn key(&self) -> u64 {
-        u64::from(!matches!(
-            self,
-            Self::Status | Self::Drain | Self::IsStaying
-        ))
-    }
-}
+use crate::cluster::{Member, MemberStatus};
 
 /// Why a member has no result.
 pub(super) enum Missing {
@@ -89,37 +49,6 @@ impl Missing {
     }
 }
 
-pub(super) fn serve(state: &Arc<State>, cluster: &Cluster) {
-    if let Some(remote) = cluster.remote() {
-        let state = Arc::clone(state);
-        remote.handle(move |_, query| answer(Arc::clone(&state), query));
-    }
-}
-
-fn answer(state: Arc<State>, query: Query) -> BoxFuture<'static, ApiResult<Value>> {
-    Box::pin(async move {
-        match query {
-            Query::Status => Ok(tables::members::status(&state)),
-            Query::History { seconds } => Ok(state.samples.lock().history(seconds)),
-            Query::Table { name, sort, limit } => {
-                let table = tables::find(&name)?;
-                Ok(json!(table.read(&state, sort.as_deref(), limit).await?))
-            }
-            Query::Actors(browse) => {
-                let system = state.system.clone();
-                state.blocking(move || browse.page(&system)).await?
-            }
-            Query::Locate { kind, key } => Ok(explain::locate(&state, &kind, &key)),
-            Query::Drain => drain::begin(&state).await.map(|()| Value::Null),
-            Query::Misconfigurations => {
-                let problems = state.cluster()?.misconfigurations().current();
-                Ok(json!(problems))
-            }
-            Query::IsStaying => Ok(drain::is_staying(&state).into()),
-        }
-    })
-}
-
 pub(super) async fn ask(
     state: &Arc<State>,
     member: &Member,
@@ -130,7 +59,7 @@ pub(super) async fn ask(
         .remote()
         .filter(|_| member.node != cluster.local_node());
     let Some(remote) = remote else {
-        return answer(Arc::clone(state), query.clone())
+        return (state.handle_query)(Arc::clone(state), query.clone())
             .await
             .map_err(Missing::Failed);
     };

@@ -1,21 +1,32 @@
 //! The state that a node's admin tasks and requests share.
 
-use std::sync::OnceLock;
+use std::collections::VecDeque;
 use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, OnceLock};
 
+use futures_core::future::BoxFuture;
 use parking_lot::Mutex;
+use serde_json::Value;
 
+use crate::admin::dead_letters::RecentDeadLetters;
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::http::{DataTokens, Token};
-use crate::admin::sampler::Samples;
-use crate::admin::tables::dead_letters::RecentDeadLetters;
-use crate::admin::tables::members::MemberLog;
-use crate::admin::tables::rankings::Rankings;
-use crate::cluster::Cluster;
+use crate::admin::query::Query;
+use crate::admin::rankings::Rankings;
+use crate::admin::samples::Samples;
+use crate::admin::token::{DataTokens, Token};
+use crate::cluster::{Cluster, MemberEvent};
 use crate::dispatch::task;
 use crate::grain::{Grains, NotReady};
 use crate::system::ActorSystem;
 use crate::telemetry::Metrics;
+
+/// Extracts the state in a route.
+pub(super) type Shared = axum::extract::State<Arc<State>>;
+
+/// Events and their Unix times in milliseconds, the newest first.
+pub(super) type MemberLog = VecDeque<(u64, MemberEvent)>;
+
+pub(super) type QueryHandler = fn(Arc<State>, Query) -> BoxFuture<'static, ApiResult<Value>>;
 
 pub(super) struct State {
     pub(super) system: ActorSystem,
@@ -33,6 +44,9 @@ pub(super) struct State {
     pub(super) rankings: Rankings,
     /// The requests to drain this node that are being checked or were accepted.
     pub(super) drains: AtomicUsize,
+    /// Handles the queries that this node sends to itself. It is a field because the handler reads
+    /// the tables, which send queries.
+    pub(super) handle_query: QueryHandler,
 }
 
 pub(super) struct Unready {
@@ -42,7 +56,12 @@ pub(super) struct Unready {
 }
 
 impl State {
-    pub(super) fn new(system: &ActorSystem, token: Token, data_tokens: DataTokens) -> Self {
+    pub(super) fn new(
+        system: &ActorSystem,
+        token: Token,
+        data_tokens: DataTokens,
+        handle_query: QueryHandler,
+    ) -> Self {
         Self {
             system: system.clone(),
             token,
@@ -55,6 +74,7 @@ impl State {
             dead_letters: RecentDeadLetters::new(system),
             rankings: Rankings::default(),
             drains: AtomicUsize::new(0),
+            handle_query,
         }
     }
 

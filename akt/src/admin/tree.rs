@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::actor::{ActorPath, AnyRef};
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::tables::{Column, Format, page_size};
+use crate::admin::rows::{Column, Format, page_size};
 use crate::base::time;
 use crate::system::ActorSystem;
 

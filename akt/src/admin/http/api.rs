@@ -10,12 +10,11 @@ use axum::{Json, Router};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::Shared;
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::state::State;
+use crate::admin::state::{Shared, State};
 use crate::admin::tables::{self, Paging};
 use crate::admin::tree::{self, Browse};
-use crate::admin::{explain, peers};
+use crate::admin::{explain, peers, query};
 use crate::base::{limits, time};
 use crate::cluster::RecoveryError;
 use crate::dispatch::task;
@@ -93,7 +92,7 @@ struct Period {
 
 async fn history(state: Shared, period: Params<Period>) -> Reply {
     state.current_cluster()?;
-    let query = peers::Query::History {
+    let query = query::Query::History {
         seconds: period?.0.seconds.unwrap_or(u64::MAX),
     };
     let members = peers::members(&state)?;
@@ -110,7 +109,7 @@ async fn actors(state: Shared, browse: Params<Browse>) -> Reply {
     let browse = browse?.0;
     let me = state.cluster()?.local_node().addr.to_string();
     let member = peers::find(&state, browse.node.as_ref().unwrap_or(&me))?;
-    let page = peers::ask(&state, &member, &peers::Query::Actors(browse)).await;
+    let page = peers::ask(&state, &member, &query::Query::Actors(browse)).await;
     let mut page = page.map_err(|why| why.into_error(&member))?;
     if let Some(fields) = page.as_object_mut() {
         fields.insert("columns".into(), json!(tree::COLUMNS));
@@ -181,7 +180,7 @@ struct Target {
 
 async fn drain(state: Shared, target: Body<Target>) -> ApiResult<(StatusCode, Json<Value>)> {
     let member = peers::find(&state, &target?.0.node)?;
-    let accepted = peers::ask(&state, &member, &peers::Query::Drain).await;
+    let accepted = peers::ask(&state, &member, &query::Query::Drain).await;
     accepted.map_err(|why| match why {
         peers::Missing::Unreachable(why) => ApiError::unavailable(format!(
             "{} is unreachable ({why}); it may still drain once it responds",

@@ -7,6 +7,8 @@ mod dashboard;
 #[cfg(feature = "persistence")]
 mod data;
 #[cfg(feature = "persistence")]
+mod lookup;
+#[cfg(feature = "persistence")]
 mod projections;
 #[cfg(feature = "saga")]
 mod sagas;
@@ -19,11 +21,8 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Router, middleware};
 
-pub(super) use self::auth::{DataTokens, Token};
 pub(super) use self::server::serve;
-use crate::admin::state::State;
-
-type Shared = axum::extract::State<Arc<State>>;
+use crate::admin::state::{Shared, State};
 
 /// Allows only the dashboard's own files, and no DOM API that parses HTML.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \

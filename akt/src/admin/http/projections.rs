@@ -5,8 +5,8 @@ use axum::extract::rejection::JsonRejection;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::Shared;
 use crate::admin::error::{ApiError, ApiResult};
+use crate::admin::state::Shared;
 use crate::base::text::Sanitized;
 use crate::projection::{Command, ProjectionError, Projections};
 

@@ -10,12 +10,11 @@ use futures_util::future::join_all;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::Shared;
-use super::data::{cursor_bytes, grains};
+use super::lookup::{cursor_bytes, grains};
 use crate::actor::AskError;
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::state::State;
-use crate::admin::tables::{Column, Format};
+use crate::admin::rows::{Column, Format};
+use crate::admin::state::{Shared, State};
 use crate::base::limits::ADMIN_QUERY_TIMEOUT;
 use crate::base::time;
 use crate::dispatch::task;

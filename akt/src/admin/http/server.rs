@@ -29,8 +29,11 @@ struct OpenConnection {
 }
 
 /// Dropping the future closes the listener and all connections.
-pub(in crate::admin) async fn serve(listener: TcpListener, state: Arc<State>) {
-    let routes = super::routes(&state);
+pub(in crate::admin) async fn serve(
+    listener: TcpListener,
+    routes: axum::Router<Arc<State>>,
+    state: Arc<State>,
+) {
     #[cfg(feature = "dashboard")]
     let routes = routes.route(
         "/",

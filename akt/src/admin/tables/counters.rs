@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use super::{Column, Format, NODE, Rows, Scope, Table};
+use super::table::{Scope, Table};
+use crate::admin::rows::{Column, Format, NODE, Rows};
 
 const KIND: Column = Column::new("kind", "Kind", Format::Text);
 

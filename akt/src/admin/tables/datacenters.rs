@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::{Column, Format, Rows, Scope, Table};
+use super::table::{Scope, Table};
+use crate::admin::rows::{Column, Format, Rows};
 use crate::admin::state::State;
 use crate::datacenter::{DatacenterInfo, Datacenters};
 

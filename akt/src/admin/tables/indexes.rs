@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{Column, Format, Rows, Scope, Table};
+use super::table::{Scope, Table};
 use crate::admin::error::{ApiError, ApiResult};
+use crate::admin::rows::{Column, Format, Rows};
 use crate::admin::state::State;
 use crate::base::{limits, time};
 use crate::grain::index::{IndexProblem, IndexReport, IndexStatus};

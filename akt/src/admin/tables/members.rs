@@ -1,14 +1,16 @@
 //! The members of the cluster and the recent membership events, as the serving node sees them.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::{Column, Format, NODE, Rows, Scope, Table};
+use super::table::{Scope, Table};
 use crate::admin::error::ApiResult;
-use crate::admin::peers::{self, Query};
+use crate::admin::peers;
+use crate::admin::query::Query;
+use crate::admin::rows::{Column, Format, NODE, Rows};
 use crate::admin::state::State;
 use crate::base::{limits, time};
 use crate::cluster::{Member, MemberEvent, MemberEvents, MemberStatus};
@@ -66,9 +68,6 @@ pub(super) const EVENTS: Table = Table {
         Rows::ready(state.member_log.lock().iter().map(describe).collect())
     },
 };
-
-/// Events and their Unix times in milliseconds, the newest first.
-pub(in crate::admin) type MemberLog = VecDeque<(u64, MemberEvent)>;
 
 pub(in crate::admin) async fn record(state: Weak<State>, mut events: MemberEvents) {
     while let Some(event) = events.recv().await

@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::{Column, Format, Rows, Scope, Table};
+use super::table::{Scope, Table};
 use crate::admin::error::ApiError;
+use crate::admin::rows::{Column, Format, Rows};
 use crate::base::{limits, time};
 use crate::persistence::journal::unix_millis;
 use crate::projection::{Projections, Status};

@@ -8,9 +8,12 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Column, Format, Rows, Scope, Table, indexes};
+use super::indexes;
+use super::table::{Scope, Table};
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::peers::{self, Query};
+use crate::admin::peers;
+use crate::admin::query::Query;
+use crate::admin::rows::{Column, Format, Rows};
 use crate::admin::state::State;
 use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CALLS};
 use crate::base::time;

@@ -5,9 +5,9 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::read::{Params, Reply, page_rows};
-use super::{cursor_bytes, find_entity};
-use crate::admin::http::Shared;
-use crate::admin::tables::{Column, Format};
+use crate::admin::http::lookup::{cursor_bytes, find_entity};
+use crate::admin::rows::{Column, Format};
+use crate::admin::state::Shared;
 use crate::persistence::data::EntryQuery;
 use crate::wire::json::hex;
 

@@ -10,10 +10,10 @@ use futures_util::{StreamExt, TryStreamExt};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{cursor_bytes, find_entity, find_kind, grains};
 use crate::admin::error::ApiResult;
-use crate::admin::http::Shared;
-use crate::admin::tables::{Column, Format};
+use crate::admin::http::lookup::{cursor_bytes, find_entity, find_kind, grains};
+use crate::admin::rows::{Column, Format};
+use crate::admin::state::Shared;
 use crate::base::limits::{ADMIN_PAGE_ROWS, ADMIN_RECENT_ROWS};
 use crate::base::time;
 use crate::persistence::FailedCall;

@@ -7,9 +7,9 @@ use axum::extract::rejection::JsonRejection;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::find_entity;
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::http::Shared;
+use crate::admin::http::lookup::find_entity;
+use crate::admin::state::Shared;
 use crate::dispatch::task;
 use crate::persistence::data::{DataError, Repaired, StoredEntity};
 

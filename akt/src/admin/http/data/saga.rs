@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use crate::actor::AskError;
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::http::Shared;
 use crate::admin::http::sagas::{find_kind, find_sagas, not_started};
-use crate::admin::tables::{Column, Format};
+use crate::admin::rows::{Column, Format};
+use crate::admin::state::Shared;
 use crate::dispatch::task;
 use crate::persistence::journal::unix_millis;
 use crate::persistence::store::EntityId;

@@ -1,0 +1,46 @@
+//! Handles the queries of the members, including this node.
+
+use std::sync::Arc;
+
+use futures_core::future::BoxFuture;
+use serde_json::{Value, json};
+
+use crate::admin::error::ApiResult;
+use crate::admin::query::Query;
+use crate::admin::state::State;
+use crate::admin::{drain, explain, tables};
+use crate::cluster::Cluster;
+
+pub(super) fn serve(state: &Arc<State>, cluster: &Cluster) {
+    if let Some(remote) = cluster.remote() {
+        let state = Arc::clone(state);
+        remote.handle(move |_, query| handle_query(Arc::clone(&state), query));
+    }
+}
+
+pub(super) fn handle_query(
+    state: Arc<State>,
+    query: Query,
+) -> BoxFuture<'static, ApiResult<Value>> {
+    Box::pin(async move {
+        match query {
+            Query::Status => Ok(tables::members::status(&state)),
+            Query::History { seconds } => Ok(state.samples.lock().history(seconds)),
+            Query::Table { name, sort, limit } => {
+                let table = tables::find(&name)?;
+                Ok(json!(table.read(&state, sort.as_deref(), limit).await?))
+            }
+            Query::Actors(browse) => {
+                let system = state.system.clone();
+                state.blocking(move || browse.page(&system)).await?
+            }
+            Query::Locate { kind, key } => Ok(explain::locate(&state, &kind, &key)),
+            Query::Drain => drain::begin(&state).await.map(|()| Value::Null),
+            Query::Misconfigurations => {
+                let problems = state.cluster()?.misconfigurations().current();
+                Ok(json!(problems))
+            }
+            Query::IsStaying => Ok(drain::is_staying(&state).into()),
+        }
+    })
+}
