@@ -137,16 +137,20 @@ fn crate_paths(file: &File) -> Vec<(usize, &str)> {
 
 /// The first segments of the paths of a group, without those of groups inside it.
 fn members(group: &str) -> impl Iterator<Item = &str> {
+    paths_of(group).map(head).filter(|name| !name.is_empty())
+}
+
+/// Splits a group at the commas outside its inner groups.
+pub(crate) fn paths_of(group: &str) -> impl Iterator<Item = &str> {
     let mut depth = 0_i32;
-    let pieces = group.split(move |c| {
+    group.split(move |c| {
         match c {
             '{' => depth += 1,
             '}' => depth -= 1,
             _ => {}
         }
         c == ',' && depth == 0
-    });
-    pieces.map(head).filter(|name| !name.is_empty())
+    })
 }
 
 /// Each chain `super::super::…` with its length.

@@ -6,6 +6,7 @@
 //! | File | Checks |
 //! |---|---|
 //! | `layers.rs` | Imports follow the layer table in `akt/src/lib.rs` |
+//! | `cycles.rs` | The files of `admin` have no import cycle |
 //! | `headers.rs` | Every file has a `//!` header |
 //! | `restrictions.rs` | `unsafe` only in listed files; no I/O in `proto` |
 //! | `modules.rs` | No file is outside the module tree |
@@ -21,6 +22,7 @@
 mod bindings;
 mod codes;
 mod contracts;
+mod cycles;
 mod docs;
 mod headers;
 mod layers;
