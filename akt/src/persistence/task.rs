@@ -1,0 +1,196 @@
+//! Durable tasks as they are stored, and the reports that their attempts send to the owning grain.
+//!
+//! A task is a reminder with a reserved method. Version 0.1.2 has no handler for it, and so keeps and
+//! postpones it.
+
+use std::fmt;
+
+use bytes::Bytes;
+
+use super::StoreError;
+use super::format::{self, REMINDER_PREFIX, check_name};
+use super::journal::Journal;
+use super::store::{EntityId, Record};
+use super::stored_call::StoredCall;
+use crate::wire::{Arguments, MethodId, Wire};
+
+const METHOD_NAME: &str = "akt.durable.task";
+pub(super) const METHOD: MethodId = MethodId::of(METHOD_NAME);
+
+static TASK_FIELDS: Arguments = Arguments::new(&["kind", "key", "attempt", "node", "input"]);
+static REPORT_FIELDS: Arguments =
+    Arguments::new(&["name", "key", "attempt", "node", "action", "method", "body"]);
+
+pub(super) fn record_name(name: &str) -> Result<Bytes, StoreError> {
+    check_name("a task's name", name.as_bytes())?;
+    let parts: [&[u8]; 3] = [&[REMINDER_PREFIX], b"akt.task/", name.as_bytes()];
+    Ok(parts.concat().into())
+}
+
+/// A task that has no result yet.
+#[derive(Clone)]
+pub(crate) struct StoredTask {
+    /// The `NAME` of its type.
+    pub(crate) kind: String,
+    /// Tells it from earlier and later tasks with the same name.
+    pub(crate) key: String,
+    /// The number of the last attempt that was claimed, or 0.
+    pub(crate) attempt: u32,
+    /// The address of the node that claimed it, unless it has failed.
+    pub(crate) node: Option<String>,
+    /// The encoded task, as of its last checkpoint.
+    pub(crate) input: Bytes,
+    pub(super) failures: u32,
+}
+
+/// Identifies an attempt within its grain.
+#[derive(Clone)]
+pub(crate) struct AttemptId {
+    /// The name of the task's record.
+    pub(crate) name: Bytes,
+    pub(crate) key: String,
+    pub(crate) number: u32,
+    pub(crate) node: String,
+}
+
+impl StoredTask {
+    pub(crate) fn is_run_by(&self, attempt: &AttemptId) -> bool {
+        self.key == attempt.key
+            && self.attempt == attempt.number
+            && self.node.as_ref() == Some(&attempt.node)
+    }
+
+    /// Returns `true` for the next attempt, and for the current one, which may repeat its claim.
+    pub(crate) fn can_be_claimed_by(&self, attempt: &AttemptId) -> bool {
+        let is_next = self.key == attempt.key && self.next_attempt() == attempt.number;
+        is_next || self.is_run_by(attempt)
+    }
+
+    pub(crate) fn next_attempt(&self) -> u32 {
+        self.attempt.wrapping_add(1)
+    }
+
+    pub(super) fn into_call(self) -> Result<StoredCall, StoreError> {
+        let fields = (self.kind, self.key, self.attempt, self.node, self.input);
+        let mut call = StoredCall::named(METHOD_NAME, &TASK_FIELDS, &fields)?;
+        call.failures = self.failures;
+        Ok(call)
+    }
+
+    pub(super) fn from_call(call: &StoredCall) -> Result<Self, String> {
+        let (kind, key, attempt, node, input): (String, String, u32, Option<String>, Bytes) =
+            Wire::decode_named(&call.body, Some(&TASK_FIELDS))
+                .map_err(|error| error.to_string())?;
+        Ok(Self {
+            kind,
+            key,
+            attempt,
+            node,
+            input,
+            failures: call.failures,
+        })
+    }
+
+    /// Reads a task from the store. Returns `None` if it has finished, or was canceled or deleted.
+    pub(crate) async fn read(
+        journal: &Journal,
+        entity: &EntityId,
+        name: &Bytes,
+    ) -> Result<Option<Self>, StoreError> {
+        let names = std::slice::from_ref(name);
+        let records = journal.find_reminders(entity, names).await?;
+        // The record of an erased entity is empty.
+        let is_wanted = |record: &Record| record.name == *name && !record.data.is_empty();
+        let Some(record) = records.into_iter().find(is_wanted) else {
+            return Ok(None);
+        };
+        let corrupt = |reason| format::DecodeFailure::Corrupt(reason).of("a task");
+        let call = StoredCall::decode(&record.data).map_err(corrupt)?;
+        if call.method != METHOD {
+            return Ok(None);
+        }
+        Self::from_call(&call).map(Some).map_err(corrupt)
+    }
+}
+
+impl fmt::Display for StoredTask {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kind = &self.kind;
+        match &self.node {
+            Some(node) => write!(f, "task {kind}, attempt {} on {node}", self.attempt),
+            None => write!(
+                f,
+                "task {kind}, waiting for attempt {}",
+                self.next_attempt()
+            ),
+        }
+    }
+}
+
+/// What a grain tells its node about a task, after a commit.
+pub(crate) enum TaskEvent {
+    Started(StoredTask),
+    /// It is time to check that a node runs the task.
+    Due(StoredTask),
+    Canceled,
+}
+
+/// What an attempt asks of its grain.
+pub(crate) enum Action {
+    Claim,
+    Progress { method: MethodId, body: Bytes },
+    Checkpoint(Bytes),
+    Finish { method: MethodId, body: Bytes },
+    Fail(String),
+}
+
+/// The contents of a task's envelope.
+pub(crate) struct Report {
+    pub(crate) attempt: AttemptId,
+    pub(crate) action: Action,
+}
+
+impl Report {
+    const CLAIM: u8 = 0;
+    const PROGRESS: u8 = 1;
+    const CHECKPOINT: u8 = 2;
+    const FINISH: u8 = 3;
+    const FAIL: u8 = 4;
+
+    pub(crate) fn encode(self) -> Bytes {
+        let (action, method, body) = match self.action {
+            Action::Claim => (Self::CLAIM, 0, Bytes::new()),
+            Action::Progress { method, body } => (Self::PROGRESS, method.0, body),
+            Action::Checkpoint(input) => (Self::CHECKPOINT, 0, input),
+            Action::Finish { method, body } => (Self::FINISH, method.0, body),
+            Action::Fail(reason) => (Self::FAIL, 0, Bytes::from(reason)),
+        };
+        let id = self.attempt;
+        let fields = (id.name, id.key, id.number, id.node, action, method, body);
+        let Ok(encoded) = format::encode_record(&fields, Some(&REPORT_FIELDS)) else {
+            unreachable!("invariant: the parts of a report are within their limits");
+        };
+        encoded
+    }
+
+    pub(super) fn decode(encoded: &[u8]) -> Option<Self> {
+        let (name, key, number, node, action, method, body): (_, _, _, _, u8, u32, Bytes) =
+            format::decode_fields(encoded, &REPORT_FIELDS).ok()?;
+        let method = MethodId(method);
+        let action = match action {
+            Self::CLAIM => Action::Claim,
+            Self::PROGRESS => Action::Progress { method, body },
+            Self::CHECKPOINT => Action::Checkpoint(body),
+            Self::FINISH => Action::Finish { method, body },
+            Self::FAIL => Action::Fail(String::from_utf8_lossy(&body).into_owned()),
+            _ => return None,
+        };
+        let attempt = AttemptId {
+            name,
+            key,
+            number,
+            node,
+        };
+        Some(Self { attempt, action })
+    }
+}

@@ -1,0 +1,522 @@
+//! Durable tasks: results, progress, cancellation, limits and failures.
+
+use std::time::Duration;
+
+use akt::grain::{Finished, Task, TaskContext};
+use akt::node::NodeBuilder;
+use akt::persistence::StoreSource;
+use akt::persistence::data::{StoredEntity, WaitingCall};
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::testkit::TestKit;
+use akt::testkit::sim::Simulation;
+use akt_tests::support::{OnDrop, eventually};
+use futures_util::TryStreamExt;
+
+use crate::durable::fakes::Unindexed;
+use crate::durable::fixtures::*;
+use crate::durable::postgres::database;
+
+#[message]
+#[derive(Default)]
+struct Count {
+    next: u64,
+    end: u64,
+    /// How long each number takes.
+    seconds: u64,
+    /// How many attempts panic.
+    panics: u32,
+}
+
+fn count(end: u64, seconds: u64) -> Count {
+    Count {
+        end,
+        seconds,
+        ..Count::default()
+    }
+}
+
+impl Task for Count {
+    type Owner = Tally;
+    const NAME: &'static str = "Count";
+    const LIMIT: usize = 2;
+    const GRACE_PERIOD: Duration = Duration::from_secs(40);
+
+    async fn run(mut self, task: TaskContext<Self>) -> Finished<Self> {
+        let log = Log::clone(&task.system().extension::<Log>().unwrap_or_default());
+        log.add(format!("attempt {} from {}", task.attempt(), self.next));
+        log.add(format!("key {}", task.key()));
+        let _end = OnDrop(log, "ended");
+        assert!(task.attempt() > self.panics, "planned");
+        while self.next < self.end {
+            pass(self.seconds).await;
+            task.progress(|tally| tally.counted(self.next)).await;
+            self.next += 1;
+            task.checkpoint(&self).await.unwrap();
+        }
+        task.finish(|tally| tally.done(self.end))
+    }
+}
+
+#[grain(key = String, name = "Tally", durable)]
+#[derive(Default)]
+struct Tally {
+    numbers: Vec<u64>,
+    totals: Vec<u64>,
+}
+
+/// The first call of `done` with this total panics.
+const PANICS_ONCE: u64 = 7;
+
+#[handlers]
+impl Tally {
+    #[handler]
+    pub fn begin(&mut self, name: String, work: Count, ctx: &mut Ctx<Self>) {
+        ctx.start_task(&name, work);
+    }
+
+    /// Reports pile up in the mailbox during the delay.
+    #[handler]
+    pub async fn cancel_after(&mut self, seconds: u64, ctx: &mut Ctx<Self>) {
+        pass(seconds).await;
+        ctx.cancel_task("t");
+    }
+
+    #[handler]
+    pub fn vote(&mut self, agrees: bool) -> Result<(), String> {
+        agrees.then_some(()).ok_or_else(|| "no".to_owned())
+    }
+
+    #[handler]
+    pub fn counted(&mut self, number: u64) {
+        self.numbers.push(number);
+    }
+
+    #[handler]
+    pub fn done(&mut self, total: u64, ctx: &mut Ctx<Self>) {
+        self.totals.push(total);
+        if total == PANICS_ONCE {
+            let log = ctx.system().extension::<Log>().unwrap();
+            log.add("done");
+            assert!(log.count("done") > 1, "planned");
+        }
+    }
+
+    #[handler]
+    pub fn numbers(&self) -> Vec<u64> {
+        self.numbers.clone()
+    }
+
+    #[handler]
+    pub fn totals(&self) -> Vec<u64> {
+        self.totals.clone()
+    }
+}
+
+fn hosting(node: NodeBuilder, log: &Log) -> NodeBuilder {
+    node.system(|system| system.extension(log.clone()))
+        .grain::<Tally>()
+        .task::<Count>()
+}
+
+/// Returns the rest of each entry that starts with `prefix`.
+fn logged(log: &Log, prefix: &str) -> Vec<String> {
+    let rest = |entry: String| entry.strip_prefix(prefix).map(str::to_owned);
+    log.all().into_iter().filter_map(rest).collect()
+}
+
+struct Host {
+    node: Node,
+    tally: TallyRef,
+    log: Log,
+}
+
+impl Host {
+    async fn on(store: impl Into<StoreSource>) -> Self {
+        Self::start(builder(store)).await
+    }
+
+    async fn start(node: NodeBuilder) -> Self {
+        let log = Log::default();
+        let node = hosting(node, &log).start().await.unwrap();
+        let tally = node.grain::<Tally>("a".to_owned());
+        Self { node, tally, log }
+    }
+
+    async fn begin(&self, work: Count) {
+        self.tally.begin("t".to_owned(), work).await.unwrap();
+    }
+
+    async fn totals(&self) -> Vec<u64> {
+        self.tally.totals().await.unwrap()
+    }
+
+    fn attempts(&self) -> Vec<String> {
+        logged(&self.log, "attempt ")
+    }
+
+    fn stored(&self) -> StoredEntity {
+        self.node.stored::<Tally>().entity(&"a".to_owned()).unwrap()
+    }
+
+    async fn calls(&self) -> Vec<WaitingCall> {
+        self.stored().calls().try_collect().await.unwrap()
+    }
+}
+
+async fn check_result(host: Host) {
+    host.begin(count(3, 0)).await;
+    eventually("the result arrives", async || host.totals().await == [3]).await;
+    assert_eq!(host.tally.numbers().await.unwrap(), [0, 1, 2]);
+    assert_eq!(host.attempts(), ["1 from 0"]);
+    host.node.shutdown().await;
+}
+
+#[tokio::test]
+async fn result_follows_progress_on_each_store() {
+    let folder = tempfile::tempdir().unwrap();
+    let url = format!("sqlite:{}", folder.path().join("tasks.db").display());
+    check_result(Host::on(url.as_str()).await).await;
+    check_result(Host::on(Unindexed(MemoryStore::new())).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn result_follows_progress_on_postgres() {
+    check_result(Host::on(database("tasks").await.as_str()).await).await;
+}
+
+#[test]
+fn test_kit_runs_tasks() {
+    TestKit::builder()
+        .grain::<Tally>()
+        .task::<Count>()
+        .run(async |kit| {
+            let tally = kit.grain::<Tally>("a".to_owned());
+            tally.begin("t".to_owned(), count(1, 1)).await.unwrap();
+            pass(2).await;
+            assert_eq!(tally.totals().await.unwrap(), [1]);
+        });
+}
+
+#[tokio::test(start_paused = true)]
+async fn task_outlasts_its_activation() {
+    let host = Host::on(MemoryStore::new()).await;
+    host.begin(count(3, 8)).await;
+    pass(10).await;
+    host.tally.stop();
+    pass(60).await;
+    assert_eq!(host.tally.numbers().await.unwrap(), [0, 1, 2]);
+    assert_eq!(host.totals().await, [3]);
+    assert_eq!(host.attempts(), ["1 from 0"]);
+    assert!(host.calls().await.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancel_drops_the_future_and_queued_progress() {
+    let host = Host::on(MemoryStore::new()).await;
+    host.begin(count(9, 2)).await;
+    pass(3).await;
+    host.tally.cancel_after(2).await.unwrap();
+    pass(1).await;
+    assert_eq!(host.log.count("ended"), 1);
+    pass(60).await;
+    assert_eq!(host.tally.numbers().await.unwrap(), [0]);
+    assert!(host.totals().await.is_empty());
+    assert!(host.calls().await.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn same_name_replaces_the_task() {
+    let host = Host::on(MemoryStore::new()).await;
+    host.begin(count(1, 3)).await;
+    pass(1).await;
+    host.begin(count(2, 3)).await;
+    pass(60).await;
+    assert_eq!(host.totals().await, [2]);
+    let keys = logged(&host.log, "key ");
+    assert_ne!(keys.first(), keys.last());
+}
+
+#[tokio::test(start_paused = true)]
+async fn aborted_transaction_neither_starts_nor_replaces_a_task() {
+    let host = Host::on(MemoryStore::new()).await;
+    let voter = host.node.grain::<Tally>("b".to_owned());
+    for end in 1..=3 {
+        let begin = host.tally.begin("t".to_owned(), count(end, 5));
+        let outcome = host.node.transaction((begin, voter.vote(end == 2))).await;
+        assert_eq!(outcome.is_ok(), end == 2);
+        pass(1).await;
+    }
+    pass(60).await;
+    assert_eq!(host.totals().await, [2]);
+    assert_eq!(host.attempts(), ["1 from 0"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn limit_makes_tasks_wait() {
+    let host = Host::on(MemoryStore::new()).await;
+    for name in 0..5 {
+        host.tally
+            .begin(name.to_string(), count(1, 8))
+            .await
+            .unwrap();
+    }
+    pass(1).await;
+    for started in [2, 4, 5] {
+        assert_eq!(host.attempts().len(), started);
+        pass(8).await;
+    }
+    assert_eq!(host.totals().await, [1; 5]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn panic_is_listed_and_retried_with_the_same_key() {
+    let host = Host::on(MemoryStore::new()).await;
+    host.begin(Count {
+        panics: 2,
+        ..count(1, 1)
+    })
+    .await;
+    pass(80).await;
+    let call = host.calls().await.remove(0);
+    assert_eq!(call.task.unwrap(), "task Count, waiting for attempt 3");
+    assert_eq!(call.failures, 2);
+    assert_eq!(call.error, None);
+    pass(20).await;
+    assert_eq!(host.totals().await, [1]);
+    let keys = logged(&host.log, "key ");
+    assert_eq!(keys.first(), keys.get(2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn stored_result_is_retried_unless_canceled() {
+    for cancels in [false, true] {
+        let host = Host::on(MemoryStore::new()).await;
+        host.begin(count(PANICS_ONCE, 0)).await;
+        pass(10).await;
+        if cancels {
+            host.tally.cancel_after(0).await.unwrap();
+        }
+        pass(60).await;
+        assert_eq!(host.totals().await.len(), usize::from(!cancels));
+        assert_eq!(host.attempts(), ["1 from 0"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn store_faults_repeat_neither_work_nor_result() {
+    for fault in [Fault::Down, Fault::LostAck] {
+        let store = MemoryStore::new();
+        let host = Host::on(store.clone()).await;
+        host.begin(count(1, 2)).await;
+        pass(1).await;
+        store.inject(fault);
+        pass(12).await;
+        store.heal();
+        pass(60).await;
+        assert_eq!(host.totals().await, [1]);
+        assert_eq!(host.attempts(), ["1 from 0"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn restore_that_takes_back_a_claim_restarts_the_task() {
+    let store = MemoryStore::new();
+    let host = Host::on(store.clone()).await;
+    host.begin(Count {
+        panics: 1,
+        ..count(1, 20)
+    })
+    .await;
+    pass(1).await;
+    let backup = store.backup();
+    pass(36).await;
+    store.restore(&backup);
+    pass(120).await;
+    assert_eq!(host.totals().await, [1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn purge_and_erasure_end_the_task() {
+    for erases in [false, true] {
+        let encryption = Encryption::new(MasterKey::new([1; 32]), MemoryKeyStore::new());
+        let host = Host::start(builder(MemoryStore::new()).encryption(encryption)).await;
+        host.begin(count(1, 50)).await;
+        pass(1).await;
+        if erases {
+            host.node.erase::<Tally>("a".to_owned()).await.unwrap();
+        } else {
+            let _repaired = host.stored().purge().await.unwrap();
+        }
+        pass(6).await;
+        assert_eq!(host.log.count("ended"), 1);
+        pass(60).await;
+        assert!(host.totals().await.is_empty());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn invalid_start_fails_the_handler() {
+    let host = Host::on(MemoryStore::new()).await;
+    assert_eq!(
+        kind(host.tally.begin(String::new(), count(1, 1)).await),
+        Rejected
+    );
+
+    let unregistered = builder(MemoryStore::new()).grain::<Tally>();
+    let node = unregistered.start().await.unwrap();
+    let tally = node.grain::<Tally>("a".to_owned());
+    assert_eq!(kind(tally.begin("t".to_owned(), count(1, 1)).await), Config);
+}
+
+#[tokio::test(start_paused = true)]
+async fn shutdown_waits_only_for_the_grace_period() {
+    let store = MemoryStore::new();
+    let host = Host::on(store.clone()).await;
+    host.begin(count(1, 35)).await;
+    host.tally
+        .begin("long".to_owned(), count(2, 30))
+        .await
+        .unwrap();
+    pass(1).await;
+    host.node.shutdown().await;
+    assert_eq!(host.log.count("ended"), 2);
+
+    let host = Host::on(store).await;
+    pass(120).await;
+    assert_eq!(host.totals().await, [1, 2]);
+    assert_eq!(host.attempts(), ["2 from 1"]);
+}
+
+/// With `AKT_GOLDEN=write`, it writes the file first.
+#[tokio::test(start_paused = true)]
+async fn task_record_has_format_1() {
+    const GOLDEN: &str = "compat/durable-task-1.bin";
+    let store = MemoryStore::new();
+    let host = Host::on(store.clone()).await;
+    host.begin(Count {
+        panics: 1,
+        ..count(3, 2)
+    })
+    .await;
+    pass(1).await;
+    let owner = entity("Tally", "a");
+    let record = store.due(&owner, 1 << 56, 1).await.unwrap().remove(0);
+    let mut bytes = [record.name, record.data].concat();
+    // The key is random.
+    let key = logged(&host.log, "key ").remove(0);
+    let at = bytes
+        .windows(key.len())
+        .position(|part| part == key.as_bytes())
+        .unwrap();
+    bytes.get_mut(at..at + key.len()).unwrap().fill(b'0');
+    if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") {
+        std::fs::write(GOLDEN, &bytes).unwrap();
+    }
+    assert_eq!(bytes, std::fs::read(GOLDEN).unwrap());
+}
+
+/// Three simulated nodes.
+struct Hosts {
+    sim: Simulation,
+    log: Log,
+    /// The owner of the grain while all nodes are up.
+    owner: usize,
+    other: usize,
+}
+
+impl Hosts {
+    fn start() -> Self {
+        let log = Log::default();
+        let shared = log.clone();
+        let mut sim = Simulation::new(1, 3, move |_, node| hosting(node, &shared));
+        sim.start_all();
+        sim.run_for(secs(2));
+        let placed = sim
+            .node(0)
+            .unwrap()
+            .grains()
+            .explain::<Tally>(&"a".to_owned());
+        let owner = sim.index(placed.unwrap().owner.unwrap().addr);
+        Self {
+            sim,
+            log,
+            owner,
+            other: (owner + 1) % 3,
+        }
+    }
+
+    fn begin(&mut self, name: &'static str, work: Count) {
+        self.sim.run_on(self.other, move |node| async move {
+            let tally = node.grain::<Tally>("a".to_owned());
+            tally.begin(name.to_owned(), work).await.unwrap();
+        });
+        self.sim.run_for(secs(1));
+    }
+
+    /// Returns the results, once this many attempts have ended.
+    fn totals_after(&mut self, attempts: usize) -> Vec<u64> {
+        self.sim
+            .run_until("the attempts end", |_| self.log.count("ended") >= attempts);
+        self.sim.run_for(secs(6));
+        self.sim.run_on(self.other, |node| async move {
+            let tally = node.grain::<Tally>("a".to_owned());
+            tally.totals().await.unwrap()
+        })
+    }
+}
+
+#[test]
+fn crash_restarts_the_task_from_its_checkpoint() {
+    let mut hosts = Hosts::start();
+    hosts.begin("t", count(2, 2));
+    hosts.sim.run_for(secs(2));
+    hosts.sim.crash(hosts.owner);
+    assert_eq!(hosts.totals_after(2), [2]);
+    assert_eq!(logged(&hosts.log, "attempt "), ["1 from 0", "2 from 1"]);
+}
+
+#[test]
+fn attempt_of_a_paused_node_is_ignored() {
+    let mut hosts = Hosts::start();
+    hosts.begin("t", count(1, 4));
+    hosts.sim.pause(hosts.owner);
+    hosts
+        .sim
+        .run_until("it restarts", |_| hosts.log.count("attempt 2 from 0") > 0);
+    hosts.sim.resume(hosts.owner);
+    assert_eq!(hosts.totals_after(2), [1]);
+}
+
+#[test]
+fn task_stays_when_its_grain_moves_to_a_new_node() {
+    let mut hosts = Hosts::start();
+    hosts.sim.shutdown(hosts.owner);
+    hosts.begin("t", count(2, 8));
+    hosts.sim.start_all();
+    assert_eq!(hosts.totals_after(1), [2]);
+    assert_eq!(hosts.sim.node(hosts.owner).unwrap().grains().count(), 1);
+    assert_eq!(logged(&hosts.log, "attempt "), ["1 from 0"]);
+}
+
+#[test]
+fn stopping_node_finishes_its_tasks_and_passes_on_new_ones() {
+    for only_leaves in [false, true] {
+        let mut hosts = Hosts::start();
+        hosts.begin("old", count(1, 5));
+        let stop = hosts.sim.spawn(hosts.owner, move |node| async move {
+            if only_leaves {
+                node.cluster().leave().await;
+            } else {
+                node.shutdown().await;
+            }
+        });
+        hosts.sim.run_for(secs(1));
+        hosts.begin("new", count(2, 6));
+        assert_eq!(hosts.log.count("attempt 1 from 0"), 2);
+        hosts.sim.join(stop);
+        assert_eq!(hosts.log.count("ended"), 1);
+        assert_eq!(hosts.totals_after(2), [1, 2]);
+        assert_eq!(logged(&hosts.log, "attempt ").len(), 2);
+    }
+}
