@@ -56,6 +56,7 @@ mod state;
 mod stored_collections;
 mod stored_schema;
 mod stores;
+mod tasks;
 mod transaction_chains;
 mod transaction_keys;
 mod transactions;

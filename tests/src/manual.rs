@@ -88,6 +88,9 @@ mod postgresql {}
 #[doc = include_str!("../../docs/reminders-and-sends.md")]
 mod reminders_and_sends {}
 
+#[doc = include_str!("../../docs/tasks.md")]
+mod tasks {}
+
 #[doc = include_str!("../../docs/projections.md")]
 mod projections {}
 

@@ -1080,6 +1080,38 @@ pub const REMINDER_FAILURE_DELAY: Duration = Duration::from_secs(30);
 /// The delay doubles with each further failure, up to this.
 pub const REMINDER_FAILURE_DELAY_MAX: Duration = Duration::from_mins(15);
 
+/// How often a grain checks that its task is running, and a task that it is still wanted.
+#[cfg(feature = "persistence")]
+pub(crate) const TASK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How often a grain checks that a task which has yet to start is in some node's queue.
+#[cfg(feature = "persistence")]
+pub(crate) const TASK_WAITING_CHECK_INTERVAL: Duration = Duration::from_secs(30);
+
+/// How many tasks of one type a node runs at once, by default.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_LIMIT: usize = 64;
+
+/// How many tasks of one type wait in a node's memory. Further ones wait in the store.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_QUEUE: usize = 10_000;
+
+/// How long a task may continue on a node that is stopping, by default.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_GRACE_PERIOD: Duration = Duration::from_secs(10);
+
+/// How much longer that node waits for the results to be committed.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_RESULT_GRACE: Duration = Duration::from_secs(5);
+
+/// How long a task waits for its grain to take a progress call.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_PROGRESS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a task waits for its grain to commit a report, before it sends the report again.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_COMMIT_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// Maximum number of data keys that an encrypted store keeps in memory.
 pub const KEY_CACHE: usize = 262_144;
 

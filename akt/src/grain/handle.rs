@@ -184,7 +184,7 @@ pub struct GrainsBuilder {
     homes: BTreeMap<KindId, Home>,
     hosting: Hosting,
     eviction: eviction::Settings,
-    invalid: Option<GrainsError>,
+    pub(super) invalid: Option<GrainsError>,
 }
 
 impl GrainsBuilder {

@@ -58,6 +58,8 @@ mod spec;
 mod subscription;
 mod target;
 #[cfg(feature = "persistence")]
+mod task;
+#[cfg(feature = "persistence")]
 pub(crate) mod transaction;
 mod vtable;
 
@@ -73,5 +75,7 @@ pub use readiness::NotReady;
 pub use reference::GrainReference;
 pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};
+#[cfg(feature = "persistence")]
+pub use task::{Finished, Task, TaskContext};
 #[cfg(feature = "persistence")]
 pub use transaction::{CallError, Calls, Transaction, TransactionError};

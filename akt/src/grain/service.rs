@@ -170,6 +170,8 @@ impl Service {
         let leaving = Arc::downgrade(self);
         cluster.before_leave(Box::pin(async move {
             if let Some(service) = draining.upgrade() {
+                #[cfg(feature = "persistence")]
+                super::task::drain(&service).await;
                 handoff::drain(&service).await;
             }
         }));

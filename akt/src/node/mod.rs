@@ -24,6 +24,8 @@ mod settings;
 #[cfg(feature = "persistence")]
 mod stored;
 mod summary;
+#[cfg(feature = "persistence")]
+mod task;
 #[cfg(feature = "metrics")]
 mod telemetry;
 

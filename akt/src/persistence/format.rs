@@ -10,7 +10,7 @@ use bytes::{Buf, Bytes};
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
 use crate::actor::remoting::transport::{
-    DUE, ENVELOPE, KEYED, KEYED_AND_CHECKED, TRANSACTION, WAKE,
+    DUE, ENVELOPE, KEYED, KEYED_AND_CHECKED, TASK, TRANSACTION, WAKE,
 };
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
@@ -441,6 +441,8 @@ pub(crate) enum Envelope {
     },
     /// Makes the activation write, which ends it if it was superseded.
     Probe,
+    /// An encoded [`Report`](super::task::Report). Version 0.1.2 refuses it.
+    Task(Bytes),
     Transaction(TransactionCall),
     /// Only activates a grain, whose handler `method` a transaction is about to call. It is encoded as
     /// the start of that call, so it is authorized in the same way, and version 0.1.2 refuses it
@@ -479,6 +481,7 @@ impl Envelope {
                 [&[DUE][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
             }
             Self::Probe => vec![3],
+            Self::Task(report) => [&[TASK][..], &report].concat(),
             Self::Transaction(call) => call.encode(),
             Self::Load { method } => [&[TRANSACTION][..], &method.0.to_be_bytes()].concat(),
         };
@@ -508,6 +511,7 @@ impl Envelope {
                 token: body.try_get_u64().ok()?,
             },
             3 => Self::Probe,
+            TASK => Self::Task(body),
             TRANSACTION if body.len() == size_of::<u32>() => Self::Load {
                 method: MethodId(body.try_get_u32().ok()?),
             },

@@ -21,6 +21,7 @@ use super::store::{
     Activation, DueBy, DuePage, EntityId, IndexedStore, InspectableStore, Loaded, PageLimit,
     Record, RecordId, StoreFuture, Write, WriteOutcome,
 };
+use super::task::TaskEvent;
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::actor::ReplySink;
 use crate::actor::admission::Admission;
@@ -142,6 +143,9 @@ pub(crate) trait DurableGrains: Send + Sync {
 
     /// Makes the next activation of `entity` read its due records, after this one has failed.
     fn wake_successor(self: Arc<Self>, entity: &EntityId);
+
+    /// Called after a commit that concerns the task with the record `name`.
+    fn task_changed(&self, entity: &EntityId, name: &[u8], event: TaskEvent);
 
     /// Takes a grain's part in a transaction to its end.
     fn transact<'a>(&'a self, part: &'a mut Part) -> BoxFuture<'a, Resolution>;

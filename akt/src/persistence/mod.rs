@@ -56,6 +56,7 @@ mod source;
 pub(crate) mod startup;
 pub mod store;
 pub(crate) mod stored_call;
+pub(crate) mod task;
 mod traits;
 mod unchanged;
 #[cfg(any(feature = "cluster", feature = "encryption"))]

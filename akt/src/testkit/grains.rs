@@ -24,6 +24,12 @@ impl TestKitBuilder {
         self.grains(GrainsBuilder::register_saga::<S>)
     }
 
+    /// Runs durable tasks of this type.
+    #[cfg(feature = "persistence")]
+    pub fn task<T: crate::grain::Task>(self) -> Self {
+        self.grains(GrainsBuilder::register_task::<T>)
+    }
+
     /// Configures the grain service, for example to register a kind with a factory.
     pub fn grains(mut self, configure: impl Fn(GrainsBuilder) -> GrainsBuilder + 'static) -> Self {
         self.kinds.push(Arc::new(configure));

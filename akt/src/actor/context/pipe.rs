@@ -180,7 +180,7 @@ impl<A: Actor> Ctx<A> {
     }
 
     /// Spawns the task that produces result `id`.
-    fn start_task(&mut self, id: u64, task: impl Future<Output = ()> + Send + 'static) {
+    fn spawn_pipe_task(&mut self, id: u64, task: impl Future<Output = ()> + Send + 'static) {
         let task = self.spawn_owned(task);
         if let Some(wait) = self.work().waits.get_mut(id) {
             wait.task = Some(task);
@@ -315,7 +315,7 @@ where
             return WaitId(id);
         }
         let actor = AnyRef::borrow(ctx.base_ptr());
-        ctx.start_task(id, async move {
+        ctx.spawn_pipe_task(id, async move {
             let outcome: Result<T, PipeError> = guarded(future).await;
             let answer = Box::new(outcome);
             actor.send_system(SystemMessage::Answer { id, answer });
@@ -464,7 +464,7 @@ where
             match send(Reply::to_port(Box::new(port))) {
                 Sent::Done(recipient) => waits_for(recipient),
                 Sent::Waits(waiting) => {
-                    ctx.start_task(id, waiting);
+                    ctx.spawn_pipe_task(id, waiting);
                     Ok(())
                 }
             }

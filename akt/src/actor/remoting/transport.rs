@@ -29,6 +29,9 @@ pub(crate) const TRANSACTION: u8 = 5;
 pub(crate) const WAKE: u8 = 1;
 /// The first byte of the envelope of a reminder or durable send.
 pub(crate) const DUE: u8 = 2;
+/// The first byte of the envelope with a durable task's report.
+#[cfg(feature = "persistence")]
+pub(crate) const TASK: u8 = 6;
 
 /// Serializes all or part of a message in the receiver's encoding.
 pub(crate) type Encode<'a> =
@@ -193,6 +196,11 @@ impl InboundCall {
     #[cfg(feature = "persistence")]
     pub(crate) fn is_wake(&self) -> bool {
         self.is_envelope() && self.body.first() == Some(&WAKE)
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(crate) fn is_task_report(&self) -> bool {
+        self.is_envelope() && self.body.first() == Some(&TASK)
     }
 
     pub(crate) fn is_due(&self) -> bool {

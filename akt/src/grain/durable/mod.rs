@@ -41,6 +41,7 @@ use crate::persistence::entity::transaction::{Part, Resolution};
 use crate::persistence::format::{Envelope, is_internal_kind};
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
 use crate::persistence::store::EntityId;
+use crate::persistence::task::TaskEvent;
 use crate::remote::ControlError;
 use crate::wire::{AlignedBuffer, EncodeError, KindId};
 
@@ -109,6 +110,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
             }
         }));
     }
+    tasks.extend(super::task::start(service));
     let schemas = schema::record(Arc::clone(service), Arc::clone(&durable));
     tasks.push(task::spawn_on(system.runtime(), schemas));
     let renames = renamed::check(Arc::clone(service));
@@ -223,6 +225,12 @@ impl DurableGrains for DurableService {
             entity: entity.clone(),
         };
         wake(&service, &entity.kind, &entity.key, Some(Box::new(again)));
+    }
+
+    fn task_changed(&self, entity: &EntityId, name: &[u8], event: TaskEvent) {
+        if let Some(service) = self.service.upgrade() {
+            super::task::changed(&service, entity, name, event);
+        }
     }
 
     fn transact<'a>(&'a self, part: &'a mut Part) -> BoxFuture<'a, Resolution> {

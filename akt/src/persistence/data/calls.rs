@@ -16,6 +16,7 @@ use crate::persistence::FailedCall;
 use crate::persistence::format::{FAILURE_PREFIX, REMINDER_PREFIX, SEND_PREFIX};
 use crate::persistence::store::{EntityId, Record, RecordId};
 use crate::persistence::stored_call::{Repeat, StoredCall};
+use crate::persistence::task::{self, StoredTask};
 use crate::wire::inspect::TEXT_BYTES;
 
 /// Identifies a reminder, durable send or failed call within its entity. Its text is 16 hexadecimal
@@ -51,6 +52,8 @@ pub struct WaitingCall {
     pub id: CallId,
     /// The name of the reminder, or `None` for a durable send.
     pub reminder: Option<String>,
+    /// For a durable task that has no result yet, describes its type, attempt and node.
+    pub task: Option<String>,
     /// The name of the handler, if the kind has it.
     pub method: Option<&'static str>,
     /// The arguments as text, cut off after 1 KiB. Those that are marked `#[redact]` or lack `Debug`
@@ -88,6 +91,7 @@ impl StoredKind {
         let mut waiting = WaitingCall {
             id: CallId::of(record),
             reminder: reminder.map(|name| String::from_utf8_lossy(name).into_owned()),
+            task: None,
             method: None,
             arguments: None,
             repeat: None,
@@ -104,6 +108,10 @@ impl StoredKind {
         let call = StoredCall::decode(&record.data)?;
         waiting.sent = call.sent.map(time);
         waiting.failures = call.failures;
+        if call.method == task::METHOD {
+            waiting.task = Some(StoredTask::from_call(&call)?.to_string());
+            return Ok(());
+        }
         waiting.repeat = match &call.repeat {
             Repeat::Never => None,
             Repeat::Every { millis } => Some(format!("{:?}", Duration::from_millis(*millis))),

@@ -141,7 +141,7 @@ impl Gate for Entity {
     }
 
     fn is_ready_for(&self, envelope: &InboundCall) -> bool {
-        self.is_key_known(envelope)
+        self.is_key_known(envelope) && self.is_task_known(envelope)
     }
 
     fn expect(&self, envelope: &InboundCall) {
@@ -164,6 +164,7 @@ impl Gate for Entity {
                 .is_none_or(|key| self.is_new_key(format::TRANSACTION_METHOD, key, &[]))
                 .then(|| named_call(call.method, call.body, None)),
             Envelope::Due { activation, token } => self.peek_due(activation, token),
+            Envelope::Task(report) => self.peek_report(&report),
             Envelope::Wake { .. } | Envelope::Probe | Envelope::Load { .. } => None,
         }
     }
@@ -188,6 +189,7 @@ impl Gate for Entity {
             }
             Some(Envelope::Due { activation, token }) => self.admit_due(activation, token, decode),
             Some(Envelope::Wake { now }) => self.wake(now),
+            Some(Envelope::Task(report)) => return self.admit_report(&report, envelope, decode),
             Some(Envelope::Transaction(call)) => {
                 return self.admit_transaction(call, envelope, decode);
             }

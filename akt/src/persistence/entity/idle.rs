@@ -59,6 +59,7 @@ impl IdleState {
             turn,
             keys,
             inbox,
+            tasks,
         } = state
         else {
             return None;
@@ -68,6 +69,7 @@ impl IdleState {
             && outputs.is_idle()
             && chain.is_idle()
             && turn.is_idle()
+            && tasks.is_empty()
             // A compact entity counts as ready, so the actor would not wait for the lookup.
             && !keys.is_looking_up;
         let inbox = inbox.counters_if_empty().filter(|_| is_idle)?;

@@ -523,6 +523,9 @@ impl Entity {
         decode: &mut dyn FnMut(InboundCall) -> bool,
     ) -> Result<Option<Record>, String> {
         let mut call = StoredCall::decode(&record.data)?;
+        if call.method == crate::persistence::task::METHOD {
+            return self.check_task(record, &call).map(Some);
+        }
         let next = self.next_tick(record, &mut call)?;
         let sink = match call.reply_to.clone() {
             ReplyTo::Requester(to) => self.responder(to, call.method),

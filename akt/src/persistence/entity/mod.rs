@@ -58,6 +58,7 @@ mod shared_commit;
 mod snapshot;
 mod stash;
 mod steps;
+mod tasks;
 pub(crate) mod transaction;
 mod undo;
 
@@ -86,6 +87,7 @@ pub(super) use self::snapshot::Snapshots;
 #[cfg(all(feature = "cluster", feature = "json"))]
 pub(super) use self::snapshot::first_replayable_event;
 use self::steps::Steps;
+use self::tasks::Tasks;
 use self::transaction::{Chain, Phase};
 use self::undo::Undo;
 use super::journal::{Journal, unix_millis};
@@ -141,6 +143,7 @@ struct State {
     turn: Turn,
     keys: Keys,
     inbox: Inbox,
+    tasks: Tasks,
 }
 
 /// A check that no other activation has used the entity since this one loaded it.

@@ -18,8 +18,8 @@ use crate::actor::StoreError;
 use crate::base::catch_up::next_tick_millis;
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::format::REMINDER_PREFIX;
-use crate::persistence::journal::bounded;
-use crate::persistence::store::{Record, RecordId, Write};
+use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::store::{EntityId, Record, RecordId, Write};
 use crate::persistence::stored_call::{Repeat, StoredCall};
 
 /// A reminder that a handler sets.
@@ -145,28 +145,8 @@ impl Entity {
         write: &mut Write,
         unsettled: BTreeMap<Bytes, KeepsTick>,
     ) -> Result<(), StoreError> {
-        let Some(last) = unsettled.keys().next_back() else {
-            return Ok(());
-        };
-        let connection = self.journal.connect().await?;
-        let stored = if connection.store.indexed().is_some() {
-            let id = |name: &Bytes| RecordId {
-                entity: self.id.clone(),
-                name: name.clone(),
-            };
-            let ids = unsettled.keys().map(id).collect();
-            connection.find(self.id.clone(), ids).await?
-        } else {
-            let mut limit = STORE_PAGE;
-            loop {
-                let always = i64::MAX.cast_unsigned();
-                let found = bounded(connection.store.due(&self.id, always, limit)).await?;
-                if found.get(limit - 1).is_none_or(|end| end.name >= *last) {
-                    break found;
-                }
-                limit *= 2;
-            }
-        };
+        let names: Vec<_> = unsettled.keys().cloned().collect();
+        let stored = self.journal.find_reminders(&self.id, &names).await?;
         let stored: BTreeMap<_, _> = stored.iter().map(|old| (&old.name, old)).collect();
         for new in &mut write.put {
             if let Some(keeps_tick) = unsettled.get(&new.name)
@@ -184,13 +164,44 @@ impl Entity {
     }
 }
 
+impl Journal {
+    /// Reads the reminders with these names, which must be sorted. It may return other records too.
+    pub(in crate::persistence) async fn find_reminders(
+        &self,
+        entity: &EntityId,
+        names: &[Bytes],
+    ) -> Result<Vec<Record>, StoreError> {
+        let Some(last) = names.last() else {
+            return Ok(Vec::new());
+        };
+        let connection = self.connect().await?;
+        if connection.store.indexed().is_some() {
+            let id = |name: &Bytes| RecordId {
+                entity: entity.clone(),
+                name: name.clone(),
+            };
+            let ids = names.iter().map(id).collect();
+            return connection.find(entity.clone(), ids).await;
+        }
+        let mut limit = STORE_PAGE;
+        loop {
+            let always = i64::MAX.cast_unsigned();
+            let found = bounded(connection.store.due(entity, always, limit)).await?;
+            if found.get(limit - 1).is_none_or(|end| end.name >= *last) {
+                return Ok(found);
+            }
+            limit *= 2;
+        }
+    }
+}
+
 impl State {
     /// A transaction may be aborted, so it changes the queued ticks only when it commits.
     fn inbox_for_change(&mut self) -> Option<&mut Inbox> {
         self.open.transaction.is_none().then_some(&mut self.inbox)
     }
 
-    fn set_reminder(&mut self, new: Record, keeps_tick: Option<KeepsTick>) {
+    pub(super) fn set_reminder(&mut self, new: Record, keeps_tick: Option<KeepsTick>) {
         let name = new.name.clone();
         let latest = [&self.open.changes, &self.pending]
             .into_iter()

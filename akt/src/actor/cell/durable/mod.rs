@@ -612,7 +612,8 @@ impl Turn {
         let Some(work) = self.work_if_any().filter(|work| !work.front.is_empty()) else {
             return false;
         };
-        let is_wakeup = |call: &InboundCall| call.is_wake() || call.is_due();
+        let is_wakeup =
+            |call: &InboundCall| call.is_wake() || call.is_due() || call.is_task_report();
         let are_outdated = work
             .front
             .messages_mut()

@@ -182,13 +182,14 @@ pub(super) async fn keys(state: Shared, query: Params<KindQuery>) -> Reply {
 
 fn call_row(call: &WaitingCall) -> Value {
     let arguments = call.arguments.as_deref().unwrap_or("…");
+    let text = call.method.map(|method| format!("{method}({arguments})"));
     json!({
         "id": call.id.to_string(),
         "status": if call.is_failing() { "failing" } else { "waiting" },
         "reminder": call.reminder,
         "method": call.method,
         "arguments": call.arguments,
-        "call": call.method.map(|method| format!("{method}({arguments})")),
+        "call": text.or_else(|| call.task.clone()),
         "repeat": call.repeat,
         "sent": call.sent.map(unix_millis),
         "due": call.due.map(unix_millis),

@@ -52,6 +52,7 @@ impl Entity {
         drop(state);
         let runtime = self.system.runtime().clone();
         task::spawn_on(&runtime, async move {
+            self.read_wanted_task().await;
             let found = self.read_keys(&keys).await;
             let mut state = self.state.lock();
             for key in keys {
@@ -79,6 +80,10 @@ impl Entity {
 
     /// Returns the data of the records that exist, by name.
     async fn read_keys(&self, keys: &[Key]) -> Result<HashMap<Bytes, Bytes>, StoreError> {
+        // The lookup is only for a task.
+        if keys.is_empty() {
+            return Ok(HashMap::new());
+        }
         let _permit = self.journal.admission.force(None);
         let connection = self.journal.connect().await?;
         // No key is added before the count is known, so the scan misses none.
