@@ -83,7 +83,7 @@ pub(crate) struct WireOptions {
     pub(crate) idempotent: Option<Ident>,
     /// The `local` token.
     pub(crate) local: Option<Ident>,
-    /// `http` or `http(get)`
+    /// `http` or `http(get, watch)`
     pub(crate) http: Option<HttpOptions>,
     /// The first option that affects only remote calls.
     pub(crate) remote_option: Option<Ident>,
@@ -92,6 +92,8 @@ pub(crate) struct WireOptions {
 pub(crate) struct HttpOptions {
     /// The `get` token.
     pub(crate) get: Option<Ident>,
+    /// The `watch` token.
+    pub(crate) watch: Option<Ident>,
 }
 
 /// The dispatch options in `#[handler(…)]`.

@@ -55,17 +55,19 @@ pub(crate) fn wire(options: &mut Options, diagnostics: &mut Diagnostics) -> Wire
     }
 }
 
-/// `http` or `http(get)`
+/// `http` or `http(get, watch)`
 fn http(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<HttpOptions> {
     let entry = options.take("http")?;
-    let arguments = entry.arguments();
-    let get = syn::parse2::<Ident>(arguments.clone()).ok();
-    let get = get.filter(|word| word == "get");
-    if entry.assigned().is_some() || (get.is_none() && !arguments.is_empty()) {
-        let example = "http` or `http(get)";
-        bad_value(&entry, "takes only `get`", example, diagnostics);
+    let words: Vec<Ident> = entry.listed_as().unwrap_or_default();
+    let get = words.iter().find(|word| *word == "get").cloned();
+    let watch = words.iter().find(|word| *word == "watch").cloned();
+    let known = usize::from(get.is_some()) + usize::from(watch.is_some());
+    let is_malformed = words.is_empty() && !entry.arguments().is_empty();
+    if entry.assigned().is_some() || is_malformed || known < words.len() {
+        let example = "http`, `http(get)` or `http(watch)";
+        bad_value(&entry, "takes only `get` and `watch`", example, diagnostics);
     }
-    Some(HttpOptions { get })
+    Some(HttpOptions { get, watch })
 }
 
 /// `alias = "add"` or `alias("add", "put")`

@@ -21,6 +21,16 @@ pub(crate) fn http(handler: &Handler, diagnostics: &mut Diagnostics) {
             );
         }
     }
+    if let Some(watch) = &options.watch
+        && (handler.method.is_mutable() || streamed(handler).is_some())
+    {
+        diagnostics.report(
+            &Code::BAD_VALUE,
+            watch,
+            format!("`{}` cannot be watched", handler.name),
+            "take `&self` and return a single value, or remove `watch`",
+        );
+    }
     // Browsers open event streams with `GET`, and subscribing usually changes the actor.
     if let Some(get) = &options.get
         && handler.method.is_mutable()

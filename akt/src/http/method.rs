@@ -83,6 +83,7 @@ pub struct HttpMethod {
     pub(super) method: &'static Method,
     pub(super) docs: &'static str,
     pub(super) is_get: bool,
+    pub(super) is_watchable: bool,
     pub(super) arguments: Vec<Argument>,
     /// The reply, or each value of a stream.
     pub(super) output: WireType,
@@ -146,12 +147,20 @@ impl HttpMethod {
             method,
             docs,
             is_get,
+            is_watchable: false,
             arguments: Vec::new(),
             output: WireType::of::<T>(),
             is_stream: false,
             error: E::wire_type(),
             read,
         }
+    }
+
+    /// Lets clients watch the handler.
+    #[must_use]
+    pub fn watchable(mut self) -> Self {
+        self.is_watchable = true;
+        self
     }
 
     /// Adds the next argument.

@@ -43,6 +43,8 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let docs = handler.method.forwarded.doc_text();
     let options = handler.wire.http.as_ref();
     let is_get = options.is_some_and(|options| options.get.is_some());
+    let watch = options.and_then(|options| options.watch.as_ref());
+    let watchable = watch.map(|_| quote!(.watchable()));
 
     let (ok, err) = block.reply_sides(&handler.reply);
     let (constructor, ok) = match streamed(handler) {
@@ -66,7 +68,7 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
         #conditions
         {
             #(let _: #checks;)*
-            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #arguments
+            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #arguments
         }
     }
 }

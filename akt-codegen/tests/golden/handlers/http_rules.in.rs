@@ -3,7 +3,7 @@ impl Account {
     #[handler(http)]
     pub fn import(&self, rows: Streaming<u64>) {}
 
-    #[handler(http(get))]
+    #[handler(http(get, watch))]
     pub fn reset(&mut self) {}
 
     #[handler(http(put))]
