@@ -14,6 +14,7 @@ mod durable;
 mod handoff;
 mod keep_alive;
 mod lease;
+mod live;
 mod liveness;
 mod names;
 mod partial_faults;

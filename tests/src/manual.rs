@@ -76,6 +76,9 @@ mod collections {}
 #[doc = include_str!("../../docs/indexes.md")]
 mod indexes {}
 
+#[doc = include_str!("../../docs/live.md")]
+mod live {}
+
 #[doc = include_str!("../../docs/unique-values.md")]
 mod unique_values {}
 

@@ -1,0 +1,36 @@
+//! Live views, broadcasts and presence.
+//!
+//! [`Call::watch`](crate::actor::Call::watch) yields a handler's result whenever it changes.
+//! [`Ctx::broadcast`](crate::actor::Ctx::broadcast) sends values that are not stored, and
+//! [`Ctx::viewers`](crate::actor::Ctx::viewers) lists who is subscribed.
+//!
+//! # Protocol
+//!
+//! 1. A subscription is a call to a reserved method, so it is routed and authorized like any other.
+//!    The grain's node records it outside the activation, in a *session* with the subscriber's node.
+//! 2. That node long-polls the session, which also renews its lease. The subscriptions of one session
+//!    to one method of a grain form a *feed*, so that a notice or a value crosses the network once.
+//! 3. Whenever a subscription might miss something, it is closed: after a move, a repair, a lost poll,
+//!    or a refusal by the call hook. Its holder subscribes again, and only that attempt can fail it.
+//!    So a refusal in a step that is later aborted ends nothing.
+//! 4. A view reads after it has subscribed and after each notice, with an ordinary call.
+
+mod broadcast;
+mod inbox;
+mod link;
+mod proto;
+mod registry;
+mod session;
+mod subscription;
+mod target;
+mod watch;
+
+pub use broadcast::{Broadcast, Broadcasts, Received};
+pub(crate) use inbox::{Notice, Payload};
+pub(crate) use proto::broadcast_method;
+pub(super) use proto::subscribed_method;
+pub(super) use registry::{Registry, subscribe};
+pub(super) use session::serve;
+pub(crate) use subscription::{Subscription, view};
+pub(crate) use target::Target;
+pub use watch::LiveView;

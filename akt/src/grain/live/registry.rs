@@ -1,0 +1,397 @@
+//! The subscriptions to the grains of one kind, on the node that hosts them.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+
+use super::proto::{BROADCAST_PREFIX, Event, FeedId, Subscribe, SubscriptionId};
+use super::session::{Session, Sessions};
+use crate::actor::cell::services::Owner;
+use crate::actor::cell::subscribers::{Permits, Subscribers};
+#[cfg(feature = "persistence")]
+use crate::actor::durable::{output::Output, ticket::Ticket};
+use crate::actor::{AskFault, CallInfo, Caller, InboundCall, SendFault};
+use crate::dispatch::task;
+use crate::grain::entry::Entry;
+use crate::grain::host::Host;
+use crate::grain::subscription::moved::new_owner;
+use crate::remote::cbor;
+use crate::wire::KeyBytes;
+
+/// The most values that one durable step can broadcast.
+#[cfg(feature = "persistence")]
+const STEP_BROADCASTS: usize = 1024;
+
+#[derive(Default)]
+pub(in crate::grain) struct Registry {
+    /// Locked before a grain's feeds.
+    grains: Mutex<HashMap<KeyBytes, Arc<Feeds>>>,
+    /// Spares the activations of other kinds the lock.
+    was_used: AtomicBool,
+}
+
+impl Registry {
+    pub(in crate::grain) fn subscribers(&self, entry: &Entry) -> Option<Arc<dyn Subscribers>> {
+        if !self.was_used.load(Ordering::Acquire) {
+            return None;
+        }
+        let feeds = self.find(&entry.bytes())?;
+        Some(feeds)
+    }
+
+    fn find(&self, key: &KeyBytes) -> Option<Arc<Feeds>> {
+        self.grains.lock().get(key).cloned()
+    }
+
+    /// Makes the grain's subscribers start over, because its stored data was changed from outside.
+    pub(in crate::grain) fn close(&self, key: &[u8]) {
+        if let Some(feeds) = self.find(&KeyBytes::unchecked(key)) {
+            feeds.close_all();
+        }
+    }
+
+    /// Removes the grain and returns `true`, unless it has subscriptions.
+    fn retire(&self, key: &KeyBytes, feeds: &Feeds) -> bool {
+        let mut grains = self.grains.lock();
+        let mut state = feeds.state.lock();
+        state.is_retired = state.feeds.is_empty();
+        if state.is_retired {
+            grains.remove(key);
+        }
+        state.is_retired
+    }
+}
+
+/// Handles a request to subscribe, in the grain's turn.
+pub(in crate::grain) fn subscribe(entry: &Entry, mut call: InboundCall, permits: Permits<'_>) {
+    let subscriber = match admit(entry, &call, permits) {
+        Ok(subscriber) => subscriber,
+        Err(fault) => return call.refuse(fault),
+    };
+    let finish = move |verdict: Result<(), AskFault>| {
+        let Admitted { feeds, session, id } = subscriber;
+        if let Err(fault) = verdict.and_then(|()| feeds.confirm(&session, id)) {
+            feeds.close(&session, id);
+            call.refuse(fault);
+        } else if let Some(sink) = call.sink.take() {
+            sink.reply(&mut |buffer| {
+                buffer.extend_from_slice(&cbor::encode(&session.id));
+                Ok(())
+            });
+        }
+    };
+    #[cfg(feature = "persistence")]
+    if let Some(ticket) = Ticket::current() {
+        return ticket.hold(Output::Run(Box::new(finish)));
+    }
+    finish(Ok(()));
+}
+
+struct Admitted {
+    feeds: Arc<Feeds>,
+    session: Arc<Session>,
+    id: SubscriptionId,
+}
+
+/// Adds the subscription before the commit, so that the following steps check it too.
+fn admit(entry: &Entry, call: &InboundCall, permits: Permits<'_>) -> Result<Admitted, AskFault> {
+    let host = entry.host.upgrade().ok_or(AskFault::Stopped)?;
+    let request =
+        Subscribe::of(call).ok_or_else(|| AskFault::Decode("malformed subscription".into()))?;
+    if host.is_stateless() {
+        return Err(AskFault::Refused(
+            "a stateless worker cannot be watched".into(),
+        ));
+    }
+    if call.outsider.datacenter().is_some() {
+        return Err(AskFault::Refused(
+            "a grain can only be watched in its own datacenter".into(),
+        ));
+    }
+    let context = call.context_with_caller();
+    let caller = context.map_or(Caller::INTERNAL, |context| context.caller().clone());
+    let info = CallInfo::new(
+        caller,
+        host.name(),
+        entry.key.to_string(),
+        request.method.as_str(),
+    );
+    if !permits(&info) {
+        return Err(SendFault::Unauthorized.into());
+    }
+
+    let system = host.router.system();
+    let session = Sessions::of(system).open(&host.router.coordinator, &call.outsider, &request);
+    let key = entry.bytes();
+    host.live.was_used.store(true, Ordering::Release);
+    let mut grains = host.live.grains.lock();
+    let feeds = grains.get(&key).cloned().unwrap_or_default();
+    feeds.add(&session, request.id, info)?;
+    let is_first = grains.insert(key.clone(), Arc::clone(&feeds)).is_none();
+    drop(grains);
+    if is_first {
+        task::spawn_on(
+            system.runtime(),
+            monitor(Arc::clone(&host), key, Arc::clone(&feeds)),
+        );
+    }
+    // A repair marks the activation before it closes subscriptions, so it cannot miss this one.
+    if entry.is_stale() {
+        feeds.close(&session, request.id);
+    }
+    Ok(Admitted {
+        feeds,
+        session,
+        id: request.id,
+    })
+}
+
+/// Closes the grain's subscriptions when it has moved, and removes it when it has none.
+async fn monitor(host: Arc<Host>, key: KeyBytes, feeds: Arc<Feeds>) {
+    while !host.live.retire(&key, &feeds) {
+        tokio::select! {
+            biased;
+            () = feeds.emptied.notified() => {}
+            _ = new_owner(&host, key.as_slice()) => feeds.close_all(),
+        }
+    }
+}
+
+/// The subscriptions to one grain.
+#[derive(Default)]
+pub(super) struct Feeds {
+    state: Mutex<State>,
+    emptied: Notify,
+    #[cfg(feature = "persistence")]
+    held: Mutex<Vec<HeldBroadcast>>,
+}
+
+#[cfg(feature = "persistence")]
+struct HeldBroadcast {
+    ticket: Ticket,
+    name: &'static str,
+    value: Bytes,
+}
+
+#[derive(Default)]
+struct State {
+    /// None of them is empty.
+    feeds: Vec<Feed>,
+    /// The grain has asked for its viewers, so its views may depend on them.
+    uses_presence: bool,
+    is_retired: bool,
+}
+
+struct Feed {
+    id: FeedId,
+    session: Arc<Session>,
+    method: String,
+    members: BTreeMap<SubscriptionId, Member>,
+}
+
+struct Member {
+    call: Arc<CallInfo>,
+    /// The state that admitted it is committed.
+    is_confirmed: bool,
+}
+
+/// A copy of a subscription, because the hook must not run under a lock.
+struct Listed {
+    session: Arc<Session>,
+    id: SubscriptionId,
+    call: Arc<CallInfo>,
+}
+
+impl State {
+    fn feed_with(&mut self, session: &Session, id: SubscriptionId) -> Option<&mut Feed> {
+        self.feeds.iter_mut().find(|feed| {
+            std::ptr::eq(Arc::as_ptr(&feed.session), session) && feed.members.contains_key(&id)
+        })
+    }
+
+    fn notify(&self) {
+        for feed in &self.feeds {
+            if !feed.method.starts_with(BROADCAST_PREFIX) {
+                feed.session.push(Event::Changed { feed: feed.id });
+            }
+        }
+    }
+}
+
+impl Feeds {
+    fn add(
+        self: &Arc<Self>,
+        session: &Arc<Session>,
+        id: SubscriptionId,
+        call: CallInfo,
+    ) -> Result<(), SendFault> {
+        let mut state = self.state.lock();
+        debug_assert!(!state.is_retired, "retired feeds are in the registry");
+        session.add(id, self)?;
+        let method = call.method().to_owned();
+        let member = Member {
+            call: Arc::new(call),
+            is_confirmed: false,
+        };
+        let mut feeds = state.feeds.iter_mut();
+        match feeds.find(|feed| Arc::ptr_eq(&feed.session, session) && feed.method == method) {
+            Some(feed) => {
+                feed.members.insert(id, member);
+            }
+            None => state.feeds.push(Feed {
+                id: FeedId(id),
+                session: Arc::clone(session),
+                method,
+                members: BTreeMap::from([(id, member)]),
+            }),
+        }
+        Ok(())
+    }
+
+    /// Fails with a transient error if the subscription was closed while it waited for the commit.
+    fn confirm(&self, session: &Session, id: SubscriptionId) -> Result<(), AskFault> {
+        let mut state = self.state.lock();
+        let feed = state.feed_with(session, id).ok_or(AskFault::Stopped)?;
+        if let Some(member) = feed.members.get_mut(&id) {
+            member.is_confirmed = true;
+        }
+        session.push(Event::Opened { feed: feed.id, id });
+        if state.uses_presence {
+            state.notify();
+        }
+        Ok(())
+    }
+
+    pub(super) fn close(&self, session: &Session, id: SubscriptionId) {
+        let mut state = self.state.lock();
+        let Some(feed) = state.feed_with(session, id) else {
+            return;
+        };
+        feed.members.remove(&id);
+        session.push(Event::Closed { feed: feed.id, id });
+        session.forget(id);
+        state.feeds.retain(|feed| !feed.members.is_empty());
+        if state.feeds.is_empty() {
+            self.emptied.notify_one();
+        } else if state.uses_presence {
+            state.notify();
+        }
+    }
+
+    fn close_all(&self) {
+        self.recheck(&mut |_| false);
+    }
+
+    fn list(&self) -> Vec<Listed> {
+        let state = self.state.lock();
+        let mut listed = Vec::new();
+        for feed in &state.feeds {
+            listed.extend(feed.members.iter().map(|(id, member)| Listed {
+                session: Arc::clone(&feed.session),
+                id: *id,
+                call: Arc::clone(&member.call),
+            }));
+        }
+        listed
+    }
+
+    fn send(&self, name: &str, value: &Bytes) {
+        let state = self.state.lock();
+        for feed in &state.feeds {
+            if feed.method.strip_prefix(BROADCAST_PREFIX) == Some(name)
+                && feed.members.values().any(|member| member.is_confirmed)
+            {
+                feed.session.push(Event::Broadcast {
+                    feed: feed.id,
+                    value: value.clone(),
+                });
+            }
+        }
+    }
+}
+
+impl Subscribers for Feeds {
+    fn recheck(&self, permits: Permits<'_>) {
+        for listed in self.list() {
+            if !permits(&listed.call) {
+                self.close(&listed.session, listed.id);
+            }
+        }
+    }
+
+    fn notify(&self) {
+        self.state.lock().notify();
+    }
+
+    fn broadcast(&self, name: &'static str, value: Bytes) -> Result<(), SendFault> {
+        #[cfg(feature = "persistence")]
+        if let Some(ticket) = Ticket::current() {
+            let mut held = self.held.lock();
+            // A step that was rolled back leaves its values behind.
+            if held
+                .first()
+                .is_some_and(|first| !Arc::ptr_eq(&first.ticket.gate, &ticket.gate))
+            {
+                held.clear();
+            }
+            if held.len() >= STEP_BROADCASTS {
+                return Err(SendFault::Backpressure);
+            }
+            // As soon as the step ends, a transaction checks whether any output depends on its outcome.
+            if held.is_empty() {
+                ticket
+                    .clone()
+                    .hold(Output::Run(Box::new(drop::<Result<(), AskFault>>)));
+            }
+            held.push(HeldBroadcast {
+                ticket,
+                name,
+                value,
+            });
+            return Ok(());
+        }
+        self.send(name, &value);
+        Ok(())
+    }
+
+    #[cfg(feature = "persistence")]
+    fn end_step(self: Arc<Self>) {
+        let held = std::mem::take(&mut *self.held.lock());
+        for HeldBroadcast {
+            ticket,
+            name,
+            value,
+        } in held
+        {
+            let feeds = Arc::clone(&self);
+            let send = move |verdict: Result<(), AskFault>| {
+                if verdict.is_ok() {
+                    feeds.send(name, &value);
+                }
+            };
+            ticket.hold(Output::Run(Box::new(send)));
+        }
+    }
+
+    fn callers(&self) -> Vec<Caller> {
+        let mut state = self.state.lock();
+        state.uses_presence = true;
+        let members = state.feeds.iter().flat_map(|feed| feed.members.values());
+        let confirmed = members.filter(|member| member.is_confirmed);
+        let mut callers: Vec<_> = confirmed
+            .map(|member| member.call.caller().clone())
+            .collect();
+        drop(state);
+        callers.sort_by(|left, right| left.credentials().cmp(&right.credentials()));
+        callers.dedup();
+        callers
+    }
+
+    fn is_retired(&self) -> bool {
+        self.state.lock().is_retired
+    }
+}

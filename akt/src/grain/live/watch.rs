@@ -1,0 +1,115 @@
+//! Typed live views.
+
+use std::convert::Infallible;
+use std::fmt;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use bytes::Bytes;
+use futures_util::stream::BoxStream;
+use futures_util::{Stream, StreamExt};
+
+use super::target::current_caller;
+use super::{Target, view};
+use crate::actor::remoting::loopback::Loopback;
+use crate::actor::{ActorRef, AskError, AskFault, Call, WireProtocol};
+use crate::system::ActorSystem;
+use crate::wire::{Encoding, Wire};
+
+impl<P: WireProtocol, T, E> Call<'_, P, T, E> {
+    /// Returns a stream of the handler's current result, and then of each different one.
+    ///
+    /// The target must be a grain, and the handler must be public and take `&self`. Otherwise the
+    /// stream yields an error. The caller is that of the current
+    /// [`MessageContext`](crate::actor::MessageContext).
+    pub fn watch(self) -> LiveView<T, E>
+    where
+        Result<T, E>: Wire,
+    {
+        let (grain, message) = self.into_parts();
+        LiveView {
+            replies: Some(Replies::new(grain, message)),
+            decode: decode::<Result<T, E>>,
+        }
+    }
+}
+
+struct Replies {
+    system: ActorSystem,
+    stream: BoxStream<'static, Result<Bytes, AskFault>>,
+}
+
+impl Replies {
+    fn new<P: WireProtocol>(grain: &ActorRef<P>, message: P) -> Result<Self, AskFault> {
+        // Each read would be a change, and cause the next.
+        if !message.is_read_only() {
+            return Err(AskFault::Refused(
+                "only a handler that takes `&self` can be watched".into(),
+            ));
+        }
+        let target = Target::new(grain, message.method(), current_caller())?;
+        let system = target.system.clone();
+        let mut loopback = Loopback::new(Encoding::Named);
+        system.enter(|| message.encode(&mut loopback).map_err(|unsent| unsent.fault))?;
+        let call = loopback.into_call();
+        let stream = view(target, call.method, call.body.clone());
+        Ok(Self { system, stream })
+    }
+}
+
+pub(super) type Decode<T> = fn(&ActorSystem, &[u8]) -> Result<T, AskFault>;
+
+pub(super) fn decode<T: Wire>(system: &ActorSystem, bytes: &[u8]) -> Result<T, AskFault> {
+    let decoded = system.enter(|| T::decode_named(bytes, None));
+    decoded.map_err(|error| AskFault::Decode(error.to_string().into()))
+}
+
+/// The results of a handler as its grain changes. Created by [`Call::watch`].
+///
+/// It reads only while it is polled, so a slow reader skips results. It follows the grain when that
+/// moves or restarts, and retries transient faults. It ends after any error other than
+/// [`AskError::Handler`].
+#[must_use = "a view does nothing until it is polled"]
+pub struct LiveView<T, E = Infallible> {
+    /// `None` once the stream has ended.
+    replies: Option<Result<Replies, AskFault>>,
+    decode: Decode<Result<T, E>>,
+}
+
+impl<T, E> LiveView<T, E> {
+    /// Waits for the next result. This is cancel safe.
+    pub async fn recv(&mut self) -> Option<Result<T, AskError<E>>> {
+        self.next().await
+    }
+}
+
+impl<T, E> Stream for LiveView<T, E> {
+    type Item = Result<T, AskError<E>>;
+
+    fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let this = self.get_mut();
+        let decode = this.decode;
+        let decoded = match &mut this.replies {
+            None => return Poll::Ready(None),
+            Some(Err(fault)) => Err(fault.clone()),
+            Some(Ok(replies)) => {
+                let reply = ready!(replies.stream.poll_next_unpin(cx));
+                let reply = reply.unwrap_or(Err(AskFault::Stopped));
+                reply.and_then(|reply| decode(&replies.system, &reply))
+            }
+        };
+        Poll::Ready(Some(match decoded {
+            Ok(result) => result.map_err(AskError::Handler),
+            Err(fault) => {
+                this.replies = None;
+                Err(fault.widen())
+            }
+        }))
+    }
+}
+
+impl<T, E> fmt::Debug for LiveView<T, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LiveView").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,388 @@
+//! Live views, broadcasts and presence.
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+
+use akt::actor::{CallInfo, Caller, MessageContext, SendFault};
+use akt::grain::live::{Broadcast, Broadcasts, Received};
+use akt::persistence::Fault;
+use akt::prelude::*;
+use akt::remote::Permissions;
+use akt::testkit::TestKit;
+use akt::testkit::sim::Simulation;
+use akt::{Client, Node};
+use akt_tests::support::{Log, settle, soon};
+use futures_util::{Stream, StreamExt};
+
+use crate::simulation::{SECOND, seed};
+
+const REFUSED: &str = "Err(NotSent(Unauthorized))";
+
+#[message]
+struct Token {
+    text: String,
+}
+
+impl Broadcast for Token {
+    const NAME: &'static str = "token";
+}
+
+/// An event is a post. One that names a user bans that user.
+#[grain(key = u64, name = "LiveRoom", idle = "2s", durable(events = String))]
+#[derive(Default)]
+struct Room {
+    posts: BTreeSet<String>,
+}
+
+#[handlers]
+impl Room {
+    #[handler]
+    pub fn post(&self, text: String, ctx: &mut Ctx<Self>) -> Result<(), String> {
+        if text.is_empty() {
+            return Err("empty".to_owned());
+        }
+        ctx.broadcast(&Token { text: text.clone() }).unwrap();
+        ctx.emit(text);
+        Ok(())
+    }
+
+    #[handler]
+    pub fn count(&self) -> u64 {
+        self.posts.len() as u64
+    }
+
+    #[handler]
+    pub fn online(&self, ctx: &Ctx<Self>) -> String {
+        ctx.viewers().iter().filter_map(Caller::user).collect()
+    }
+
+    #[on(event)]
+    fn apply(&mut self, text: String) {
+        self.posts.insert(text);
+    }
+
+    #[on(call)]
+    fn check(&self, call: &CallInfo, ctx: &Ctx<Self>) -> bool {
+        assert_eq!(*call.caller(), ctx.caller());
+        call.caller()
+            .user()
+            .is_none_or(|user| !self.posts.contains(user))
+    }
+}
+
+/// Has no store, start hook or call hook, so its messages normally take the fast path.
+#[grain(key = u64, name = "LiveScore", idle = "2s")]
+#[derive(Default)]
+struct Score(u32);
+
+#[handlers]
+impl Score {
+    #[handler]
+    pub fn set(&mut self, score: u32) {
+        self.0 = score;
+    }
+
+    #[handler]
+    pub async fn set_later(&mut self, score: u32) {
+        tokio::task::yield_now().await;
+        self.0 = score;
+    }
+
+    #[handler]
+    pub fn minus(&self, amount: u32) -> Result<u32, String> {
+        self.0
+            .checked_sub(amount)
+            .ok_or_else(|| "negative".to_owned())
+    }
+
+    #[handler]
+    pub fn say(&self, text: String, ctx: &Ctx<Self>) -> bool {
+        ctx.broadcast(&Token { text }).is_ok()
+    }
+}
+
+fn as_user(user: &str) -> MessageContext {
+    MessageContext::new().with_caller(Caller::new(user))
+}
+
+fn text(item: Received<Token>) -> String {
+    match item {
+        Received::Value(token) => token.text,
+        Received::Gap => "gap".to_owned(),
+    }
+}
+
+async fn record<T: ToString, E: Debug>(
+    mut items: impl Stream<Item = Result<T, E>> + Unpin,
+    log: Log,
+) {
+    while let Some(item) = items.next().await {
+        log.add(match item {
+            Ok(value) => value.to_string(),
+            Err(error) => format!("Err({error:?})"),
+        });
+    }
+}
+
+/// What one user has received from room 1.
+#[derive(Clone, Default)]
+struct Seen {
+    counts: Log,
+    online: Log,
+    tokens: Log,
+}
+
+fn connect(sim: &mut Simulation, node: usize, user: &'static str) -> Seen {
+    let seen = Seen::default();
+    let logs = seen.clone();
+    let _task = sim.spawn(node, move |node| {
+        as_user(user).scope(async move {
+            let room = node.grain::<Room>(1);
+            let tokens = Broadcasts::<Token>::subscribe(&room).await.unwrap();
+            let tokens = record(tokens.map(|item| item.map(text)), logs.tokens);
+            let counts = record(room.count().watch(), logs.counts);
+            let online = record(room.online().watch(), logs.online);
+            tokio::join!(tokens, counts, online);
+        })
+    });
+    sim.run_until("the views have been read", |_| {
+        !seen.counts.all().is_empty() && !seen.online.all().is_empty()
+    });
+    seen
+}
+
+/// Starts three nodes. Node 0 hosts nothing.
+fn cluster() -> Simulation {
+    let mut sim = Simulation::new(seed(), 3, |index, node| match index {
+        0 => node,
+        _ => node.grain::<Room>(),
+    });
+    sim.start_all();
+    sim.run_for(SECOND * 2);
+    sim
+}
+
+fn owner(sim: &mut Simulation) -> usize {
+    let explained = sim.run_on(0, |node| async move { node.grains().explain::<Room>(&1) });
+    sim.index(explained.unwrap().owner.unwrap().addr)
+}
+
+fn post(sim: &mut Simulation, text: &'static str) -> bool {
+    sim.run_on(0, move |node| async move {
+        node.grain::<Room>(1).post(text.to_owned()).await.is_ok()
+    })
+}
+
+fn expect(sim: &mut Simulation, log: &Log, last: &str) {
+    sim.run_until(last, |_| log.all().last().is_some_and(|it| it == last));
+}
+
+#[test]
+fn subscriptions_outlive_passivation() {
+    let mut sim = cluster();
+    let owner = owner(&mut sim);
+    let users = [connect(&mut sim, 0, "a"), connect(&mut sim, owner, "b")];
+    let is_passivated = |sim: &Simulation| sim.node(owner).unwrap().grains().count() == 0;
+    sim.run_until("the room is passivated", is_passivated);
+    for _ in 0..12 {
+        sim.run_for(SECOND);
+        assert!(is_passivated(&sim));
+    }
+    for text in ["x", "x"] {
+        assert!(post(&mut sim, text));
+        sim.run_for(SECOND);
+    }
+    for seen in users {
+        assert_eq!(seen.counts.all(), ["0", "1"]);
+        assert_eq!(seen.tokens.all(), ["x", "x"]);
+    }
+}
+
+#[test]
+fn subscriptions_follow_the_grain() {
+    let mut sim = cluster();
+    let seen = connect(&mut sim, 0, "a");
+    let first = owner(&mut sim);
+    let mut count = 0;
+    let mut check = |sim: &mut Simulation, text: &'static str| {
+        expect(sim, &seen.tokens, "gap");
+        sim.run_for(SECOND * 5);
+        assert!(post(sim, text));
+        count += 1;
+        expect(sim, &seen.tokens, text);
+        expect(sim, &seen.counts, &count.to_string());
+        expect(sim, &seen.online, "a");
+    };
+    sim.shutdown(first);
+    check(&mut sim, "after a shutdown");
+    sim.start(first);
+    sim.run_for(SECOND * 10);
+    let current = owner(&mut sim);
+    assert!(post(&mut sim, "after a shutdown"));
+    expect(&mut sim, &seen.tokens, "after a shutdown");
+    sim.crash(current);
+    check(&mut sim, "after a crash");
+}
+
+#[test]
+fn uncommitted_changes_are_not_seen_and_revoke_nothing() {
+    let mut sim = cluster();
+    let seen = connect(&mut sim, 0, "a");
+    let owner = owner(&mut sim);
+    for text in ["aborted", "a"] {
+        sim.run_on(0, move |node| async move {
+            let room = node.grain::<Room>(1);
+            let other = node.grain::<Room>(2);
+            let calls = (room.post(text.to_owned()), other.post(String::new()));
+            assert!(node.transaction(calls).await.is_err());
+        });
+        sim.run_for(SECOND);
+    }
+    sim.store(owner).inject(Fault::Full);
+    assert!(!post(&mut sim, "lost"));
+    sim.store(owner).heal();
+    sim.run_for(SECOND * 5);
+    assert_eq!(seen.counts.all(), ["0"]);
+    assert!(seen.tokens.all().iter().all(|token| token == "gap"));
+
+    assert!(post(&mut sim, "x"));
+    expect(&mut sim, &seen.counts, "1");
+    expect(&mut sim, &seen.tokens, "x");
+}
+
+#[test]
+fn banned_user_gets_nothing_from_that_commit() {
+    let mut sim = cluster();
+    let banned = connect(&mut sim, 0, "a");
+    let other = connect(&mut sim, 0, "b");
+    assert!(post(&mut sim, "a"));
+    assert!(post(&mut sim, "secret"));
+    sim.run_for(SECOND);
+    assert_eq!(banned.counts.all(), ["0", REFUSED]);
+    assert_eq!(banned.tokens.all(), [REFUSED]);
+    assert_eq!(other.tokens.all(), ["a", "secret"]);
+    expect(&mut sim, &other.online, "b");
+}
+
+#[test]
+fn viewers_leave_when_they_unsubscribe_or_crash() {
+    let mut sim = cluster();
+    let owner = owner(&mut sim);
+    let seen = connect(&mut sim, owner, "a");
+    connect(&mut sim, 0, "b");
+    sim.run_on(0, |node| async move {
+        let mut online = as_user("c").enter(|| node.grain::<Room>(1).online().watch());
+        assert_eq!(online.recv().await, Some(Ok("abc".to_owned())));
+    });
+    sim.run_for(SECOND);
+    assert_eq!(seen.online.all().last().unwrap(), "ab");
+    sim.crash(0);
+    expect(&mut sim, &seen.online, "a");
+}
+
+#[test]
+fn restore_and_purge_refresh_views() {
+    let mut sim = cluster();
+    let owner = owner(&mut sim);
+    let seen = connect(&mut sim, 0, "a");
+    assert!(post(&mut sim, "x"));
+    let backup = sim.store(owner).backup();
+    assert!(post(&mut sim, "y"));
+    expect(&mut sim, &seen.counts, "2");
+    sim.store(owner).restore(&backup);
+    expect(&mut sim, &seen.counts, "1");
+
+    sim.run_for(SECOND * 5);
+    sim.run_on(3 - owner, |node| async move {
+        let entity = node.grains().stored::<Room>().entity(&1).unwrap();
+        entity.purge().await.unwrap();
+    });
+    expect(&mut sim, &seen.counts, "0");
+}
+
+#[test]
+fn grain_without_a_store_is_watched_across_activations() {
+    TestKit::builder().grain::<Score>().run(async |kit| {
+        let score = kit.grain::<Score>(1);
+        let mut view = score.minus(1).watch();
+        assert_eq!(
+            soon(view.recv()).await,
+            Some(Err(AskError::Handler("negative".to_owned())))
+        );
+        score.set(2).await.unwrap();
+        assert_eq!(soon(view.recv()).await, Some(Ok(1)));
+        score.set_later(3).await.unwrap();
+        assert_eq!(soon(view.recv()).await, Some(Ok(2)));
+        score.stop();
+        settle().await;
+        score.set(4).await.unwrap();
+        assert_eq!(soon(view.recv()).await, Some(Ok(3)));
+
+        let mut write = score.set(5).watch();
+        assert!(matches!(
+            write.recv().await,
+            Some(Err(AskError::Refused(_)))
+        ));
+        assert_eq!(write.recv().await, None);
+    });
+}
+
+#[test]
+fn slow_reader_gets_a_gap() {
+    TestKit::builder().grain::<Score>().run(async |kit| {
+        let score = kit.grain::<Score>(1);
+        let tokens = Broadcasts::<Token>::subscribe(&score).await.unwrap();
+        assert_eq!(score.say("x".repeat(70_000)).await, Ok(false));
+        for number in 0..=1024 {
+            assert_eq!(score.say(number.to_string()).await, Ok(true));
+        }
+        settle().await;
+        let received = soon(
+            tokens
+                .map(|item| text(item.unwrap()))
+                .take(2)
+                .collect::<Vec<_>>(),
+        )
+        .await;
+        assert_eq!(received, ["gap", "1024"]);
+    });
+}
+
+#[tokio::test]
+async fn client_subscribes_through_the_policy() {
+    const PHRASE: &str = "live views";
+    let node = Node::builder("live").listen("127.0.0.1:0");
+    let node = node.identity(Identity::development(PHRASE).unwrap());
+    let node = node.remote(|remote| {
+        remote
+            .authorize(|_| Permissions::CALL | Permissions::DELEGATE)
+            .authorize_call(|call| {
+                call.caller().user() == Some("a")
+                    && ["minus", "broadcasts/token"].contains(&call.method())
+            })
+    });
+    let node = node.grain::<Score>().start().await.unwrap();
+    let client = Client::builder("live").contacts([node.cluster().local_node().addr]);
+    let client = client.identity(Identity::development_client(PHRASE, "web").unwrap());
+    let client = client.remote(|remote| remote.bind("127.0.0.1:0"));
+    let client = client.start().await.unwrap();
+
+    let score = client.grain::<Score>(1);
+    let subscribe = |user: &str| soon(as_user(user).scope(Broadcasts::<Token>::subscribe(&score)));
+    assert_eq!(
+        subscribe("b").await.unwrap_err(),
+        AskError::NotSent(SendFault::Unauthorized)
+    );
+    let mut tokens = subscribe("a").await.unwrap();
+    let mut view = as_user("a").enter(|| score.minus(0).watch());
+    assert_eq!(soon(view.recv()).await, Some(Ok(0)));
+
+    let local = node.grain::<Score>(1);
+    local.set(7).await.unwrap();
+    assert_eq!(soon(view.recv()).await, Some(Ok(7)));
+    local.say("x".to_owned()).await.unwrap();
+    assert_eq!(text(soon(tokens.recv()).await.unwrap().unwrap()), "x");
+    client.shutdown().await;
+    assert_eq!(soon(view.recv()).await, Some(Err(AskError::Stopped)));
+    node.shutdown().await;
+}
