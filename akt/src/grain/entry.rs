@@ -11,8 +11,9 @@ use once_cell::race::OnceBox;
 use parking_lot::Mutex;
 
 use crate::actor::cell::services::{AnyFactory, Handoff, Owner};
+use crate::actor::cell::subscribers::{Permits, Subscribers};
 use crate::actor::refs::target::Activations;
-use crate::actor::{ActorPath, AnyRef, SendFault, StopKind};
+use crate::actor::{ActorPath, AnyRef, InboundCall, SendFault, StopKind};
 use crate::base::panic::contain;
 use crate::cluster::control::ShardLock;
 use crate::grain::activation::{Live, Parcel};
@@ -172,6 +173,14 @@ impl Owner for Entry {
     #[cfg(feature = "persistence")]
     fn set_mailbox_delay(&self, delay: std::time::Duration) {
         self.admission.set_mailbox_delay(delay);
+    }
+
+    fn subscribe(&self, call: InboundCall, permits: Permits<'_>) {
+        super::live::subscribe(self, call, permits);
+    }
+
+    fn subscribers(&self) -> Option<Arc<dyn Subscribers>> {
+        self.host.upgrade()?.live.subscribers(self)
     }
 
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>> {

@@ -28,6 +28,7 @@ use crate::grain::eviction::{Rules, Tracker};
 use crate::grain::handoff::{ViewEpoch, resolve};
 use crate::grain::keep_alive::KeptKeys;
 use crate::grain::kind::Registration;
+use crate::grain::live::Registry;
 use crate::grain::router::Router;
 use crate::grain::slot::{Activation, Aftermath};
 use crate::grain::subscription::Subscriptions;
@@ -54,6 +55,7 @@ pub(super) struct Host {
     entries: DashMap<KeyBytes, Arc<Entry>>,
     insertions: AtomicU64,
     pub(super) subscriptions: Subscriptions,
+    pub(super) live: Registry,
     active: AtomicUsize,
     changed: Box<[Notify]>,
     /// For a stateless worker, the directories of each key's further activations.
@@ -135,6 +137,7 @@ impl Host {
             entries: DashMap::new(),
             insertions: AtomicU64::new(0),
             subscriptions: Subscriptions::default(),
+            live: Registry::default(),
             active: AtomicUsize::new(0),
             changed: (0..=u8::MAX).map(|_| Notify::new()).collect(),
         }

@@ -17,7 +17,10 @@ impl Host {
     /// Returns `false` if the call comes from outside the cluster, and the policy refuses it.
     pub(super) fn permits(&self, key: &[u8], call: &InboundCall) -> bool {
         let describe = |caller, method| {
-            let method = (self.vtable.method_name)(method)?;
+            let method: Arc<str> = match super::live::subscribed_method(call) {
+                Some(subscribed) => subscribed.into(),
+                None => (self.vtable.method_name)(method)?.into(),
+            };
             let text = (self.vtable.decode_key)(key).ok()?.to_string();
             // `("a/b", "c")` has the text of `("a", "b/c")`, and must not get its permissions.
             let parsed = (self.vtable.parse_key)(&text);

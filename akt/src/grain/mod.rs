@@ -42,6 +42,7 @@ pub mod index;
 pub(crate) mod inspect;
 mod keep_alive;
 mod kind;
+pub mod live;
 mod measures;
 pub(crate) mod named;
 mod pace;

@@ -24,7 +24,7 @@ use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, reject_unknown_kind};
 use crate::grain::vtable::KindVTable;
 use crate::grain::{handoff, keep_alive, named};
-use crate::remote::{InboundGrain, LocalGrain, NAMED, NodeId, requested_stop};
+use crate::remote::{InboundGrain, LocalGrain, NAMED, NodeId, Remote, requested_stop};
 use crate::system::{ActorSystem, Phase};
 use crate::wire::KindId;
 use std::net::SocketAddr;
@@ -138,11 +138,7 @@ impl Service {
         tasks.extend(service.start_control_tasks());
         tasks.extend(evictor.map(|evictor| task::spawn_on(runtime, evictor.run())));
         if let Some(remote) = cluster.remote() {
-            let weak = || Arc::downgrade(&service);
-            remote.set_grain_handler(Arc::new(Inbound {
-                service: weak(),
-                system: system.clone(),
-            }));
+            service.serve_peers(remote);
             tasks.push(task::spawn_on(
                 runtime,
                 handoff::monitor(Arc::clone(&service)),
@@ -151,7 +147,6 @@ impl Service {
                 runtime,
                 handoff::run_rounds(Arc::clone(&service)),
             ));
-            super::client::serve_topology(remote, weak());
             let moved = super::subscription::moved::serve(remote, Arc::clone(&service));
             tasks.push(task::spawn_on(runtime, moved));
             service.hand_off_on_leave(cluster);
@@ -162,6 +157,15 @@ impl Service {
         };
         drop(system.on_shutdown_of_part(Phase::CLOSE, "grains", || async move { drop(running) }));
         service
+    }
+
+    fn serve_peers(self: &Arc<Self>, remote: &Remote) {
+        super::live::serve(remote);
+        remote.set_grain_handler(Arc::new(Inbound {
+            service: Arc::downgrade(self),
+            system: self.router.system().clone(),
+        }));
+        super::client::serve_topology(remote, Arc::downgrade(self));
     }
 
     fn hand_off_on_leave(self: &Arc<Self>, cluster: &Cluster) {
@@ -221,6 +225,16 @@ impl Service {
 
     pub(super) fn entry(&self, kind: KindId, key: &[u8]) -> Option<Arc<Entry>> {
         self.hosts.get(&kind)?.entry(key)
+    }
+
+    /// Drops what this node knows of a grain whose stored data was changed from outside.
+    pub(super) fn discard(&self, kind: KindId, key: &[u8]) {
+        if let Some(entry) = self.entry(kind, key) {
+            entry.discard();
+        }
+        if let Some(host) = self.hosts.get(&kind) {
+            host.live.close(key);
+        }
     }
 
     pub(super) fn entries(&self) -> std::vec::IntoIter<Arc<Entry>> {

@@ -115,6 +115,12 @@ impl RestoreDetector {
 }
 
 impl Journal {
+    /// Returns the number of restores that this system has detected.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn restores(&self) -> u32 {
+        self.restore_detector.restores()
+    }
+
     /// Returns `true` if the store has an earlier version of the row, or none.
     pub(super) async fn has_lost(&self, row: &Confirmed) -> Result<bool, StoreError> {
         let Some(store) = self.connect().await?.store.inspectable() else {

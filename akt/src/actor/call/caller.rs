@@ -21,7 +21,7 @@ use std::sync::Arc;
 pub struct Caller(Option<Arc<Credentials>>);
 
 /// What is known about a caller outside the cluster. Members send it to each other.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[cfg_attr(feature = "remote", derive(serde::Serialize, serde::Deserialize))]
 #[cfg_attr(feature = "remote", serde(default))]
 pub(crate) struct Credentials {

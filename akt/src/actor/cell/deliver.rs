@@ -101,7 +101,19 @@ impl Turn {
         {
             return;
         }
-        if let Some(context) = take_context(message) {
+        let context = match message.take_inbound() {
+            #[cfg(feature = "cluster")]
+            Some(call) if call.is_subscription() => return self.subscribe(*call, origin),
+            Some(call) => {
+                let context = call.context_with_caller();
+                message.set_inbound(call);
+                context
+            }
+            None => message
+                .take_context()
+                .and_then(|context| context.without_budget()),
+        };
+        if let Some(context) = context {
             if context.has_expired() {
                 return self.expired(message, &origin);
             }
@@ -198,6 +210,8 @@ impl Turn {
             return self.dispatch_step(message, authorization);
         }
         self.run_handler(message);
+        #[cfg(feature = "cluster")]
+        self.after_handler();
     }
 
     pub(super) fn run_handler(&mut self, message: &mut dyn AnyMessage) {
@@ -213,6 +227,10 @@ impl Turn {
                 && !decode_into(message, *call, self.base())
             {
                 return;
+            }
+            #[cfg(feature = "cluster")]
+            if !message.is_read_only() {
+                self.note_change();
             }
             running = self.observe(message);
             #[cfg(feature = "persistence")]
@@ -261,19 +279,14 @@ impl Turn {
         if let Some((parts, _)) = self.parts() {
             run(parts);
         }
+        #[cfg(feature = "cluster")]
+        {
+            self.note_change();
+            self.after_handler();
+        }
         #[cfg(feature = "persistence")]
         if step.is_some() {
             drop(self.end_step(Ok(())));
         }
     }
-}
-
-/// Detaches the context of a local message, or reads that of a remote call.
-fn take_context(message: &mut dyn AnyMessage) -> Option<MessageContext> {
-    let Some(call) = message.take_inbound() else {
-        return message.take_context()?.without_budget();
-    };
-    let context = call.context_with_caller();
-    message.set_inbound(call);
-    context
 }

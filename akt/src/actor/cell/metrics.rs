@@ -150,10 +150,16 @@ pub(super) struct Observer {
     pending: Option<Box<Handling>>,
     /// Whether the actor's extras were allocated only for `pending`.
     owns_extras: bool,
+    #[cfg(feature = "cluster")]
+    pub(super) subscribed: Option<super::subscribers::Subscribed>,
 }
 
 impl Observer {
     pub(super) fn is_idle(&self) -> bool {
+        #[cfg(feature = "cluster")]
+        if self.subscribed.is_some() {
+            return false;
+        }
         self.refused == 0 && self.pending.is_none()
     }
 }

@@ -47,6 +47,8 @@ mod owned_extras;
 pub(crate) mod pending;
 pub(crate) mod services;
 mod shared_extras;
+#[cfg(feature = "cluster")]
+pub(crate) mod subscribers;
 mod system_queue;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -132,6 +134,9 @@ pub(crate) enum SystemMessage {
     /// Stop a grain's activation if it is idle.
     #[cfg(feature = "cluster")]
     Evict(Arc<EvictionRequest>),
+    /// The grain had subscribers before this activation.
+    #[cfg(feature = "cluster")]
+    Subscribed,
     /// Drain a moving grain once its pipes have ended.
     #[cfg(feature = "cluster")]
     Depart,

@@ -81,6 +81,14 @@ pub(crate) trait Owner: Activations {
     #[cfg(feature = "cluster")]
     fn touch(&self);
 
+    /// Handles a request to subscribe to the grain.
+    #[cfg(feature = "cluster")]
+    fn subscribe(&self, call: crate::actor::InboundCall, permits: super::subscribers::Permits<'_>);
+
+    /// Returns `None` if the grain has no subscribers.
+    #[cfg(feature = "cluster")]
+    fn subscribers(&self) -> Option<Arc<dyn super::subscribers::Subscribers>>;
+
     /// Returns an `ActorRef` that survives passivation.
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
 

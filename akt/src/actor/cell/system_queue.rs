@@ -74,6 +74,11 @@ impl Turn {
             #[cfg(feature = "cluster")]
             SystemMessage::Evict(request) => self.evict(&request),
             #[cfg(feature = "cluster")]
+            SystemMessage::Subscribed => {
+                self.attach_subscribers();
+                self.note_change();
+            }
+            #[cfg(feature = "cluster")]
             SystemMessage::Depart => self.depart(),
             #[cfg(feature = "cluster")]
             SystemMessage::InterruptPipes => self.begin_interruption(),

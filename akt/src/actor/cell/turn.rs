@@ -645,6 +645,8 @@ impl Turn {
 
     /// Handles completion of the pending future, which ends its borrows of the state and context.
     fn finished(&mut self, outcome: Outcome) {
+        #[cfg(feature = "cluster")]
+        self.after_handler();
         #[cfg(feature = "persistence")]
         let outcome = if self.vtable().is_durable() {
             self.end_step(outcome)
@@ -692,6 +694,8 @@ impl Turn {
         self.drop_context();
         // A second panic in the future's destructor counts as the same failure.
         self.drop_pending();
+        #[cfg(feature = "cluster")]
+        self.note_interruption();
         if contain(|| self.failed(Failure::from_panic(payload).into())) {
             return;
         }

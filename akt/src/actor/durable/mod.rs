@@ -275,6 +275,10 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// Notes that a stored call waits for a behavior state, so that later ones can overtake it.
     fn note_deferred(self: Arc<Self>);
 
+    /// Returns `true` if the running step has emitted an event or deleted the state.
+    #[cfg(feature = "cluster")]
+    fn has_emitted_or_deleted(&self) -> bool;
+
     /// Returns the error of a read for which the running step would wait forever.
     fn failed_read(&self) -> Option<StoreError>;
 

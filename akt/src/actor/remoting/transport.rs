@@ -18,6 +18,9 @@ pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
 /// Version 0.1.2 does not know it, and so refuses.
 #[cfg(feature = "persistence")]
 pub(crate) const READ_EVENTS: MethodId = MethodId::of("akt.events");
+/// The method of a call that subscribes to a grain's changes or broadcasts.
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+pub(crate) const SUBSCRIBE: MethodId = MethodId::of("akt.live.subscribe");
 /// The first byte of an envelope with an idempotency key. The call's method follows.
 pub(crate) const KEYED: u8 = 0;
 /// Replaces [`KEYED`] if the key must not be reused with other arguments.
@@ -187,6 +190,11 @@ impl InboundCall {
             .first_chunk()
             .filter(|_| self.is_envelope() && has_call)?;
         Some(MethodId(u32::from_be_bytes(*method)))
+    }
+
+    #[cfg(any(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn is_subscription(&self) -> bool {
+        self.method == SUBSCRIBE
     }
 
     pub(crate) fn is_envelope(&self) -> bool {

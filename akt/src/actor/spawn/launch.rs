@@ -283,6 +283,13 @@ impl Registration<'_> {
                 base.event(|path, uid| Lifecycle::Started { path, uid });
             }
         }
+        #[cfg(feature = "cluster")]
+        if base
+            .owner()
+            .is_some_and(|owner| owner.subscribers().is_some())
+        {
+            AnyRef::borrow(cell).send_system(cell::SystemMessage::Subscribed);
+        }
         if begins {
             // SAFETY: the cell was created open, so this is its one claim.
             let claim = unsafe { Runnable::claim(cell.cast()) };

@@ -141,9 +141,7 @@ fn stored_kinds(service: &Service) -> Vec<StoredKind> {
 /// Asks every member, because the grain may be moving or active twice.
 async fn discard(service: &Service, entity: &EntityId) -> Vec<SocketAddr> {
     let kind = KindId::of(&entity.kind);
-    if let Some(entry) = service.entry(kind, &entity.key) {
-        entry.discard();
-    }
+    service.discard(kind, &entity.key);
     let cluster = &service.coordinator().cluster;
     let Some(remote) = cluster.remote() else {
         return Vec::new();

@@ -23,6 +23,7 @@ pub(in crate::grain) struct Fence {
     max_pause: Duration,
     /// Counts the [`Contest`]s. A durable activation checks the store when this has changed.
     contests: AtomicU32,
+    ended_contests: AtomicU32,
     contested: Notify,
     /// One of the contests since the last [`Fence::next_contest`] was [`Contest::Ended`].
     has_contest_ended: AtomicBool,
@@ -37,6 +38,7 @@ impl Fence {
             origin: time::now(),
             max_pause,
             contests: AtomicU32::new(0),
+            ended_contests: AtomicU32::new(0),
             contested: Notify::new(),
             has_contest_ended: AtomicBool::new(false),
         }
@@ -74,6 +76,8 @@ impl Fence {
 
     pub(super) fn contest(&self, contest: Contest) {
         self.contests.fetch_add(1, Ordering::AcqRel);
+        self.ended_contests
+            .fetch_add(u32::from(contest == Contest::Ended), Ordering::AcqRel);
         self.has_contest_ended
             .fetch_or(contest == Contest::Ended, Ordering::AcqRel);
         self.contested.notify_one();
@@ -82,6 +86,10 @@ impl Fence {
     #[cfg(feature = "persistence")]
     pub(in crate::grain) fn contests(&self) -> u32 {
         self.contests.load(Ordering::Acquire)
+    }
+
+    pub(in crate::grain) fn ended_contests(&self) -> u32 {
+        self.ended_contests.load(Ordering::Acquire)
     }
 
     /// Waits for the next [`Contest`]. Only one task may call this.

@@ -50,8 +50,8 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
         Request::Stop { kind, key, how } => {
             if how != Request::DISCARD {
                 stop(&service, from, kind, &key, StopKind::from_code(how));
-            } else if let Some(entry) = service.entry(kind, &key) {
-                entry.discard();
+            } else {
+                service.discard(kind, &key);
             }
             respond(call, &Response::Done);
         }

@@ -43,7 +43,7 @@ struct Queued {
 }
 
 /// Waits until another node owns the grain and it has no entry here.
-pub(super) async fn new_owner(host: &Host, key: &[u8]) -> NodeId {
+pub(in crate::grain) async fn new_owner(host: &Host, key: &[u8]) -> NodeId {
     let router = &host.router;
     let coordinator = &router.coordinator;
     loop {

@@ -216,6 +216,12 @@ impl Gate for Entity {
         }
     }
 
+    #[cfg(feature = "cluster")]
+    fn has_emitted_or_deleted(&self) -> bool {
+        let state = self.state.lock();
+        !state.open.changes.events.is_empty() || state.open.deleted_after.is_some()
+    }
+
     fn failed_read(&self) -> Option<StoreError> {
         if !self.options.has_collections {
             return None;

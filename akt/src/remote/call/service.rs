@@ -90,7 +90,7 @@ impl Remote {
     }
 
     /// Like [`handle`](Self::handle), for a request that depends on who the peer is.
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "cluster")]
     pub(crate) fn handle_identified<R: Request, F>(
         &self,
         handler: impl Fn(crate::actor::Caller, Permissions, R) -> F + Send + Sync + 'static,

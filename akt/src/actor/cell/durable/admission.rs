@@ -54,7 +54,7 @@ impl Turn {
         let Some(call) = message.take_inbound() else {
             return true;
         };
-        if call.is_envelope() {
+        if call.is_envelope() || call.is_subscription() {
             message.set_inbound(call);
             return true;
         }

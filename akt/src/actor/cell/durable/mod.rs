@@ -505,6 +505,8 @@ impl Turn {
         if self.has_changed_since_savepoint() {
             gate.force_write();
         }
+        #[cfg(feature = "cluster")]
+        self.before_commit(&*gate);
         let committed = self
             .stored()
             .map_or(Ok(()), |state| gate.commit(state, access));
@@ -517,6 +519,8 @@ impl Turn {
             self.roll_back(Some(AskFault::Store(error.clone())));
         } else if let Some(session) = self.session() {
             session.open = None;
+            #[cfg(feature = "cluster")]
+            self.after_step();
         }
         if self.has_claim_savepoint() && !self.is_state_lost() {
             self.release_savepoint();

@@ -25,6 +25,8 @@ impl Turn {
 
     fn rebuild_after(&mut self, pause: Duration) {
         self.enter(Phase::Restarting);
+        #[cfg(feature = "cluster")]
+        self.note_interruption();
         if pause.is_zero() {
             self.forget_due();
         } else {

@@ -104,6 +104,8 @@ impl Turn {
 
     /// Runs a hook and returns its outcome if it completes immediately.
     pub(super) fn hook(&mut self, activity: Activity) -> Option<Outcome> {
+        #[cfg(feature = "cluster")]
+        self.note_change();
         #[cfg(feature = "persistence")]
         if self.vtable().is_durable()
             && (self.vtable().has_start || activity != Activity::StartHook)
@@ -135,6 +137,8 @@ impl Turn {
         };
         drop(step);
         if self.pending().is_none() {
+            #[cfg(feature = "cluster")]
+            self.after_handler();
             return Some(result.unwrap_or(Ok(())));
         }
         // Each store operation of a recovery has its own timeout.

@@ -223,8 +223,10 @@ impl Turn {
                 | SystemMessage::Leave(_)
                 | SystemMessage::Refused => {}
                 #[cfg(feature = "cluster")]
-                SystemMessage::Evict(_) | SystemMessage::Depart | SystemMessage::InterruptPipes => {
-                }
+                SystemMessage::Evict(_)
+                | SystemMessage::Subscribed
+                | SystemMessage::Depart
+                | SystemMessage::InterruptPipes => {}
                 #[cfg(feature = "metrics")]
                 SystemMessage::Observe => {}
                 // User destructors may panic.
