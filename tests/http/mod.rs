@@ -16,6 +16,7 @@ mod requests;
 mod responses;
 mod sagas;
 mod shutdown;
+mod socket;
 mod streams;
 mod tools;
 mod types;

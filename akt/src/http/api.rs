@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::http::request::Parts;
+use futures_util::FutureExt;
 use serde_json::{Value, json};
 
 use super::capacity::Budget;
 use super::cors::Origins;
-use super::operation::{Kind, Operation};
-use super::route::{self, Access};
-use super::{HttpHandlers, events, grain, openapi};
+use super::operation::{EVENTS, Kind, Operation};
+use super::route::{self, Access, Authenticate};
+use super::socket::{self, View};
+use super::{HttpHandlers, client, events, grain, openapi};
 use crate::actor::{CallInfo, Caller, WireProtocol};
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
 use crate::grain::Grain;
@@ -23,8 +25,8 @@ use crate::wire::{GrainKey, WireType};
 
 /// Builds an axum router that serves grains and sagas as JSON, and describes them at `openapi.json`.
 ///
-/// Only [`authorize`](Self::authorize) and [`public`](Self::public) return the router, so an API is
-/// never open by accident. Nest or merge it into your own, and run it with [`serve`](super::serve).
+/// Only [`authorize`](Self::authorize), its async form and [`public`](Self::public) return the router, so an
+/// API is never open by accident. Nest or merge it into your own, and run it with [`serve`](super::serve).
 ///
 /// # Panics
 ///
@@ -36,7 +38,10 @@ pub struct Api {
     pub(super) shapes: Shapes,
     pub(super) kinds: BTreeMap<&'static str, Kind>,
     pub(super) has_query_keys: bool,
+    pub(super) has_websocket: bool,
+    pub(super) reauthenticate_after: Duration,
     pub(super) origins: Origins,
+    pub(super) client_files: client::Files,
     pub(super) body_limit: usize,
     pub(super) timeout: Duration,
     pub(super) title: String,
@@ -54,7 +59,10 @@ impl Api {
             shapes: Shapes::default(),
             kinds: BTreeMap::new(),
             has_query_keys: false,
+            has_websocket: false,
+            reauthenticate_after: socket::REAUTHENTICATE_AFTER,
             origins: Origins::default(),
+            client_files: client::Files::default(),
             body_limit: HTTP_BODY_BYTES,
             timeout: HTTP_TIMEOUT,
             title: system.name().to_owned(),
@@ -70,6 +78,11 @@ impl Api {
         for method in G::__http_methods() {
             let operation = grain::operation::<G>(&mut self, &method);
             self.add::<G::Key>(G::Protocol::name().text, method.method.name, operation);
+            let kind = self.grain_kind::<G>();
+            if method.is_watchable {
+                kind.views
+                    .insert(method.method.name.into(), View::new(&method));
+            }
         }
         self
     }
@@ -81,7 +94,11 @@ impl Api {
     /// `#[on(call)]` hook see the method `events`. Readers get whole events, including `#[redact]` fields.
     pub fn events<G: Grain + EventSourced>(mut self) -> Self {
         let operation = events::operation::<G>(&mut self);
-        self.add::<G::Key>(G::Protocol::name().text, "events", operation);
+        self.add::<G::Key>(G::Protocol::name().text, EVENTS, operation);
+        let kind = self.grain_kind::<G>();
+        if G::HAS_CALL {
+            kind.authorize_events = Some(grain::authorize_events::<G>);
+        }
         self
     }
 
@@ -137,8 +154,7 @@ impl Api {
     /// [`RemoteBuilder::authorize_call`](crate::remote::RemoteBuilder::authorize_call). Any
     /// authenticated caller may read `openapi.json`.
     ///
-    /// Neither function may block. To look a session up, do so in a middleware that puts its result in
-    /// the request's extensions.
+    /// Neither function may block. To look a session up, use [`authorize_async`](Self::authorize_async).
     pub fn authorize<S: Clone + Send + Sync + 'static>(
         self,
         authenticate: impl Fn(&Parts) -> Option<Caller> + Send + Sync + 'static,
@@ -146,7 +162,30 @@ impl Api {
     ) -> Router<S> {
         let document = openapi::document(&self, true);
         let access = Access::Checked {
-            authenticate: Box::new(authenticate),
+            authenticate: Authenticate::Sync(Box::new(authenticate)),
+            policy: Box::new(policy),
+        };
+        route::router(self, access, document)
+    }
+
+    /// Like [`authorize`](Self::authorize), but `authenticate` returns a future, so it can look a session up.
+    ///
+    /// The future cannot borrow the request, so copy the credentials first. If it exceeds the
+    /// [timeout](Self::timeout), the response is 503.
+    pub fn authorize_async<S, F>(
+        self,
+        authenticate: impl Fn(&Parts) -> F + Send + Sync + 'static,
+        policy: impl Fn(&CallInfo) -> bool + Send + Sync + 'static,
+    ) -> Router<S>
+    where
+        S: Clone + Send + Sync + 'static,
+        F: Future<Output = Option<Caller>> + Send + 'static,
+    {
+        let document = openapi::document(&self, true);
+        let access = Access::Checked {
+            authenticate: Authenticate::Async(Box::new(move |parts: &Parts| {
+                authenticate(parts).boxed()
+            })),
             policy: Box::new(policy),
         };
         route::router(self, access, document)
@@ -166,6 +205,17 @@ impl Api {
                 ty.rust_name
             )
         })
+    }
+
+    /// Returns the routes of a grain kind, and lets sockets subscribe to its grains.
+    pub(super) fn grain_kind<G: Grain>(&mut self) -> &mut Kind {
+        let name = G::Protocol::name().text;
+        let kind = self
+            .kinds
+            .entry(name)
+            .or_insert_with(|| Kind::new::<G::Key>(name));
+        kind.locate = Some(socket::locate::<G>);
+        kind
     }
 
     pub(super) fn add<K: GrainKey>(

@@ -47,6 +47,7 @@ mod route;
 #[cfg(feature = "saga")]
 mod saga;
 mod serve;
+mod socket;
 mod unique_fields;
 
 pub use api::Api;

@@ -11,6 +11,7 @@ use futures_util::stream::BoxStream;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::problem::Problem;
+use super::socket::{Broadcast, Locate, View};
 use crate::actor::MessageContext;
 use crate::system::ActorSystem;
 use crate::wire::json::{Fields, Integer, Shape};
@@ -18,6 +19,9 @@ use crate::wire::{AlignedBuffer, GrainKey, KeyBytes, Wire};
 
 /// The argument that makes a stream resumable. The `Last-Event-ID` header replaces it.
 pub(super) const LAST_EVENT_ID: &str = "last_event_id";
+
+/// The operation that streams a grain's events.
+pub(super) const EVENTS: &str = "events";
 
 /// The characters that a path segment must escape.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
@@ -33,7 +37,17 @@ pub(super) struct Kind {
     /// Checks a key, and returns the one spelling that a policy sees.
     pub(super) canonical_key: fn(&str) -> Option<String>,
     pub(super) operations: BTreeMap<Arc<str>, Operation>,
+    /// The operations that a socket can also watch.
+    pub(super) views: BTreeMap<Arc<str>, View>,
+    /// By method, which is `broadcasts/{name}`. Only a socket serves them.
+    pub(super) broadcasts: BTreeMap<Arc<str>, Broadcast>,
+    /// `None` for a saga.
+    pub(super) locate: Option<Locate>,
+    /// `None` unless the kind serves its events and has a call hook.
+    pub(super) authorize_events: Option<AuthorizeEvents>,
 }
+
+pub(super) type AuthorizeEvents = fn(&Invocation) -> BoxFuture<'static, Result<Answer, Problem>>;
 
 impl Kind {
     pub(super) fn new<K: GrainKey>(name: &'static str) -> Self {
@@ -52,6 +66,10 @@ impl Kind {
             key,
             canonical_key,
             operations: BTreeMap::new(),
+            views: BTreeMap::new(),
+            broadcasts: BTreeMap::new(),
+            locate: None,
+            authorize_events: None,
         }
     }
 }
@@ -143,6 +161,7 @@ pub(super) enum KeyUse {
 }
 
 /// An idempotency key, scoped to the caller.
+#[derive(Clone)]
 pub(super) struct StoredKey {
     /// Derived from the header as it was sent.
     pub(super) text: String,
@@ -151,6 +170,7 @@ pub(super) struct StoredKey {
 }
 
 /// An authorized and validated request.
+#[derive(Clone)]
 pub(super) struct Invocation {
     pub(super) system: ActorSystem,
     /// In canonical form.

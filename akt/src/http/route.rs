@@ -10,18 +10,24 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
+use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
 
 use super::capacity::{self, Budget, Upload};
 use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
 use super::path::RoutePath;
 use super::problem::{Class, Problem};
-use super::{Api, events, query, request};
+use super::{Api, client, events, query, request, socket};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
 use crate::wire::json::{Json, Shape};
 
-type Authenticate = Box<dyn Fn(&Parts) -> Option<Caller> + Send + Sync>;
+type FromRequest<T> = Box<dyn Fn(&Parts) -> T + Send + Sync>;
+
+pub(super) enum Authenticate {
+    Sync(FromRequest<Option<Caller>>),
+    Async(FromRequest<BoxFuture<'static, Option<Caller>>>),
+}
 
 pub(super) enum Access {
     Public(Caller),
@@ -31,11 +37,11 @@ pub(super) enum Access {
     },
 }
 
-struct Service {
-    api: Api,
+pub(super) struct Service {
+    pub(super) api: Api,
     access: Access,
     document: Value,
-    budget: Arc<Budget>,
+    pub(super) budget: Arc<Budget>,
 }
 
 /// The router has no fallback, so that it can be merged with one that has.
@@ -52,7 +58,10 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
         document,
         budget: Arc::clone(&budget),
     });
-    let mut router = Router::new();
+    let mut router: Router<S> = client::router(&service.api);
+    if service.api.has_websocket {
+        router = router.route("/socket", socket::route(Arc::clone(&service)));
+    }
     for &kind in service.api.kinds.keys() {
         let path = format!("/{}/{{key}}/{{*operation}}", path_segment(kind));
         let service = Arc::clone(&service);
@@ -63,7 +72,8 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
         router = router.route(&path, any(handler));
     }
     let describe = move |request: Request| async move {
-        let response = service.describe(&request.into_parts().0);
+        let parts = request.into_parts().0;
+        let response = service.describe(&parts).await;
         response.unwrap_or_else(Problem::into_response)
     };
     let router = router.route("/openapi.json", any(describe));
@@ -71,25 +81,44 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
 }
 
 /// What an authorized request is addressed to.
-struct Target<'a> {
-    operation: &'a Operation,
-    key: String,
-    caller: Caller,
+pub(super) struct Target<'a> {
+    pub(super) operation: &'a Operation,
+    pub(super) key: String,
+    pub(super) caller: Caller,
 }
 
 impl Service {
-    fn authenticate(&self, parts: &Parts) -> Result<Caller, Problem> {
-        let caller = match &self.access {
+    pub(super) fn is_public(&self) -> bool {
+        matches!(self.access, Access::Public(_))
+    }
+
+    pub(super) fn allows(&self, call: &CallInfo) -> bool {
+        match &self.access {
+            Access::Public(_) => true,
+            Access::Checked { policy, .. } => policy(call),
+        }
+    }
+
+    pub(super) async fn authenticate(&self, parts: &Parts) -> Result<Caller, Problem> {
+        let authenticate = match &self.access {
             Access::Public(caller) => return Ok(caller.clone()),
-            Access::Checked { authenticate, .. } => authenticate(parts),
+            Access::Checked { authenticate, .. } => authenticate,
+        };
+        let caller = match authenticate {
+            Authenticate::Sync(authenticate) => authenticate(parts),
+            Authenticate::Async(authenticate) => {
+                let caller = time::within(self.api.timeout, authenticate(parts)).await;
+                caller
+                    .ok_or_else(|| Problem::new(Class::NOT_DELIVERED, "authentication timed out"))?
+            }
         };
         // No request may pass for the cluster itself.
         let caller = caller.filter(|caller| !caller.is_internal());
         caller.ok_or_else(|| Class::UNAUTHENTICATED.into())
     }
 
-    fn describe(&self, parts: &Parts) -> Result<Response, Problem> {
-        self.authenticate(parts)?;
+    async fn describe(&self, parts: &Parts) -> Result<Response, Problem> {
+        self.authenticate(parts).await?;
         if parts.method != Method::GET && parts.method != Method::HEAD {
             return Err(Problem::wrong_method("GET, HEAD"));
         }
@@ -106,8 +135,12 @@ impl Service {
         Ok(json_response(&document))
     }
 
-    fn authorize<'a>(&self, kind: &'a Kind, parts: &Parts) -> Result<Target<'a>, Problem> {
-        let caller = self.authenticate(parts)?;
+    fn authorize<'a>(
+        &self,
+        kind: &'a Kind,
+        parts: &Parts,
+        caller: Caller,
+    ) -> Result<Target<'a>, Problem> {
         let path =
             RoutePath::parse(kind, &parts.uri, self.api.has_query_keys).ok_or(Class::NOT_FOUND)?;
         let found = kind.operations.get_key_value(&*path.operation);
@@ -140,7 +173,13 @@ impl Service {
     async fn call(self: &Arc<Self>, kind: &str, request: Request) -> Result<Response, Problem> {
         let (parts, body) = request.into_parts();
         let kind = self.api.kinds.get(kind).ok_or(Class::NOT_FOUND)?;
-        let target = self.authorize(kind, &parts)?;
+        let caller = match self.authenticate(&parts).await {
+            Err(problem) if problem.is_transient() && accepts_events(&parts) => {
+                return Ok(events::respond_with_failure(problem));
+            }
+            result => result?,
+        };
+        let target = self.authorize(kind, &parts, caller)?;
         let operation = target.operation;
         let mut upload = Upload::default();
         let invocation = if parts.method == Method::POST {
@@ -167,7 +206,7 @@ impl Service {
         }
     }
 
-    fn invocation(
+    pub(super) fn invocation(
         &self,
         target: Target<'_>,
         parts: &Parts,
@@ -237,14 +276,7 @@ impl Service {
                 Ok(StatusCode::NO_CONTENT.into_response())
             }
             Answer::Value(value) => Ok(json_response(&self.render(shape, value.as_slice())?)),
-            Answer::Error(error) => {
-                let shape = operation.error.as_ref().unwrap_or(&Shape::Unit);
-                Err(Problem::handler_error(
-                    &self.api.shapes,
-                    shape,
-                    error.as_slice(),
-                ))
-            }
+            Answer::Error(error) => Err(self.handler_error(operation, error.as_slice())),
             Answer::Stream(items) => {
                 let service = Arc::clone(self);
                 let shape = shape.clone();
@@ -258,7 +290,12 @@ impl Service {
         }
     }
 
-    fn render(&self, shape: &Shape, encoded: &[u8]) -> Result<Value, Problem> {
+    pub(super) fn handler_error(&self, operation: &Operation, encoded: &[u8]) -> Problem {
+        let shape = operation.error.as_ref().unwrap_or(&Shape::Unit);
+        Problem::handler_error(&self.api.shapes, shape, encoded)
+    }
+
+    pub(super) fn render(&self, shape: &Shape, encoded: &[u8]) -> Result<Value, Problem> {
         let value = self.api.shapes.render(shape, encoded);
         value.ok_or_else(|| {
             Problem::internal("the reply has no JSON form, such as a time after the year 9999")
@@ -268,8 +305,11 @@ impl Service {
 
 /// Returns `true` for a request as a browser's `EventSource` makes it.
 fn is_event_source(operation: &Operation, parts: &Parts) -> bool {
-    matches!(operation.output, Output::Stream { .. })
-        && parts.method == Method::GET
+    matches!(operation.output, Output::Stream { .. }) && accepts_events(parts)
+}
+
+fn accepts_events(parts: &Parts) -> bool {
+    parts.method == Method::GET
         && parts
             .headers
             .get(ACCEPT)

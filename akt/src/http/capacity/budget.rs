@@ -105,6 +105,13 @@ impl Budget {
         ready.ok_or_else(exhausted)
     }
 
+    /// Like [`admit`](Self::admit), but does not wait.
+    pub(in crate::http) fn try_admit(&self) -> Result<(), Problem> {
+        self.try_add(Purpose::Other, 0)
+            .map(drop)
+            .ok_or_else(exhausted)
+    }
+
     pub(super) async fn reserve_upload(self: &Arc<Self>, bytes: usize) -> Result<Charge, Problem> {
         self.reserve(Purpose::Upload, bytes).await
     }
@@ -193,7 +200,7 @@ impl Budget {
     }
 
     /// Waits for a client to read a whole frame. Returns `None` if it is slow while others need its memory.
-    pub(super) async fn unless_slow<F: Future>(&self, frame: F) -> Option<F::Output> {
+    pub(in crate::http) async fn unless_slow<F: Future>(&self, frame: F) -> Option<F::Output> {
         // Dropping a reader does not help uploads or pages that only wait for each other.
         let is_needed = || self.is_exhausted() && self.responses_exceed_half();
         unless(FRAME_TIMEOUT, is_needed, frame).await

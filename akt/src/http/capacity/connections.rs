@@ -15,9 +15,13 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 pub(in crate::http) static CONNECTIONS: LazyLock<Quota> =
     LazyLock::new(|| Quota::new("connections", files::api_connections()));
 
-/// Streams stay open indefinitely, so they must leave some connections for calls.
-pub(super) static STREAMS: LazyLock<Quota> =
-    LazyLock::new(|| Quota::new("event streams", stream_limit(files::api_connections())));
+/// Streams and sockets stay open indefinitely, so they must leave some connections for calls.
+pub(in crate::http) static STREAMS: LazyLock<Quota> = LazyLock::new(|| {
+    Quota::new(
+        "event streams and sockets",
+        stream_limit(files::api_connections()),
+    )
+});
 
 pub(super) fn stream_limit(files: usize) -> usize {
     files.min(HTTP_CONNECTIONS) / 8 * 7

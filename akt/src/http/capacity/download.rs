@@ -19,7 +19,7 @@ use futures_util::StreamExt;
 use hyper::body::Frame;
 use tokio::sync::{SemaphorePermit, mpsc};
 
-use super::budget::Budget;
+use super::budget::{Budget, Charge};
 use super::{SMALL_BYTES, WRITE_TIMEOUT};
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
@@ -89,7 +89,7 @@ impl Writer {
     }
 
     async fn write(&self, frame: Bytes) -> Option<()> {
-        let _charge = (frame.len() > SMALL_BYTES).then(|| self.budget.charge(frame.len()));
+        let _charge = charge_if_large(&self.budget, frame.len());
         for part in frame.chunks(SMALL_BYTES) {
             // A slice would keep the whole frame allocated.
             self.send(Chunk::Data(Bytes::copy_from_slice(part))).await?;
@@ -99,14 +99,32 @@ impl Writer {
 
     /// Returns `None` if the client is gone or has stalled.
     async fn send(&self, chunk: Chunk) -> Option<()> {
-        let mut sent = pin!(self.sender.send(chunk));
-        if let Some(result) = time::within(BACKLOG_DELAY, sent.as_mut()).await {
-            return result.ok();
-        }
-        let _backlog = self.is_stream.then(|| self.budget.charge(BACKLOG_BYTES));
-        let result = time::within(WRITE_TIMEOUT, self.budget.unless_stalled(sent)).await;
-        result.flatten()?.ok()
+        let sent = self.sender.send(chunk);
+        wait_for_reader(&self.budget, self.is_stream, sent)
+            .await?
+            .ok()
     }
+}
+
+/// Counts an unsent reply or event, unless it is small.
+pub(in crate::http) fn charge_if_large(budget: &Arc<Budget>, bytes: usize) -> Option<Charge> {
+    (bytes > SMALL_BYTES).then(|| budget.charge(bytes))
+}
+
+/// Waits for `progress`, which requires the client to read. Returns `None` if the client has stalled.
+pub(in crate::http) async fn wait_for_reader<F: Future>(
+    budget: &Arc<Budget>,
+    has_backlog: bool,
+    progress: F,
+) -> Option<F::Output> {
+    let mut progress = pin!(progress);
+    if let Some(output) = time::within(BACKLOG_DELAY, progress.as_mut()).await {
+        return Some(output);
+    }
+    let _backlog = has_backlog.then(|| budget.charge(BACKLOG_BYTES));
+    time::within(WRITE_TIMEOUT, budget.unless_stalled(progress))
+        .await
+        .flatten()
 }
 
 struct Download {

@@ -22,9 +22,9 @@ use axum::http::{HeaderValue, Method};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 
-pub(super) use self::budget::Budget;
-pub(super) use self::connections::CONNECTIONS;
-use self::connections::STREAMS;
+pub(super) use self::budget::{Budget, Charge};
+pub(super) use self::connections::{CONNECTIONS, STREAMS};
+pub(super) use self::download::{charge_if_large, wait_for_reader};
 pub(super) use self::idle::{Activity, OpenConnections};
 pub(super) use self::pages::{Query, paged};
 pub(super) use self::socket::Socket;
@@ -35,7 +35,7 @@ use crate::server::unread::UnreadBody;
 
 /// Bodies up to this size are not counted. Like a connection's buffers, they are bounded by the number
 /// of connections.
-const SMALL_BYTES: usize = 16 << 10;
+pub(super) const SMALL_BYTES: usize = 16 << 10;
 /// How long a client may read nothing of a response.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 const EVENT_STREAM: &str = "text/event-stream";

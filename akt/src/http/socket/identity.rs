@@ -1,0 +1,81 @@
+//! Authenticates a socket, and does so again when the result is too old.
+
+use axum::http::HeaderValue;
+use axum::http::header::AUTHORIZATION;
+use axum::http::request::Parts;
+use futures_util::FutureExt;
+
+use super::protocol::Close;
+use crate::actor::Caller;
+use crate::base::time::{self, Instant};
+use crate::http::route::Service;
+
+pub(super) struct Identity {
+    caller: Caller,
+    /// The request that opened the socket. `None` if the API is public.
+    request: Option<Box<Parts>>,
+    verified: Instant,
+}
+
+impl Identity {
+    /// `authorization` replaces the header of that name, which a browser cannot set on a WebSocket.
+    pub(super) async fn new(
+        service: &Service,
+        mut request: Box<Parts>,
+        authorization: Option<String>,
+    ) -> Result<Self, Close> {
+        detach(&mut request);
+        if let Some(text) = authorization {
+            let mut value = HeaderValue::try_from(text).map_err(|_| Close::UNAUTHENTICATED)?;
+            value.set_sensitive(true);
+            request.headers.insert(AUTHORIZATION, value);
+        }
+        let caller = authenticate(service, &request).await?;
+        Ok(Self {
+            caller,
+            request: (!service.is_public()).then_some(request),
+            verified: time::now(),
+        })
+    }
+
+    pub(super) fn caller(&self) -> &Caller {
+        &self.caller
+    }
+
+    /// Runs on demand and not on a timer, so that idle sockets cause no lookups of their sessions.
+    pub(super) async fn verify(&mut self, service: &Service) -> Result<(), Close> {
+        let Some(request) = &self.request else {
+            return Ok(());
+        };
+        if time::now().duration_since(self.verified) < service.api.reauthenticate_after {
+            return Ok(());
+        }
+        // The open subscriptions were authorized with the old claims.
+        if authenticate(service, request).boxed().await? != self.caller {
+            return Err(Close::UNAUTHENTICATED);
+        }
+        self.verified = time::now();
+        Ok(())
+    }
+}
+
+async fn authenticate(service: &Service, request: &Parts) -> Result<Caller, Close> {
+    match service.authenticate(request).await {
+        Ok(caller) => Ok(caller),
+        Err(problem) if problem.is_transient() => Err(Close::TRY_LATER),
+        Err(_) => Err(Close::UNAUTHENTICATED),
+    }
+}
+
+/// Copies the URI and the headers, which would otherwise keep the server's whole read buffer allocated.
+fn detach(request: &mut Parts) {
+    if let Ok(uri) = request.uri.to_string().parse() {
+        request.uri = uri;
+    }
+    for value in request.headers.values_mut() {
+        if let Ok(mut copy) = HeaderValue::from_bytes(value.as_bytes()) {
+            copy.set_sensitive(value.is_sensitive());
+            *value = copy;
+        }
+    }
+}

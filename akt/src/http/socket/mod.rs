@@ -1,0 +1,79 @@
+//! One WebSocket for a page's calls, views, broadcasts and streams. `docs/websocket.md` has the protocol.
+//!
+//! A connection is one task. It polls its calls and subscriptions only while the client can take more,
+//! so it has no queue of its own, and each source decides what a slow reader misses. The server keeps
+//! nothing of a closed connection, so a client can resume on any node.
+
+mod broadcast;
+mod connection;
+mod dispatch;
+mod exchanges;
+mod identity;
+mod protocol;
+mod stream;
+mod transport;
+mod upgrade;
+mod view;
+
+use std::time::Duration;
+
+pub(super) use self::broadcast::Broadcast;
+pub(super) use self::upgrade::route;
+pub(super) use self::view::View;
+use super::Api;
+use super::problem::Problem;
+use crate::actor::{CallInfo, TypedRef};
+use crate::grain::live::{self, Target};
+use crate::grain::{Grain, GrainExt};
+use crate::system::ActorSystem;
+use crate::wire::{GrainKey, WireType};
+
+/// How long a socket trusts the result of `authenticate`, by default.
+pub(super) const REAUTHENTICATE_AFTER: Duration = Duration::from_secs(60);
+
+impl Api {
+    /// Serves a WebSocket at `/socket`, which carries calls, live views, broadcasts and streams.
+    ///
+    /// It has the same authentication, policy and call hook as the other routes. A browser may open it
+    /// from the API's own origin, and from those that [`cors`](Self::cors) lists by name.
+    pub fn websocket(mut self) -> Self {
+        self.has_websocket = true;
+        self
+    }
+
+    /// Lets the clients of the [WebSocket](Self::websocket) subscribe to the values of type `T` that a
+    /// grain broadcasts. The policy and the grain's `#[on(call)]` hook see the method `broadcasts/{NAME}`.
+    ///
+    /// # Panics
+    /// Panics if the kind already has broadcasts of this name.
+    pub fn broadcasts<G: Grain, T: live::Broadcast>(mut self) -> Self {
+        let broadcast = Broadcast::new::<T>(self.shape(WireType::of::<T>()));
+        let method = live::broadcast_method(T::NAME);
+        let kind = self.grain_kind::<G>();
+        let earlier = kind.broadcasts.insert(method.as_str().into(), broadcast);
+        assert!(
+            earlier.is_none(),
+            "`{method}` of `{}` is added twice",
+            kind.name
+        );
+        self
+    }
+
+    /// Sets how long a [WebSocket](Self::websocket) trusts its credentials. Defaults to 60 seconds.
+    ///
+    /// After that, they are authenticated again before the socket accepts a request or sends an item,
+    /// and it closes unless they still yield the same caller.
+    pub fn reauthenticate_after(mut self, age: Duration) -> Self {
+        self.reauthenticate_after = age;
+        self
+    }
+}
+
+/// Returns what a caller subscribes to.
+pub(super) type Locate = fn(&ActorSystem, &CallInfo) -> Result<Target, Problem>;
+
+pub(super) fn locate<G: Grain>(system: &ActorSystem, call: &CallInfo) -> Result<Target, Problem> {
+    let key = <G::Key as GrainKey>::parse_key(call.key()).ok_or_else(Problem::invalid_key)?;
+    let grain = system.grain::<G>(key);
+    Target::new(grain.as_actor_ref(), call.method(), call.caller().clone()).map_err(Problem::from)
+}

@@ -1,0 +1,179 @@
+//! Calls, bad input, limits and shutdown.
+
+use std::sync::atomic::Ordering;
+
+use akt_tests::support::eventually;
+use serde_json::{Value, json};
+use tokio_tungstenite::tungstenite::{self, Message};
+
+use super::fixtures::{Site, assert_error, call, hello, subscribe, with};
+use crate::http::client::{problem, reply};
+use crate::http::fixtures::{Server, authenticate};
+
+#[tokio::test(start_paused = true)]
+async fn calls_run_in_order_and_do_not_wait_for_other_grains() {
+    let site = Site::start().await;
+    let mut page = site.open("ada").await;
+    page.send(call(0, "Probe 1/a wait", json!({}))).await;
+    for id in 1..=5 {
+        page.send(call(id, "Account a deposit", json!({ "amount": 1 })))
+            .await;
+    }
+    for _ in 1..=5 {
+        let result = page.receive().await;
+        assert_eq!(result["value"].as_str().unwrap(), result["id"].to_string());
+    }
+    site.shared().gate.add_permits(1);
+    assert_eq!(
+        page.receive().await,
+        json!({ "type": "result", "id": 0, "value": true })
+    );
+
+    let withdraw = |amount: u32| call(1, "Account a withdraw", json!({ "amount": amount }));
+    assert_eq!(
+        page.ask(withdraw(1)).await,
+        json!({ "type": "result", "id": 1, "value": null })
+    );
+    let refusal = page.ask(withdraw(0)).await;
+    assert_error(&refusal, "handler-error");
+    assert_eq!(refusal["problem"]["error"], "Zero");
+}
+
+#[tokio::test(start_paused = true)]
+async fn result_of_a_running_saga_is_pending() {
+    let site = Site::start().await;
+    let mut page = site.open("ada").await;
+    let started = page
+        .ask(call(1, "Review a start", json!({ "pages": 3 })))
+        .await;
+    assert_eq!(started["value"], true);
+    let result = page.ask(call(2, "Review a result", json!({}))).await;
+    assert_eq!(result, json!({ "type": "pending", "id": 2 }));
+}
+
+#[test]
+fn socket_shares_authentication_and_keys_with_http() {
+    let server = Server::single(|api| {
+        api.websocket().authorize_async(
+            |request| std::future::ready(authenticate(request)),
+            |_| true,
+        )
+    });
+    problem(&server.get("/Account/a/balance"), 401, "unauthenticated");
+    problem(&server.get("/socket"), 400, "invalid-input");
+    let headers = ["Authorization: Bearer ada", "Idempotency-Key: k"];
+    let input = json!({ "amount": 5 });
+    assert_eq!(
+        reply(server.post_with("/Account/a/deposit", &headers, input.clone())),
+        "5"
+    );
+
+    let deposit = with(call(1, "Account a deposit", input), "idempotency_key", "k");
+    for (user, balance) in [("ada", "5"), ("bob", "10")] {
+        let url = format!("ws://{}/api/socket", server.address);
+        let (mut socket, _) = tungstenite::connect(url).unwrap();
+        let mut ask = |message: &Value| -> Value {
+            socket.send(Message::text(message.to_string())).unwrap();
+            serde_json::from_str(socket.read().unwrap().to_text().unwrap()).unwrap()
+        };
+        assert_eq!(ask(&hello(user))["type"], "ready");
+        assert_eq!(ask(&deposit)["value"], balance);
+    }
+    server.stop();
+}
+
+#[test]
+fn socket_is_opt_in() {
+    let server = Server::public();
+    assert_eq!(server.get("/socket").status, 404);
+    server.stop();
+}
+
+#[tokio::test(start_paused = true)]
+async fn bad_request_fails_alone() {
+    let site = Site::start().await;
+    let mut page = site.open("ada").await;
+    for (route, kind) in [
+        ("Nothing a balance", "not-found"),
+        ("Account a tamper", "not-found"),
+        ("Account  balance", "invalid-input"),
+        ("Account a deposit", "invalid-input"),
+        ("Account secret balance", "forbidden"),
+        ("Vault bob open", "forbidden"),
+        ("Board a events", "wrong-method"),
+        ("Board a broadcasts/shout", "wrong-method"),
+    ] {
+        assert_error(&page.ask(call(1, route, json!({}))).await, kind);
+    }
+    let unmarked = subscribe(1, "Account a balance", json!({}));
+    assert_error(&page.ask(unmarked).await, "wrong-method");
+    // JavaScript writes this for a string that was cut inside a surrogate pair.
+    let note = call(1, "Board a note", json!({ "text": "?" })).to_string();
+    assert_error(
+        &page.ask(note.replace('?', r"\ud83d")).await,
+        "invalid-input",
+    );
+    assert_eq!(
+        page.ask(json!({ "type": "ping" })).await,
+        json!({ "type": "pong" })
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn malformed_message_closes_the_socket() {
+    let site = Site::start().await;
+    let shouts = subscribe(1, "Board a broadcasts/shout", json!({}));
+    for (message, code) in [
+        ("{".to_owned(), 1008),
+        (json!({ "type": "call" }).to_string(), 1008),
+        (hello("bob").to_string(), 1008),
+        (shouts.to_string(), 1008),
+        (" ".repeat(65_537), 1009),
+    ] {
+        let mut page = site.open("ada").await;
+        page.follow(shouts.clone()).await;
+        assert_eq!(page.ask(message).await["close"], code);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn open_requests_are_limited() {
+    let site = Site::start().await;
+    for (count, padding) in [(256, 0), (4, 60_000)] {
+        let mut page = site.open("ada").await;
+        let input = json!(" ".repeat(padding));
+        let shouts = |id| subscribe(id, "Board a broadcasts/shout", input.clone());
+        for id in 0..count {
+            page.follow(shouts(id)).await;
+        }
+        assert_error(&page.ask(shouts(count)).await, "overloaded");
+        page.send(json!({ "type": "cancel", "id": 0 })).await;
+        page.follow(shouts(count)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn shutdown_finishes_running_calls_and_refuses_new_ones() {
+    let site = Site::start().await;
+    let shared = site.shared();
+    let mut idle = site.open("bob").await;
+    let mut page = site.open("ada").await;
+    page.send(call(1, "Probe 1/a wait", json!({}))).await;
+    eventually("the call", async || {
+        shared.started.load(Ordering::SeqCst) == 1
+    })
+    .await;
+
+    let system = site.node.system().clone();
+    let shutdown = tokio::spawn(async move { system.shutdown().await });
+    assert_eq!(idle.receive().await["close"], 1001);
+    assert_eq!(site.upgrade(&[]).await.err(), Some(503));
+    assert_error(
+        &page.ask(call(2, "Account a balance", json!({}))).await,
+        "not-delivered",
+    );
+    shared.gate.add_permits(1);
+    assert_eq!(page.receive().await["value"], true);
+    assert_eq!(page.receive().await["close"], 1001);
+    assert!(shutdown.await.unwrap().is_complete);
+}
