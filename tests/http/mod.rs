@@ -20,3 +20,4 @@ mod socket;
 mod streams;
 mod tools;
 mod types;
+mod typescript;

@@ -112,6 +112,9 @@ mod encryption {}
 #[doc = include_str!("../../docs/tutorial.md")]
 mod tutorial {}
 
+#[doc = include_str!("../../docs/typescript.md")]
+mod typescript {}
+
 #[doc = include_str!("../../docs/http.md")]
 mod http {}
 

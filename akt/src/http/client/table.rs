@@ -1,0 +1,172 @@
+//! Writes the `Schema` of `runtime.ts`, which tells the client how to convert values and when to retry.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::routes::{ClientKind, Mode, Route};
+use crate::http::Api;
+use crate::http::operation::{Input, KeyUse};
+use crate::wire::json::{Body, Fields, Shape, Variant};
+
+pub(super) fn schema(api: &Api, kinds: &[ClientKind<'_>]) -> Value {
+    let mut table = Table {
+        api,
+        positions: BTreeMap::new(),
+        messages: Vec::new(),
+    };
+    let kinds: Vec<_> = kinds.iter().map(|kind| table.kind(kind)).collect();
+    json!({
+        "title": api.title,
+        "hasWebSocket": api.has_websocket,
+        "hasQueryKeys": api.has_query_keys,
+        "messages": table.messages,
+        "kinds": kinds,
+    })
+}
+
+/// Returns whether an attempt that may have run can be repeated.
+fn repeat(mode: Mode<'_>) -> &'static str {
+    match mode {
+        // A read gets no key, because storing its reply would make it a write.
+        Mode::Call(operation) if operation.verbs.has_get() => "always",
+        Mode::Call(operation) => match operation.keys {
+            KeyUse::Stored => "with-key",
+            KeyUse::Ignored => "always",
+            KeyUse::Refused => "never",
+        },
+        Mode::Stream(operation) if !operation.output.is_resumable() => "never",
+        Mode::Stream(_) | Mode::View(_) | Mode::Broadcast(_) => "always",
+    }
+}
+
+struct Table<'a> {
+    api: &'a Api,
+    /// Maps the index of a message in the API's shapes to its position in `messages`.
+    positions: BTreeMap<usize, usize>,
+    messages: Vec<Value>,
+}
+
+impl Table<'_> {
+    fn kind(&mut self, kind: &ClientKind<'_>) -> Value {
+        let routes: Vec<_> = kind.routes.iter().map(|route| self.route(route)).collect();
+        json!({ "name": kind.name, "property": kind.property, "key": self.shape(kind.key), "routes": routes })
+    }
+
+    fn route(&mut self, route: &Route<'_>) -> Value {
+        let mode = match route.mode {
+            Mode::Call(_) => "call",
+            Mode::View(_) => "view",
+            Mode::Stream(_) => "stream",
+            Mode::Broadcast(_) => "broadcast",
+        };
+        let mut verb = "GET";
+        let mut timeout = self.api.timeout;
+        let mut input = self.fields(&Fields::default());
+        let mut error = None;
+        let output = match route.mode {
+            Mode::Broadcast(item) => item,
+            Mode::Call(operation) | Mode::View(operation) | Mode::Stream(operation) => {
+                if operation.verbs.has_post() {
+                    verb = "POST";
+                }
+                timeout = operation.timeout.unwrap_or(timeout);
+                input = match &operation.input {
+                    Input::Arguments(arguments) => self.fields(arguments),
+                    #[cfg(feature = "saga")]
+                    Input::Value(shape) => self.shape(shape),
+                };
+                error = operation.error.as_ref().map(|error| self.shape(error));
+                operation.output.shape()
+            }
+        };
+        json!({
+            "method": route.method,
+            "property": route.property,
+            "docs": route.docs,
+            "mode": mode,
+            "verb": verb,
+            "repeat": repeat(route.mode),
+            "timeout": u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
+            "input": input,
+            "output": self.shape(output),
+            "error": error,
+        })
+    }
+
+    fn shape(&mut self, shape: &Shape) -> Value {
+        let api = self.api;
+        match shape {
+            Shape::Unit => json!("unit"),
+            Shape::Bool => json!("boolean"),
+            Shape::Integer(integer) if integer.is_wide() => json!("bigint"),
+            Shape::Integer(_) | Shape::F32 | Shape::F64 => json!("number"),
+            Shape::Char => json!("char"),
+            Shape::Text(format) => json!(format.unwrap_or("string")),
+            Shape::Uuid => json!("uuid"),
+            Shape::Duration => json!("duration"),
+            Shape::Time => json!("date-time"),
+            Shape::Bytes => json!("bytes"),
+            Shape::Json | Shape::Opaque => json!("json"),
+            Shape::Option(inner) if api.shapes.is_nullable(inner) => {
+                json!({ "option": { "variants": [{ "name": "Some", "shape": self.shape(inner) }] } })
+            }
+            Shape::Option(inner) => json!({ "option": self.shape(inner) }),
+            Shape::List(item, length) => json!({ "list": self.shape(item), "length": length }),
+            Shape::Tuple(parts) => self.tuple(parts.iter()),
+            Shape::Map(key, item) => {
+                let is_object = api.shapes.is_object_key(key);
+                json!({ "key": self.shape(key), "value": self.shape(item), "isObject": is_object })
+            }
+            Shape::Message(index) => Value::from(self.message(*index)),
+        }
+    }
+
+    fn tuple<'s>(&mut self, parts: impl Iterator<Item = &'s Shape>) -> Value {
+        let parts: Vec<_> = parts.map(|part| self.shape(part)).collect();
+        json!({ "tuple": parts })
+    }
+
+    fn fields(&mut self, fields: &Fields) -> Value {
+        if let Some(only) = fields.newtype() {
+            return self.shape(&only.shape);
+        }
+        if fields.is_tuple() {
+            return self.tuple(fields.0.iter().map(|field| &field.shape));
+        }
+        let members = fields.0.iter().map(|field| {
+            let shape = self.shape(&field.shape);
+            json!({ "name": field.name, "shape": shape })
+        });
+        json!({ "fields": members.collect::<Vec<_>>() })
+    }
+
+    fn variant(&mut self, variant: &Variant) -> Value {
+        if variant.fields.0.is_empty() {
+            return json!({ "name": variant.name });
+        }
+        json!({ "name": variant.name, "shape": self.fields(&variant.fields) })
+    }
+
+    fn message(&mut self, index: usize) -> usize {
+        if let Some(position) = self.positions.get(&index) {
+            return *position;
+        }
+        // The position is taken first, because the message may contain itself.
+        let position = self.messages.len();
+        self.positions.insert(index, position);
+        self.messages.push(Value::Null);
+        let api = self.api;
+        let body = match &api.shapes.message(index).body {
+            Body::Struct(fields) => self.fields(fields),
+            Body::Enum(variants) => {
+                let members = variants.iter().map(|variant| self.variant(variant));
+                json!({ "variants": members.collect::<Vec<_>>() })
+            }
+        };
+        if let Some(slot) = self.messages.get_mut(position) {
+            *slot = body;
+        }
+        position
+    }
+}

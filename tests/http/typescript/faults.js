@@ -1,0 +1,204 @@
+// Runs the client's runtime against scripted transports, in virtual time.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createClient } from "./runtime.js";
+
+const route = (method, mode, repeat) =>
+  ({ method, property: method, mode, repeat, verb: "POST", timeout: 8000, input: "json", output: "bigint", error: mode === "call" ? "json" : null });
+const routes = [
+  route("keyed", "call", "with-key"),
+  route("plain", "call", "never"),
+  route("view", "view", "always"),
+  route("events", "stream", "always"),
+  route("stream", "stream", "never"),
+  route("onToken", "broadcast", "always"),
+];
+const problem = (code, status, error) => ({ type: `urn:akt:${code}`, title: code, status, error });
+const codeOf = (call) => call.catch((error) => error.code);
+
+function setup(t, options = {}, settings = {}) {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const sockets = [];
+  globalThis.WebSocket = class {
+    static OPEN = 1;
+    sent = [];
+    constructor() { sockets.push(this); }
+    send(text) { this.sent.push(JSON.parse(text)); }
+    close() { this.readyState = 3; }
+    reply(message, index = -1) { this.onmessage({ data: JSON.stringify({ id: this.sent.at(index)?.id, ...message }) }); }
+  };
+  const advance = async (millis) => {
+    for (let passed = 0; passed < millis; passed += 100) {
+      t.mock.timers.tick(100);
+      await new Promise(setImmediate);
+    }
+  };
+  const accept = async () => {
+    await advance(5000);
+    const socket = sockets.at(-1);
+    socket.readyState = 1;
+    socket.onopen();
+    await advance(1);
+    socket.hello = socket.sent.shift();
+    socket.reply({ type: "ready" });
+    return socket;
+  };
+  const schema = { hasWebSocket: true, messages: [], kinds: [{ name: "Room", property: "Room", routes }], ...settings };
+  const api = createClient(schema, { url: "http://127.0.0.1/api/", ...options });
+  return { api, room: api.Room("a"), sockets, advance, accept };
+}
+
+test("calls keep their keys, arguments and order across a reconnection", async (t) => {
+  const states = [];
+  const { room, accept } = setup(t, { onConnection: (state) => states.push(state) });
+  const input = { text: "a" };
+  const call = room.keyed(input);
+  room.keyed({ text: "b" });
+  const first = await accept();
+  input.text = "changed";
+  first.onclose({ code: 1006 });
+  const second = await accept();
+  const requests = (socket) => socket.sent.map(({ id, ...request }) => request);
+  assert.deepEqual(requests(second), requests(first));
+  assert.notEqual(first.sent[0].idempotency_key, first.sent[1].idempotency_key);
+  second.reply({ type: "result", value: "1" }, 0);
+  assert.deepEqual(await call, { ok: true, value: 1n });
+  assert.deepEqual(states, [true, false, true]);
+});
+
+test("a call without a key is retried only until it may have run", async (t) => {
+  const { room, sockets, accept, advance } = setup(t);
+  const code = codeOf(room.plain());
+  sockets[0].onerror();
+  const socket = await accept();
+  socket.reply({ type: "error", problem: problem("overloaded", 503) });
+  await advance(300);
+  assert.equal(socket.sent.length, 2);
+  socket.onclose({ code: 1006 });
+  assert.equal(await code, "outcome-unknown");
+});
+
+test("a timeout tells whether any attempt may have run", async (t) => {
+  const { room, accept, advance } = setup(t);
+  const sent = codeOf(room.keyed());
+  (await accept()).onclose({ code: 1006 });
+  const unsent = codeOf(room.keyed());
+  await advance(30_000);
+  assert.deepEqual([await sent, await unsent], ["outcome-unknown", "not-delivered"]);
+});
+
+test("a handler's error is not retried, whatever its status", async (t) => {
+  const { room, accept } = setup(t);
+  const call = room.keyed();
+  (await accept()).reply({ type: "error", problem: problem("handler-error", 503, "Busy") });
+  assert.deepEqual(await call, { ok: false, error: "Busy" });
+});
+
+test("a pending result outlasts the default timeout", async (t) => {
+  const { room, accept, advance } = setup(t);
+  const call = room.view();
+  const socket = await accept();
+  const reply = (message) => socket.reply(message, socket.sent.findLastIndex((sent) => sent.id));
+  for (let round = 0; round < 6; round++) {
+    reply({ type: "pending" });
+    await advance(8000);
+  }
+  reply({ type: "result", value: "1" });
+  assert.equal(await call, 1n);
+});
+
+test("subscriptions resume after a connection goes silent", async (t) => {
+  const { room, accept, advance } = setup(t);
+  const seen = [];
+  room.events({}, (value, id) => seen.push([value, id]), { onGap: () => seen.push("deleted") });
+  room.onToken(assert.fail, { onGap: () => seen.push("missed") });
+  room.view.watch({}, assert.fail, { onError: (error) => seen.push(error.code) });
+  room.stream({}, assert.fail, { onError: (error) => seen.push(error.code) });
+  const first = await accept();
+  first.sent.forEach((_, index) => first.reply({ type: "subscribed" }, index));
+  first.reply({ type: "item", value: "7", event_id: "1" }, 0);
+  first.reply({ type: "gap", first: "2", last: "4" }, 0);
+  await advance(15_000);
+  const second = await accept();
+  assert.deepEqual(second.sent.map((sent) => sent.method), ["events", "onToken", "view"]);
+  assert.equal(second.sent[0].last_event_id, "4");
+  second.reply({ type: "subscribed" }, 1);
+  second.reply({ type: "gap" }, 1);
+  second.reply({ type: "error", problem: problem("forbidden", 403) }, 2);
+  assert.deepEqual(seen, [[7n, 1n], "deleted", "outcome-unknown", "missed", "missed", "forbidden"]);
+});
+
+test("an expired token is replaced, and a refused one ends the retries", async (t) => {
+  let tokens = 0;
+  const { room, sockets, accept, advance } = setup(t, { token: async () => `t${++tokens}` });
+  const code = codeOf(room.keyed());
+  (await accept()).onclose({ code: 4401 });
+  const second = await accept();
+  assert.equal(second.hello.authorization, "Bearer t2");
+  second.onclose({ code: 4401 });
+  await advance(5000);
+  sockets[2].onclose({ code: 4401 });
+  assert.equal(await code, "unauthenticated");
+  await advance(10_000);
+  assert.equal(sockets.length, 3);
+});
+
+test("nothing follows an abort, an unsubscription or a close", async (t) => {
+  const { api, room, sockets, accept, advance } = setup(t);
+  const controller = new AbortController();
+  const aborted = room.keyed({}, { signal: controller.signal });
+  controller.abort();
+  await assert.rejects(aborted, { name: "AbortError" });
+  const stop = room.view.watch({}, assert.fail);
+  const socket = await accept();
+  stop();
+  socket.reply({ type: "item", value: "1" });
+  assert.deepEqual(socket.sent.map((sent) => sent.type), ["subscribe", "cancel"]);
+  const pending = codeOf(room.keyed());
+  socket.onclose({ code: 1001 });
+  api.close();
+  assert.deepEqual([await pending, await codeOf(room.keyed())], ["closed", "closed"]);
+  await advance(10_000);
+  assert.equal(sockets.length, 1);
+});
+
+test("server-sent events resume after the last complete one", async (t) => {
+  const bodies = ["retry: 1\n\n:\n\nid: 1\ndata: 5\n\nid: 2\ndata: 6", "id: 2\ndata: 66\n\nevent: end\ndata: null\n\n"];
+  const seen = [];
+  const fetch = async (_, init) => {
+    seen.push(init.headers.get("last-event-id"));
+    return new Response(ReadableStream.from([...bodies.shift()].map((char) => Buffer.from(char))));
+  };
+  const { room, advance } = setup(t, { fetch }, { hasWebSocket: false });
+  room.events({}, (value) => seen.push(value), { onEnd: () => seen.push("end") });
+  await advance(2000);
+  assert.deepEqual(seen, [null, 5n, "1", 66n, "end"]);
+  assert.throws(() => room.view.watch({}, assert.fail), { code: "no-websocket" });
+});
+
+test("a hand-written route is retried with one key", async (t) => {
+  const seen = [];
+  const fetch = async (url, init) => {
+    seen.push([url, init.headers.get("idempotency-key").trim()]);
+    if (seen.length === 1) throw new TypeError("fetch failed");
+    return new Response(null, { status: 202 });
+  };
+  const { api, advance } = setup(t, { fetch });
+  const call = api.post("/ask", {});
+  await advance(1000);
+  assert.deepEqual(await call, { ok: true, value: null });
+  assert.deepEqual(seen[1], ["http://127.0.0.1/ask", seen[0][1]]);
+});
+
+for (const hasQueryKeys of [false, true]) {
+  test(`a key cannot change the route (keys in the query: ${hasQueryKeys})`, async (t) => {
+    const fetch = async (url) => {
+      assert.equal(url, "http://127.0.0.1/api/Room/-/-/view?akt-key=..");
+      return new Response("1");
+    };
+    const { api } = setup(t, { fetch, websocket: false }, { hasQueryKeys });
+    assert.equal(await codeOf(api.Room("..").view()), hasQueryKeys ? 1n : "invalid-input");
+    assert.throws(() => api.Room(undefined), TypeError);
+  });
+}

@@ -1,0 +1,204 @@
+//! The generated client under `tsc` and Node.js, and the explorer in a browser.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use akt::grain::live::Broadcast;
+use akt::prelude::*;
+use serde_json::json;
+use tempfile::TempDir;
+
+use crate::admin::webdriver::Browser;
+use crate::http::fixtures::{Account, Server, api, authenticate, host, runtime};
+
+const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../akt/src/http/client");
+/// Also has the stricter checks that project templates enable.
+const TSC: &str = "tsc --strict --target es2022 --module es2022 --moduleResolution bundler --skipLibCheck \
+    --noUncheckedIndexedAccess --exactOptionalPropertyTypes --noUnusedLocals --noUnusedParameters \
+    --erasableSyntaxOnly --verbatimModuleSyntax --removeComments --outDir out";
+
+/// Has the name of a type that the runtime uses, and `*/` in its docs.
+#[message]
+pub struct Response {
+    pub total: u64,
+}
+
+impl Broadcast for Response {
+    const NAME: &'static str = "new-total";
+}
+
+#[grain(key = u64, name = "Tally", durable)]
+#[derive(Default)]
+pub struct Tally {
+    total: u64,
+}
+
+#[handlers]
+impl Tally {
+    #[handler(http)]
+    pub fn add(&mut self, amount: u64, ctx: &mut Ctx<Self>) {
+        self.total += amount;
+        ctx.broadcast(&Response { total: self.total }).unwrap();
+    }
+
+    #[handler(http(watch))]
+    pub fn total(&self) -> Result<u64, String> {
+        match self.total {
+            0 => Err("empty".to_owned()),
+            total => Ok(total),
+        }
+    }
+}
+
+fn server() -> Server {
+    let runtime = runtime();
+    let node = runtime.block_on(host().grain::<Tally>().start()).unwrap();
+    let router = api(node.system())
+        .events::<Account>()
+        .grain::<Tally>()
+        .broadcasts::<Tally, Response>()
+        .websocket()
+        .explorer()
+        .authorize(authenticate, |_| true);
+    Server::start(&runtime, node.system(), 0, router)
+}
+
+/// A temporary package of ES modules.
+struct Project(TempDir);
+
+impl Project {
+    fn new() -> Self {
+        let project = Self(tempfile::tempdir().unwrap());
+        project.write("package.json", r#"{ "type": "module" }"#);
+        project
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.0.path().join(name), text).unwrap();
+    }
+
+    #[track_caller]
+    fn run(&self, command: &str) {
+        let mut words = command.split_whitespace();
+        let output = Command::new(words.next().unwrap())
+            .args(words)
+            .current_dir(self.0.path())
+            .output()
+            .expect("run this test through .ci/services");
+        let printed = [output.stdout, output.stderr].concat();
+        assert!(
+            output.status.success(),
+            "{command}\n{}",
+            String::from_utf8_lossy(&printed)
+        );
+    }
+}
+
+fn source(name: &str) -> String {
+    fs::read_to_string(Path::new(SOURCES).join(name)).unwrap()
+}
+
+#[test]
+fn files_are_served_only_if_enabled() {
+    let statuses = |server: Server| {
+        ["/client.js", "/client.ts", "/explorer"].map(|path| server.get(path).status)
+    };
+    assert_eq!(statuses(Server::public()), [404, 404, 404]);
+    let client = Server::single(|api| api.client().authorize(authenticate, |_| false));
+    assert_eq!(statuses(client), [200, 200, 404]);
+    let explorer = Server::single(|api| api.explorer().client().public());
+    assert_eq!(statuses(explorer), [200, 200, 200]);
+}
+
+#[test]
+fn only_messages_with_optional_fields_have_an_input_type() {
+    let mut client = String::new();
+    let server = Server::single(|api| {
+        client = api.typescript();
+        api.client().public()
+    });
+    assert_eq!(server.get("/client.ts").body, client);
+    for name in ["Sample", "SampleInput", "Tree"] {
+        assert!(client.contains(&format!("export type {name} =")), "{name}");
+    }
+    assert!(!client.contains("TreeInput"));
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn compiled_runtime_is_current() {
+    let project = Project::new();
+    project.write("runtime.ts", &source("runtime.ts"));
+    project.run(&format!("{TSC} runtime.ts"));
+    let compiled = fs::read_to_string(project.0.path().join("out/runtime.js")).unwrap();
+    let expected = format!("// Compiled from runtime.ts.\n{compiled}");
+    if std::env::var_os("BLESS").is_some() {
+        fs::write(Path::new(SOURCES).join("runtime.js"), &expected).unwrap();
+    }
+    assert!(
+        source("runtime.js") == expected,
+        "run this test with BLESS=1"
+    );
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn runtime_recovers_from_faults() {
+    let project = Project::new();
+    project.write("runtime.js", &source("runtime.js"));
+    project.write("faults.js", include_str!("faults.js"));
+    project.run("node faults.js");
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn client_passes_tsc_and_makes_calls() {
+    let server = server();
+    let project = Project::new();
+    project.write("client.ts", &server.get("/client.ts").body);
+    project.write("explorer.js", &server.get("/explorer.js").body);
+    project.write("usage.ts", include_str!("usage.ts"));
+    project.run(&format!("{TSC} --allowJs --checkJs usage.ts explorer.js"));
+    // The explorer's test covers the JavaScript client.
+    project.run(&format!(
+        "node --experimental-websocket out/usage.js http://{}/api",
+        server.address
+    ));
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn explorer_calls_and_subscribes() {
+    let server = server();
+    let browser = Browser::start();
+    browser.open(&format!("http://{}/api/explorer", server.address));
+    let press = |route: &str, button: &str| {
+        browser.click(&format!("#{route} summary"));
+        browser.click(&format!("#{route} .{button}"));
+    };
+    press("Account-balance", "send");
+    browser.expect("#Account-balance output", "401 unauthenticated");
+    browser.enter("#token", "ada");
+
+    // The example of each type is valid input.
+    for route in ["Echo-sample", "Echo-tree", "Echo-tags"] {
+        press(route, "send");
+        browser.expect(&format!("#{route} output"), "OK");
+    }
+    browser.enter("#Echo-tags textarea", r#"{"tags": ["<b>text</b>"]}"#);
+    browser.click("#Echo-tags .send");
+    browser.expect("#Echo-tags .log", "<b>text</b>");
+
+    press("Tally-total", "subscribe");
+    browser.expect("#Tally-total .failed", "empty");
+    server.post_with(
+        "/Tally/1/add",
+        &["Authorization: Bearer ada"],
+        json!({ "amount": 42 }),
+    );
+    browser.expect("#Tally-total .log", "42");
+    browser.screenshot("explorer");
+    let errors = browser.errors();
+    assert!(errors.is_empty(), "{errors:?}");
+}
