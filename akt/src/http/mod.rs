@@ -31,6 +31,7 @@
 
 mod api;
 mod capacity;
+mod client;
 mod cors;
 mod events;
 mod gap;
