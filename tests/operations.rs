@@ -5,6 +5,7 @@ mod datacenter;
 mod deploy;
 mod discovery;
 mod http;
+mod rooms;
 mod telemetry;
 
 use std::alloc::System;

@@ -11,7 +11,7 @@ mod files;
 mod fixtures;
 mod logs;
 mod memory;
-mod nginx;
+pub mod nginx;
 mod requests;
 mod responses;
 mod sagas;

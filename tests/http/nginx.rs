@@ -19,14 +19,20 @@ const DEFAULTS: &str = "
     server { listen 80; location / { proxy_pass http://akt/; } }";
 const USER: [&str; 2] = [JSON, "Authorization: Bearer ada"];
 
-struct Nginx {
-    address: SocketAddr,
+pub fn site_of_the_manual() -> &'static str {
+    let (_, rest) = MANUAL.split_once("```nginx\n").unwrap();
+    let (site, _) = rest.split_once("```").unwrap();
+    site
+}
+
+pub struct Nginx {
+    pub address: SocketAddr,
     process: Child,
     folder: TempDir,
 }
 
 impl Nginx {
-    fn start(site: &str, upstreams: [SocketAddr; 2]) -> Self {
+    pub fn start(site: &str, upstreams: [SocketAddr; 2]) -> Self {
         let address = TcpListener::bind("127.0.0.1:0")
             .unwrap()
             .local_addr()
@@ -118,9 +124,7 @@ fn check(site: &str) {
 #[test]
 #[ignore = "needs .ci/services"]
 fn configuration_of_the_manual() {
-    let (_, rest) = MANUAL.split_once("```nginx\n").unwrap();
-    let (site, _) = rest.split_once("```").unwrap();
-    check(site);
+    check(site_of_the_manual());
 }
 
 #[test]
