@@ -7,6 +7,7 @@ use akt::Node;
 use akt::persistence::store::EntityId;
 use akt::persistence::{MemoryStore, Store};
 use akt::projection::State;
+use akt::saga::{SagaFilter, SagaStatus, SagaSummary};
 use futures_util::TryStreamExt;
 
 use crate::app::bank::{second, with_bank};
@@ -70,7 +71,38 @@ async fn check(auditor: &User) -> Checked {
     if world.has(Feature::Catalog) {
         check_catalog(auditor).await?;
     }
+    if world.has(Feature::Sagas) {
+        check_status_index(auditor).await?;
+    }
     check_projections(auditor, sales).await
+}
+
+pub async fn list_orders(user: &User, filter: SagaFilter) -> Checked<Vec<SagaSummary>> {
+    let orders = user.node.sagas::<Order>();
+    user.ask(|| orders.list(filter).try_collect::<Vec<_>>())
+        .await
+}
+
+/// Compares the listings by status with the full one, which does not use the index.
+async fn check_status_index(auditor: &User) -> Checked {
+    let mut missing = list_orders(auditor, SagaFilter::All).await?;
+    // The index does not cover suspended sagas.
+    missing.retain(|order| !matches!(order.status, SagaStatus::Suspended(_)));
+    for filter in [
+        SagaFilter::Running,
+        SagaFilter::Compensating,
+        SagaFilter::Completed,
+        SagaFilter::Compensated,
+    ] {
+        for listed in list_orders(auditor, filter).await? {
+            missing.retain(|order| order.id != listed.id);
+        }
+    }
+    ensure(
+        missing.is_empty(),
+        "a saga is listed under its status",
+        missing,
+    )
 }
 
 async fn check_reviews(auditor: &User) -> Checked {

@@ -71,6 +71,7 @@ impl Order {
 impl Saga for Order {
     const NAME: &'static str = "market.Order";
     const RETENTION: Option<Duration> = RETENTION;
+    const INDEX_STATUS: bool = true;
     /// When the wait for the approval began.
     type Output = Duration;
     type Error = String;

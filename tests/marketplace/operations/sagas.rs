@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use akt::prelude::*;
-use akt::saga::{Saga, SagaError, SagaRef, SignalError};
+use akt::saga::{Saga, SagaError, SagaFilter, SagaRef, SignalError};
 
 use super::stored_calls::TOLERANCE;
 use crate::app::{
     APPROVAL_TIME, Approval, Auction, BIDS, Bid, DEADLINE, Leg, NOT_APPROVED, OPENING_BALANCE,
     Order,
 };
+use crate::audit::list_orders;
 use crate::coverage::Rare;
 use crate::plan::Feature;
 use crate::user::{Checked, User, ensure, violation};
@@ -100,6 +101,7 @@ pub async fn order(user: &mut User) -> Checked<Outcome> {
     ensure(has_cause, "a saga fails only for a reason", &result)?;
     match result {
         Ok(_) => {
+            check_listed(user, SagaFilter::Completed).await?;
             let mut legs = vec![Leg::Debit, Leg::Credit];
             legs.extend((0..order.shipments).map(Leg::Postage));
             legs.extend((0..order.shipments).map(Leg::Carrier));
@@ -107,11 +109,18 @@ pub async fn order(user: &mut User) -> Checked<Outcome> {
         }
         Err(SagaError::Failed(_) | SagaError::TimedOut | SagaError::Canceled) => {
             user.world.reach(Rare::CompensatedSaga);
+            check_listed(user, SagaFilter::Compensated).await?;
             Ok(Outcome::Undone)
         }
         Err(SagaError::Suspended(_)) if order.is_unpatched => Ok(Outcome::Suspended),
         Err(error) => Err(violation("a valid saga needs no operator", error)),
     }
+}
+
+async fn check_listed(user: &User, filter: SagaFilter) -> Checked {
+    let orders = list_orders(user, filter).await?;
+    let is_listed = orders.iter().any(|order| order.id == user.key());
+    ensure(is_listed, "a saga is listed under its status", filter)
 }
 
 async fn approve(user: &User, saga: &SagaRef<Order>, uses_wallet: bool) -> Checked<Action> {
