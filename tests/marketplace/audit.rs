@@ -62,6 +62,7 @@ async fn check(auditor: &User) -> Checked {
     for operation in &world.plan.operations {
         check_operation(world, operation, &ledgers)?;
     }
+    check_shown(world, &ledgers)?;
     let baskets = || node.stored::<Basket>().check().try_collect::<Vec<_>>();
     let members = || node.stored::<Member>().check().try_collect::<Vec<_>>();
     let mut problems = auditor.ask(baskets).await?;
@@ -127,6 +128,19 @@ async fn check_deleted(auditor: &User) -> Checked {
         ensure(!exists, "a deleted grain does not return", op)?;
     }
     Ok(())
+}
+
+fn check_shown(world: &World, ledgers: &Ledgers) -> Checked {
+    let mut missing = world.facts().shown.clone();
+    for entry in ledgers.values().flatten() {
+        missing.remove(entry);
+    }
+    missing.retain(|entry| !world.is_marked(Mark::Lost(entry.op)));
+    ensure(
+        missing.is_empty(),
+        "subscribers see only what is committed",
+        missing,
+    )
 }
 
 fn check_operation(world: &World, operation: &Operation, ledgers: &Ledgers) -> Checked {

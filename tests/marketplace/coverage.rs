@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::{CATALOG, FAULTS, Feature, USAGE};
+use crate::plan::{CATALOG, FAULTS, Feature, LIVE, USAGE};
 use crate::world::Facts;
 
 /// A branch that an operation recognizes.
@@ -20,6 +20,9 @@ pub enum Rare {
     DeclinedCatalogChange,
     IncompleteIndex,
     AddedIndex,
+    CanceledTask,
+    ResumedTask,
+    BroadcastGap,
 }
 
 const RARE: &[Rare] = &[
@@ -35,6 +38,9 @@ const RARE: &[Rare] = &[
     Rare::DeclinedCatalogChange,
     Rare::IncompleteIndex,
     Rare::AddedIndex,
+    Rare::CanceledTask,
+    Rare::ResumedTask,
+    Rare::BroadcastGap,
 ];
 
 /// The branches that akt logs.
@@ -60,7 +66,7 @@ impl Coverage {
     pub fn new() -> Self {
         let mut goals: Vec<_> = RARE.iter().copied().map(Goal::Branch).collect();
         goals.extend(LOGGED.iter().copied().map(Goal::Log));
-        let features = [USAGE, CATALOG, FAULTS].concat();
+        let features = [USAGE, CATALOG, LIVE, FAULTS].concat();
         for (index, first) in features.iter().enumerate() {
             for second in &features[index + 1..] {
                 goals.push(Goal::Pair([*first, *second]));

@@ -76,6 +76,7 @@ async fn check(url: &str, copy_url: &str) {
     let mut random = Seeded::new();
     let mut plan = Plan::with(0, features, 3 * SECOND, &mut random);
     plan.add_catalog(&mut random);
+    plan.add_live(&mut random);
     let world = World::new(plan, 60 * SECOND, SystemTime::now);
     let keys = FakeKeyStore::default();
     let first = start(&world, url, &keys, None).await;

@@ -1,11 +1,12 @@
 //! What a seed chooses: features, operations and faults.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 
 use akt_tests::support::Seeded;
 
-use crate::operations::{CATALOG_KINDS, KINDS, Kind};
+use crate::operations::{CATALOG_KINDS, KINDS, Kind, LIVE_KINDS};
 
 macro_rules! features {
     ($($group:ident: [$($name:ident),* $(,)?])*) => {
@@ -26,8 +27,9 @@ features! {
         Projections, SecondProjection, Encryption, Eviction, Expiry, KeptGrains, StartHooks, Panics,
         Purge, Erase, Repair, Rebuild, Cleanup, Latency, Cluster,
     ]
-    // A seed chooses these last, so they do not affect its other choices.
+    // A seed chooses the next two groups last, so they do not affect its other choices.
     CATALOG: [Catalog, CatalogExpiry]
+    LIVE: [Tasks, Views]
     FAULTS: [
         Deploy, Crash, Outage, Pause, Partition, BrokenLink, PacketLoss, StoreCut, LostAcks, Restore,
         KeyStoreCut, ClockJump,
@@ -70,6 +72,7 @@ pub struct Plan {
 
 const OPERATIONS: OpId = 60;
 const CATALOG_OPERATIONS: OpId = 16;
+const LIVE_OPERATIONS: OpId = 12;
 
 pub fn up_to(random: &mut Seeded, limit: Duration) -> Duration {
     Duration::from_millis(random.below(limit.as_millis() as u64))
@@ -108,15 +111,35 @@ impl Plan {
                 plan.features.insert(Feature::CatalogExpiry);
             }
         }
+        // Only a deploy stops a node gracefully while its tasks run.
+        if random.below(5) < 2 || plan.features.contains(&Feature::Deploy) {
+            plan.add_live(&mut random);
+        }
         plan
     }
 
-    /// Adds operations on collections and indexes, without making the plan longer.
+    /// Adds operations on collections and indexes.
     pub fn add_catalog(&mut self, random: &mut Seeded) {
         self.features.insert(Feature::Catalog);
-        let kinds = weighted(CATALOG_KINDS, &self.features);
+        self.add(
+            CATALOG_KINDS,
+            OPERATIONS..OPERATIONS + CATALOG_OPERATIONS,
+            random,
+        );
+    }
+
+    /// Adds operations with tasks and views.
+    pub fn add_live(&mut self, random: &mut Seeded) {
+        self.features.extend(LIVE);
+        let first = OPERATIONS + CATALOG_OPERATIONS;
+        self.add(LIVE_KINDS, first..first + LIVE_OPERATIONS, random);
+    }
+
+    /// Adds operations without making the plan longer.
+    fn add(&mut self, kinds: &'static [Kind], ids: Range<OpId>, random: &mut Seeded) {
+        let kinds = weighted(kinds, &self.features);
         let mut at = Duration::ZERO;
-        for id in OPERATIONS..OPERATIONS + CATALOG_OPERATIONS {
+        for id in ids {
             // A third of them start together with the previous one.
             if random.below(3) > 0 {
                 at = pick(random, &self.operations).at;
@@ -227,7 +250,10 @@ fn shrinking_keeps_only_what_the_failure_needs() {
 /// A seed that once found a bug must keep its operations and faults.
 #[test]
 fn a_seed_keeps_its_plan() {
-    let plan = Plan::random(0).without(Feature::Catalog);
+    let plan = Plan::random(0)
+        .without(Feature::Catalog)
+        .without(Feature::Tasks)
+        .without(Feature::Views);
     let last = plan.operations.last().unwrap();
     assert_eq!(last.kind.name, "transfer");
     assert_eq!(last.seed, 1_055_398_182);

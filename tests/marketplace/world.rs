@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use akt::prelude::*;
 
-use crate::app::Leg;
+use crate::app::{Entry, Leg, Page};
 use crate::catalog_model::Verdict;
 use crate::coverage::Rare;
 use crate::plan::{Feature, OpId, Plan};
@@ -59,8 +59,12 @@ pub enum Mark {
     /// A restore may have taken back what the operation was told.
     Lost(OpId),
     Panicked(OpId),
-    /// A timer, pipe or tell of the operation's handler ran.
+    /// A timer, pipe, tell or task of the operation's handler ran.
     Effect(OpId),
+    /// The operation's task reported progress.
+    Progress(OpId),
+    /// The operation has deleted its own basket.
+    BasketDeleted(OpId),
     SignalSent(OpId),
     /// A panic or a repair ended the shop's activation.
     ShopReset(u64),
@@ -92,6 +96,12 @@ pub struct Facts {
     /// What users were told about their changes to the catalog.
     pub verdicts: Vec<Verdict>,
     pub fenced_reads: u32,
+    /// The pages that tasks have begun.
+    pub printed: Vec<Page>,
+    /// The pages after which a checkpoint was acknowledged.
+    pub checkpoints: Vec<Page>,
+    /// The entries that users saw in views and broadcasts.
+    pub shown: BTreeSet<Entry>,
     marks: BTreeMap<Mark, Vec<Duration>>,
     healthy_from: Duration,
 }

@@ -2,6 +2,7 @@
 
 use akt::prelude::*;
 
+use super::LatePayment;
 use crate::plan::{Feature, OpId};
 use crate::world::{SECOND, World};
 
@@ -24,6 +25,16 @@ impl Basket {
     pub fn prepay(&mut self, op: OpId, ctx: &mut Ctx<Self>) -> Result<(), String> {
         World::of(&ctx.system()).maybe_panic(op);
         Err("pay at the checkout".to_owned())
+    }
+
+    #[handler]
+    pub fn pay_late(&mut self, op: OpId, ctx: &mut Ctx<Self>) {
+        ctx.start_task("payment", LatePayment { op });
+    }
+
+    #[handler]
+    pub fn paid(&self) -> Vec<OpId> {
+        self.paid.clone()
     }
 }
 

@@ -10,11 +10,13 @@ mod report;
 mod shop;
 mod stall;
 pub mod supplier;
+mod tasks;
 mod wallet;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use akt::grain::live::Broadcast;
 use akt::grain::{Grain, GrainKind};
 use akt::node::NodeBuilder;
 use akt::persistence::Durable;
@@ -26,6 +28,7 @@ pub use self::order::*;
 pub use self::report::*;
 pub use self::shop::*;
 pub use self::stall::*;
+pub use self::tasks::*;
 pub use self::wallet::*;
 use crate::plan::{Feature, OpId};
 use crate::world::World;
@@ -81,6 +84,10 @@ pub struct Entry {
     pub amount: i64,
 }
 
+impl Broadcast for Entry {
+    const NAME: &'static str = "entry";
+}
+
 impl Leg {
     pub fn of(self, op: OpId, amount: i64) -> Entry {
         Entry {
@@ -116,7 +123,11 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
     let is_closing = release == Release::Closing;
     node = node
         .app_version(format!("{release:?}"))
-        .system(|system| system.extension::<Process>(process))
+        .system(|system| {
+            system
+                .extension::<Process>(process)
+                .extension::<Printers>(Printers::new())
+        })
         .grain_kind(kind::<Wallet>(world, is_closing))
         .grain_kind(kind::<Shop>(world, is_closing))
         .grain_kind(kind::<Basket>(
@@ -150,6 +161,9 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
     }
     if world.has(Feature::Sagas) {
         node = node.saga::<Order>().saga::<Shipment>().saga::<Auction>();
+    }
+    if world.has(Feature::Tasks) {
+        node = node.task::<Statement>().task::<LatePayment>();
     }
     for name in projection_names(world) {
         node = node.projection(projection(name));

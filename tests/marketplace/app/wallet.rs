@@ -1,15 +1,17 @@
 //! The customers' wallets, which store their state.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use akt::prelude::*;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{Approval, Auction, BasketRef, Bid, Entry, Leg, Order, ShopRef, check_funds};
+use super::{
+    Approval, Auction, BasketRef, Bid, Entry, Leg, Order, ShopRef, Statement, check_funds,
+};
 use crate::plan::OpId;
-use crate::world::World;
+use crate::world::{Mark, World};
 
 pub const PERIOD: Duration = Duration::from_secs(4);
 pub const TICKS: u32 = 3;
@@ -41,6 +43,8 @@ pub struct Wallet {
     entries: Vec<Entry>,
     /// The true time of each tick of a reminder.
     ticks: BTreeMap<u32, Vec<Duration>>,
+    /// The operations whose statement has neither been printed nor canceled.
+    statements: BTreeSet<u32>,
     /// The number of entries, if this activation has added one.
     #[transient]
     cached_count: Option<usize>,
@@ -59,6 +63,7 @@ impl Wallet {
     pub fn post(&mut self, entry: Entry, ctx: &mut Ctx<Self>) -> Result<(), String> {
         check_funds(self.entries.iter().chain([&entry]))?;
         self.push(entry);
+        ctx.broadcast(&entry).unwrap();
         World::of(&ctx.system()).maybe_panic(entry.op);
         Ok(())
     }
@@ -72,15 +77,19 @@ impl Wallet {
         ctx: &mut Ctx<Self>,
     ) -> Result<(), String> {
         self.push(entry);
+        ctx.broadcast(&entry).unwrap();
         World::of(&ctx.system()).maybe_panic(entry.op);
         check_funds(&self.entries)
     }
 
-    /// Cancels every reminder that the wallet could have, and then declines.
+    /// Cancels every reminder and task that the wallet could have, and then declines.
     #[handler]
     pub fn close(&mut self, ctx: &mut Ctx<Self>) -> Result<(), String> {
         for op in std::mem::take(&mut self.ticks).keys() {
             ctx.cancel_reminder(&op.to_string());
+        }
+        for op in std::mem::take(&mut self.statements) {
+            ctx.cancel_task(&op.to_string());
         }
         ctx.delete_state();
         Err("the wallet is not empty".to_owned())
@@ -142,6 +151,49 @@ impl Wallet {
     pub fn bid(&mut self, op: OpId, bid: u32, ctx: &mut Ctx<Self>) {
         let saga = ctx.saga::<Auction>(op.to_string());
         ctx.send_durable(saga.signal(Bid(bid)));
+    }
+
+    /// Starts the task before it checks the funds, which only a transaction undoes.
+    #[handler]
+    pub fn order_statement(
+        &mut self,
+        op: OpId,
+        fee: i64,
+        ctx: &mut Ctx<Self>,
+    ) -> Result<(), String> {
+        self.push(Leg::Debit.of(op, -fee));
+        self.statements.insert(op);
+        ctx.start_task(&op.to_string(), Statement { op, next_page: 0 });
+        check_funds(&self.entries)
+    }
+
+    /// Returns `false` if the result has already arrived.
+    #[handler]
+    pub fn cancel_statement(&mut self, op: OpId, ctx: &mut Ctx<Self>) -> bool {
+        ctx.cancel_task(&op.to_string());
+        self.statements.remove(&op)
+    }
+
+    #[handler]
+    pub fn page_printed(&self, op: OpId, ctx: &mut Ctx<Self>) {
+        assert!(
+            self.statements.contains(&op),
+            "a task reports progress after its end"
+        );
+        World::of(&ctx.system()).mark(Mark::Progress(op));
+    }
+
+    #[handler]
+    pub fn statement_printed(&mut self, op: OpId, ctx: &mut Ctx<Self>) {
+        self.statements.remove(&op);
+        self.push(Leg::Receipt.of(op, 0));
+        World::of(&ctx.system()).maybe_panic(op);
+    }
+
+    #[handler]
+    pub fn is_viewed_by(&self, user: String, ctx: &Ctx<Self>) -> bool {
+        let viewers = ctx.viewers();
+        viewers.iter().any(|one| one.user() == Some(user.as_str()))
     }
 
     #[handler]

@@ -8,6 +8,8 @@ mod operator;
 mod payments;
 mod sagas;
 mod stored_calls;
+mod tasks;
+mod views;
 
 use std::collections::BTreeSet;
 
@@ -81,4 +83,14 @@ kinds! {
     1 catalog::purge_seller [Catalog, Purge]
     2 catalog::erase_seller [Catalog, Erase, Encryption]
     2 catalog::repair_seller [Catalog, Repair]
+}
+
+kinds! {
+    LIVE_KINDS:
+    7 tasks::statement [Tasks]
+    1 tasks::delete_task_owner [Tasks, Purge]
+    3 views::watch_ledger [Views]
+    2 views::listen [Views]
+    2 views::visit [Views]
+    1 views::watch_deletion [Views, Purge]
 }

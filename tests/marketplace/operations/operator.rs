@@ -3,7 +3,8 @@
 use akt::persistence::data::{DataError, StoredEntity};
 use futures_util::{TryFutureExt, TryStreamExt};
 
-use crate::app::{Basket, Member, Shop, Wallet};
+use crate::app::{Basket, BasketRef, Member, Shop, Wallet};
+use crate::plan::Feature;
 use crate::user::{Checked, User, ensure};
 use crate::world::{Mark, Outcome, SECOND, pass};
 
@@ -31,6 +32,25 @@ pub async fn erase_basket(user: &mut User) -> Checked<Outcome> {
         user.world.facts().erased.insert(key, user.began);
     }
     Ok(Outcome::NOTHING)
+}
+
+fn own_basket_key(user: &User) -> u64 {
+    user.world.plan.keys + u64::from(user.op)
+}
+
+/// Returns a basket that no other operation uses.
+pub fn own_basket(user: &User) -> BasketRef {
+    user.node.grain::<Basket>(own_basket_key(user))
+}
+
+pub async fn delete_own_basket(user: &mut User) -> Checked {
+    let key = own_basket_key(user);
+    if user.world.has(Feature::Encryption) && user.sometimes(Feature::Erase) {
+        user.ask(|| user.node.erase::<Basket>(key)).await?;
+        return Ok(());
+    }
+    let basket = user.node.stored::<Basket>().entity(&key).unwrap();
+    purge(user, &basket).await
 }
 
 async fn create_member(user: &mut User) -> Checked<StoredEntity> {

@@ -22,7 +22,7 @@ fn repeat_delay(user: &mut User) -> Option<Duration> {
 }
 
 /// Returns the outcome that a payment must have. No account spends its opening balance in one run.
-fn payment(amount: i64, legs: &[Leg]) -> Outcome {
+pub fn payment(amount: i64, legs: &[Leg]) -> Outcome {
     if amount > OPENING_BALANCE {
         Outcome::Declined
     } else {
@@ -30,7 +30,7 @@ fn payment(amount: i64, legs: &[Leg]) -> Outcome {
     }
 }
 
-fn outcome<T, E: Debug>(
+pub fn outcome<T, E: Debug>(
     user: &User,
     result: &Result<T, TransactionError<E>>,
     expected: Outcome,
