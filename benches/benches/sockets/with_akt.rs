@@ -1,0 +1,155 @@
+//! A node whose sockets each have their own user, checked by a policy and a call hook.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use akt::Node;
+use akt::actor::{CallInfo, Caller};
+use akt::grain::live::Broadcast;
+use akt::http::Api;
+use akt::persistence::store::{
+    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, StoreFuture, Write,
+    WriteOutcome,
+};
+use akt::persistence::{MemoryStore, Store};
+use akt::prelude::*;
+use axum::Router;
+use axum::http::request::Parts;
+use tokio::net::TcpListener;
+
+use crate::server::TEXT;
+
+#[message]
+#[derive(Debug)]
+pub struct Token {
+    number: u32,
+    text: String,
+}
+
+impl Broadcast for Token {
+    const NAME: &'static str = "token";
+}
+
+#[grain(key = u32, name = "Room", durable, idle = "1s")]
+#[derive(Default)]
+pub struct Room {
+    topic: String,
+}
+
+#[handlers]
+impl Room {
+    #[handler]
+    pub fn publish(&self, number: u32, ctx: &Ctx<Self>) {
+        let text = TEXT.to_owned();
+        ctx.broadcast(&Token { number, text }).unwrap();
+    }
+
+    #[handler(http(watch))]
+    pub fn topic(&self) -> Token {
+        let text = self.topic.clone();
+        Token { number: 0, text }
+    }
+
+    #[on(call)]
+    fn check(&self, call: &CallInfo) -> bool {
+        call.caller().is_internal() || policy(call)
+    }
+}
+
+fn authenticate(request: &Parts) -> Option<Caller> {
+    let user = request.headers.get("authorization")?.to_str().ok()?;
+    Some(Caller::new(user))
+}
+
+fn policy(call: &CallInfo) -> bool {
+    call.caller().user().is_some()
+}
+
+pub async fn start(listener: TcpListener) -> RoomRef {
+    let node = Node::builder("bench")
+        .read_env(false)
+        .handle_signals(false)
+        .store(CountingStore(MemoryStore::new()))
+        .grain::<Room>();
+    let node = node.start().await.unwrap();
+    let room = node.grain::<Room>(0);
+    room.topic().await.unwrap();
+    let app: Router = Api::new(node.system())
+        .grain::<Room>()
+        .broadcasts::<Room, Token>()
+        .websocket()
+        .authorize(authenticate, policy);
+    tokio::spawn(async move {
+        node.serve(listener, app).await.unwrap();
+    });
+    room
+}
+
+static STORE_OPERATIONS: AtomicU64 = AtomicU64::new(0);
+
+pub fn store_operations() -> u64 {
+    STORE_OPERATIONS.load(Ordering::Relaxed)
+}
+
+struct CountingStore(MemoryStore);
+
+impl CountingStore {
+    fn count(&self) -> &MemoryStore {
+        STORE_OPERATIONS.fetch_add(1, Ordering::Relaxed);
+        &self.0
+    }
+}
+
+impl Store for CountingStore {
+    fn id(&self) -> u64 {
+        self.0.id()
+    }
+
+    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+        self.count().activate(entities)
+    }
+
+    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
+        self.count().commit(writes)
+    }
+
+    fn events<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        self.count().events(entity, after, limit)
+    }
+
+    fn slice_events<'a>(
+        &'a self,
+        kind: &'a str,
+        ranges: &'a [SliceRange],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Event>> {
+        self.count().slice_events(kind, ranges, limit)
+    }
+
+    fn projections(&self) -> &dyn ProjectionStore {
+        self.count().projections()
+    }
+
+    fn due<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        self.count().due(entity, now, limit)
+    }
+
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed> {
+        Store::claim(self.count(), kind, now, until, limit)
+    }
+}
