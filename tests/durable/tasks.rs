@@ -82,6 +82,16 @@ impl Tally {
     }
 
     #[handler]
+    pub fn remind(&mut self, name: String, ctx: &mut Ctx<Self>) {
+        ctx.reminder(&name).once(secs(1), |tally| tally.done(0));
+    }
+
+    #[handler]
+    pub fn drop_reminder(&mut self, name: String, ctx: &mut Ctx<Self>) {
+        ctx.cancel_reminder(&name);
+    }
+
+    #[handler]
     pub fn vote(&mut self, agrees: bool) -> Result<(), String> {
         agrees.then_some(()).ok_or_else(|| "no".to_owned())
     }
@@ -270,6 +280,62 @@ async fn limit_makes_tasks_wait() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn replaced_tasks_leave_the_queue() {
+    let store = MemoryStore::new();
+    let host = Host::on(store.clone()).await;
+    for name in 0..Count::LIMIT {
+        host.tally
+            .begin(name.to_string(), count(1, 8))
+            .await
+            .unwrap();
+    }
+    pass(1).await;
+    for _ in 0..200 {
+        host.begin(count(1, 1)).await;
+    }
+    // A read for each replaced task would delay the last one by 10 seconds.
+    store.inject(Fault::Slow(Duration::from_millis(100)));
+    pass(11).await;
+    assert_eq!(host.attempts().len(), Count::LIMIT + 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn outage_around_the_claim_skips_no_attempt() {
+    const OPERATION: Duration = Duration::from_millis(100);
+    for completed in 0..4 {
+        let store = MemoryStore::new();
+        let host = Host::on(store.clone()).await;
+        store.inject(Fault::Slow(OPERATION));
+        host.begin(count(1, 2)).await;
+        let delay = OPERATION * completed + OPERATION / 2;
+        let _ = tokio::time::timeout(delay, std::future::pending::<()>()).await;
+        store.inject(Fault::Down);
+        pass(1).await;
+        store.heal();
+        pass(60).await;
+        assert_eq!(host.attempts(), ["1 from 0"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn reminder_names_are_reserved_only_in_kinds_with_tasks() {
+    let name = || "akt.task/t".to_owned();
+    let host = Host::on(MemoryStore::new()).await;
+    host.begin(count(1, 20)).await;
+    pass(1).await;
+    assert_eq!(kind(host.tally.remind(name()).await), Rejected);
+    pass(1).await;
+    host.tally.drop_reminder(name()).await.unwrap();
+    pass(60).await;
+    assert_eq!(host.totals().await, [1]);
+
+    let without_tasks = builder(MemoryStore::new()).grain::<Tally>();
+    let node = without_tasks.start().await.unwrap();
+    let tally = node.grain::<Tally>("a".to_owned());
+    tally.remind(name()).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
 async fn panic_is_listed_and_retried_with_the_same_key() {
     let host = Host::on(MemoryStore::new()).await;
     host.begin(Count {
@@ -416,6 +482,12 @@ async fn task_record_has_format_1() {
     assert_eq!(bytes, std::fs::read(GOLDEN).unwrap());
 }
 
+fn owner_seen_by(sim: &Simulation, node: usize) -> usize {
+    let node = sim.node(node).unwrap();
+    let placed = node.grains().explain::<Tally>(&"a".to_owned());
+    sim.index(placed.unwrap().owner.unwrap().addr)
+}
+
 /// Three simulated nodes.
 struct Hosts {
     sim: Simulation,
@@ -432,12 +504,7 @@ impl Hosts {
         let mut sim = Simulation::new(1, 3, move |_, node| hosting(node, &shared));
         sim.start_all();
         sim.run_for(secs(2));
-        let placed = sim
-            .node(0)
-            .unwrap()
-            .grains()
-            .explain::<Tally>(&"a".to_owned());
-        let owner = sim.index(placed.unwrap().owner.unwrap().addr);
+        let owner = owner_seen_by(&sim, 0);
         Self {
             sim,
             log,
@@ -452,6 +519,20 @@ impl Hosts {
             tally.begin(name.to_owned(), work).await.unwrap();
         });
         self.sim.run_for(secs(1));
+    }
+
+    /// Restarts `other` until it owns the grain, since each run of a node gets different keys.
+    fn swap_owner(&mut self) {
+        for _ in 0..20 {
+            self.sim.shutdown(self.other);
+            self.sim.start_all();
+            self.sim.run_for(secs(1));
+            if owner_seen_by(&self.sim, self.other) == self.other {
+                std::mem::swap(&mut self.owner, &mut self.other);
+                return;
+            }
+        }
+        panic!("the grain did not move");
     }
 
     /// Returns the results, once this many attempts have ended.
@@ -489,11 +570,37 @@ fn attempt_of_a_paused_node_is_ignored() {
 }
 
 #[test]
+fn task_of_an_unreachable_withdrawn_node_restarts() {
+    let mut hosts = Hosts::start();
+    // The younger node withdraws, and the grain returns to its previous owner.
+    hosts.swap_owner();
+    hosts.begin("t", count(1, 15));
+    hosts.sim.cut(hosts.owner, hosts.other);
+    hosts.sim.cut(hosts.other, hosts.owner);
+    assert_eq!(hosts.totals_after(2), [1]);
+}
+
+#[test]
+fn cancel_ends_a_task_whose_node_has_lost_the_store() {
+    let mut hosts = Hosts::start();
+    hosts.begin("t", count(1000, 1));
+    hosts.sim.cut_store(hosts.owner);
+    hosts.sim.run_on(hosts.other, |node| async move {
+        let tally = node.grain::<Tally>("a".to_owned());
+        // This succeeds once the grain has moved.
+        while tally.cancel_after(0).await.is_err() {
+            pass(1).await;
+        }
+    });
+    assert!(hosts.totals_after(1).is_empty());
+}
+
+#[test]
 fn task_stays_when_its_grain_moves_to_a_new_node() {
     let mut hosts = Hosts::start();
-    hosts.sim.shutdown(hosts.owner);
-    hosts.begin("t", count(2, 8));
-    hosts.sim.start_all();
+    hosts.begin("t", count(2, 20));
+    hosts.swap_owner();
+    assert_eq!(hosts.log.count("ended"), 0);
     assert_eq!(hosts.totals_after(1), [2]);
     assert_eq!(hosts.sim.node(hosts.owner).unwrap().grains().count(), 1);
     assert_eq!(logged(&hosts.log, "attempt "), ["1 from 0"]);

@@ -14,6 +14,9 @@ use super::store::{EntityId, Record};
 use super::stored_call::StoredCall;
 use crate::wire::{Arguments, MethodId, Wire};
 
+/// Precedes a task's name in the name of its reminder.
+pub(crate) const NAME_PREFIX: &str = "akt.task/";
+
 const METHOD_NAME: &str = "akt.durable.task";
 pub(super) const METHOD: MethodId = MethodId::of(METHOD_NAME);
 
@@ -23,7 +26,7 @@ static REPORT_FIELDS: Arguments =
 
 pub(super) fn record_name(name: &str) -> Result<Bytes, StoreError> {
     check_name("a task's name", name.as_bytes())?;
-    let parts: [&[u8]; 3] = [&[REMINDER_PREFIX], b"akt.task/", name.as_bytes()];
+    let parts: [&[u8]; 3] = [&[REMINDER_PREFIX], NAME_PREFIX.as_bytes(), name.as_bytes()];
     Ok(parts.concat().into())
 }
 
@@ -151,6 +154,9 @@ pub(crate) struct Report {
 }
 
 impl Report {
+    /// The reply to an attempt that no longer counts. An accepted report gets an empty reply.
+    pub(crate) const OUTDATED: &'static [u8] = &[1];
+
     const CLAIM: u8 = 0;
     const PROGRESS: u8 = 1;
     const CHECKPOINT: u8 = 2;

@@ -8,12 +8,14 @@ use bytes::Bytes;
 use crate::actor::refs::address::Address;
 use crate::actor::{Actor, Call, Ctx, StoreError, WireProtocol};
 use crate::grain::Grain;
+use crate::grain::task::is_reserved;
 use crate::persistence::entity::{Entity, NewReminder};
 use crate::persistence::format::{REMINDER_PREFIX, check_name, rejected};
 use crate::persistence::journal::{millis, unix_millis};
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{Callback, Repeat, ReplyTo, StoredCall};
 use crate::persistence::{Durable, FailedCall};
+use crate::system::SystemExt;
 
 /// Returns the recipient of a durable send, and the call to store.
 fn addressed<P: WireProtocol, T, E>(
@@ -108,7 +110,10 @@ impl<A: Actor> Ctx<A> {
     where
         A: Durable + Grain,
     {
-        self.entity().cancel_reminder(record_name(name));
+        let entity = self.entity();
+        if !is_reserved(&self.system(), &entity.id.kind, name) {
+            entity.cancel_reminder(record_name(name));
+        }
     }
 }
 
@@ -183,7 +188,14 @@ impl<G: Actor> ReminderSetup<'_, G> {
     ) {
         let entity = self.ctx.entity();
         let (_, message) = call(&self.ctx.this()).into_parts();
-        set_reminder(&entity, self.name, StoredCall::of(message), schedule);
+        let stored = if is_reserved(&self.ctx.system(), &entity.id.kind, self.name) {
+            Err(rejected(
+                "reminder names that start with `akt.task/` are reserved for tasks",
+            ))
+        } else {
+            StoredCall::of(message)
+        };
+        set_reminder(&entity, self.name, stored, schedule);
     }
 }
 

@@ -18,7 +18,7 @@ use crate::base::limits::{TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_PROGRES
 use crate::base::panic::discard;
 use crate::base::time;
 use crate::grain::service::Service;
-use crate::persistence::format::Envelope;
+use crate::persistence::format::{Envelope, payload};
 use crate::persistence::journal::Journal;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
@@ -36,6 +36,8 @@ pub(super) struct Attempt {
     pub(super) id: AttemptId,
     /// Makes the attempt check at once whether it is still current.
     pub(super) recheck: Notify,
+    /// Ends the attempt, because the grain has replied that it is outdated.
+    pub(super) refused: Notify,
     pub(super) progress_error: Once,
 }
 
@@ -46,6 +48,11 @@ impl Attempt {
 
     /// Completes when the attempt's outcome is committed or no longer matters.
     pub(super) async fn run(self: &Arc<Self>, runner: &Runner) {
+        let refused = self.refused.notified().boxed();
+        select(refused, self.claim_and_work(runner).boxed()).await;
+    }
+
+    async fn claim_and_work(self: &Arc<Self>, runner: &Runner) {
         let lost = self.watch_while(StoredTask::can_be_claimed_by).boxed();
         if let Either::Left(_) = select(lost, self.commit(Action::Claim).boxed()).await {
             return;
@@ -58,7 +65,7 @@ impl Attempt {
     /// After an early return, the grain's next check starts another attempt.
     async fn work_and_report(self: &Arc<Self>, runner: &Runner) {
         // Read after the claim, when no earlier attempt can add a checkpoint.
-        let stored = self.read().await.ok().flatten();
+        let stored = self.read_with_retries().await;
         let Some(task) = stored.filter(|task| task.is_run_by(&self.id)) else {
             return;
         };
@@ -91,8 +98,8 @@ impl Attempt {
         let mut work = AssertUnwindSafe(work).catch_unwind();
         // The task may contain references, which are resolved in the current system.
         let caught = poll_fn(|cx| self.system().enter(|| work.poll_unpin(cx))).await;
-        caught.unwrap_or_else(|payload| {
-            discard(payload);
+        caught.unwrap_or_else(|panic| {
+            discard(panic);
             Err("the task panicked".to_owned())
         })
     }
@@ -112,6 +119,16 @@ impl Attempt {
 
     async fn read(&self) -> Result<Option<StoredTask>, StoreError> {
         StoredTask::read(&Journal::of(self.system()), &self.entity, &self.id.name).await
+    }
+
+    async fn read_with_retries(&self) -> Option<StoredTask> {
+        let mut delays = RETRY.delays();
+        loop {
+            if let Ok(task) = self.read().await {
+                return task;
+            }
+            time::sleep(delays.advance()).await;
+        }
     }
 
     pub(super) fn progress(&self, call: Result<StoredCall, StoreError>) -> BoxFuture<'_, ()> {
@@ -161,11 +178,14 @@ impl Attempt {
         let kind = KindId::of(&self.entity.kind);
         let asked = self.service.ask_encoded(kind, &self.entity.key, call);
         let reply = time::within(timeout, asked).await;
-        let Err(fault) = reply.unwrap_or(Err(AskFault::Timeout)) else {
-            return true;
-        };
-        tracing::debug!(task = self.kind.name, %fault, "a task's report was not accepted");
-        self.recheck.notify_one();
+        match reply.unwrap_or(Err(AskFault::Timeout)) {
+            Ok(body) if payload(&body) == Ok(Report::OUTDATED) => self.refused.notify_one(),
+            Ok(_) => return true,
+            Err(fault) => {
+                tracing::debug!(task = self.kind.name, %fault, "a task's report was not accepted");
+                self.recheck.notify_one();
+            }
+        }
         false
     }
 }

@@ -26,7 +26,7 @@ use tokio::sync::Semaphore;
 
 use self::attempt::Attempt;
 use self::runner::{Kind, Runner};
-pub(super) use self::runner::{changed, drain, start};
+pub(super) use self::runner::{changed, drain, is_reserved, start};
 use super::spec::kind_of;
 use super::{Grain, GrainExt, GrainsBuilder, GrainsError};
 use crate::actor::{Actor, Call, Ctx, StoreError, StoreErrorKind};

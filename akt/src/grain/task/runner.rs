@@ -13,7 +13,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, SemaphorePermit, watch};
 
 use super::Outcome;
 use super::attempt::Attempt;
@@ -24,7 +24,7 @@ use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
 use crate::grain::service::Service;
 use crate::persistence::store::EntityId;
-use crate::persistence::task::{AttemptId, StoredTask, TaskEvent};
+use crate::persistence::task::{AttemptId, NAME_PREFIX, StoredTask, TaskEvent};
 use crate::remote::Request;
 use crate::system::{ActorSystem, Phase, PhaseSpec, ShutdownHook};
 use crate::wire::{KindId, stable_id};
@@ -83,6 +83,13 @@ impl Request for TaskRequest {
     }
 }
 
+/// Why an attempt has left the queue.
+enum Dequeued<'a> {
+    Canceled,
+    Stopping,
+    Ready(SemaphorePermit<'a>),
+}
+
 struct Spawned {
     attempt: Arc<Attempt>,
     _handle: TaskHandle,
@@ -136,6 +143,15 @@ pub(in crate::grain) async fn drain(service: &Service) {
     }
 }
 
+/// Returns `true` if a reminder with this name could collide with a task. A kind without tasks may
+/// use any name.
+pub(in crate::grain) fn is_reserved(system: &ActorSystem, owner: &str, name: &str) -> bool {
+    name.starts_with(NAME_PREFIX)
+        && system
+            .extension::<Runner>()
+            .is_some_and(|runner| runner.has_owner(owner))
+}
+
 /// Acts on a commit of a grain on this node.
 pub(in crate::grain) fn changed(
     service: &Arc<Service>,
@@ -159,6 +175,13 @@ pub(in crate::grain) fn changed(
     }
 }
 
+fn is_withdrawn(service: &Service, node: SocketAddr) -> bool {
+    let members = service.coordinator().cluster.members();
+    members
+        .iter()
+        .any(|member| member.node.addr == node && member.exclusion.is_withdrawn)
+}
+
 impl Runner {
     pub(super) fn of(system: &ActorSystem) -> Arc<Self> {
         system.extension_or(Self::default)
@@ -175,6 +198,10 @@ impl Runner {
 
     pub(super) fn has_type(&self, type_id: TypeId) -> bool {
         self.kinds.read().iter().any(|kind| kind.type_id == type_id)
+    }
+
+    fn has_owner(&self, owner: &str) -> bool {
+        self.kinds.read().iter().any(|kind| kind.owner == owner)
     }
 
     fn kind(&self, owner: &str, name: &str) -> Option<Arc<Kind>> {
@@ -217,8 +244,9 @@ impl Runner {
         };
         if let Some(node) = stored.node.and_then(|node| node.parse::<SocketAddr>().ok()) {
             let request = TaskRequest::IsRunning(job.clone());
-            // A member that does not reply keeps its attempt until the cluster removes it.
-            if self.ask(&service, node, &request).await != Some(false) {
+            let reply = self.ask(&service, node, &request).await;
+            // A member that does not reply keeps its attempt until it withdraws or is removed.
+            if reply.unwrap_or_else(|| !is_withdrawn(&service, node)) {
                 return;
             }
         }
@@ -314,6 +342,7 @@ impl Runner {
                 node: cluster.local_node().addr.to_string(),
             },
             recheck: Notify::new(),
+            refused: Notify::new(),
             progress_error: Once::new(),
         });
         let work = Arc::clone(self).run(job.clone(), Arc::clone(&attempt), place);
@@ -334,17 +363,24 @@ impl Runner {
     ) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let capacity = attempt.kind.running.acquire().boxed();
-            let permit = match select(self.stopping().boxed(), capacity).await {
-                Either::Left(_) => None,
-                Either::Right((permit, _)) => permit.ok(),
+            // Until the attempt runs, only a cancellation or a replacement causes a recheck.
+            let canceled = attempt.recheck.notified().boxed();
+            let next = match select(canceled, select(self.stopping().boxed(), capacity)).await {
+                Either::Left(_) => Dequeued::Canceled,
+                Either::Right((Either::Right((Ok(permit), _)), _)) => Dequeued::Ready(permit),
+                Either::Right(_) => Dequeued::Stopping,
             };
             drop(place);
-            if permit.is_none() {
-                self.offer(&attempt.service, &job).boxed().await;
-            } else {
-                // Dropping the user's future can panic too, and the job must still be removed.
-                let work = AssertUnwindSafe(attempt.run(&self).boxed());
-                work.catch_unwind().await.unwrap_or_else(discard);
+            match next {
+                Dequeued::Canceled => {}
+                Dequeued::Stopping => {
+                    self.offer(&attempt.service, &job).boxed().await;
+                }
+                Dequeued::Ready(_permit) => {
+                    // Dropping the user's future can panic too, and the job must still be removed.
+                    let work = AssertUnwindSafe(attempt.run(&self).boxed());
+                    work.catch_unwind().await.unwrap_or_else(discard);
+                }
             }
             self.jobs.lock().remove(&job);
         })

@@ -35,7 +35,13 @@ pub(super) struct Tasks {
     /// The task that the next report waits for.
     wanted: Option<Bytes>,
     /// That task, if it does not exist or could not be read. One report is then refused.
-    missing: Option<Bytes>,
+    missing: Option<Missing>,
+}
+
+struct Missing {
+    name: Bytes,
+    /// It is `false` if the read has failed.
+    is_gone: bool,
 }
 
 impl Tasks {
@@ -46,7 +52,11 @@ impl Tasks {
     fn forget(&mut self, name: &Bytes) {
         self.known.remove(name);
         self.wanted.take_if(|wanted| *wanted == *name);
-        self.missing.take_if(|missing| *missing == *name);
+        self.missing.take_if(|missing| missing.name == *name);
+    }
+
+    fn missing(&self, name: &Bytes) -> Option<&Missing> {
+        self.missing.as_ref().filter(|task| task.name == *name)
     }
 
     /// Returns the task, unless the report is from an attempt that no longer counts.
@@ -57,6 +67,19 @@ impl Tasks {
             _ => task.is_run_by(&report.attempt),
         };
         is_valid.then_some(task)
+    }
+}
+
+/// An outdated attempt ends at this reply. After a fault, an attempt continues.
+fn refuse_report(mut envelope: InboundCall, is_outdated: bool) {
+    if !is_outdated {
+        envelope.refuse(AskFault::Refused("the task could not be read".into()));
+    } else if let Some(sink) = envelope.sink.take() {
+        sink.reply(&mut |buffer| {
+            buffer.align();
+            buffer.extend_from_slice(Report::OUTDATED);
+            Ok(())
+        });
     }
 }
 
@@ -140,7 +163,7 @@ impl Entity {
             return true;
         };
         let tasks = &mut self.state.lock().tasks;
-        let is_known = tasks.known.contains_key(&name) || tasks.missing.as_ref() == Some(&name);
+        let is_known = tasks.known.contains_key(&name) || tasks.missing(&name).is_some();
         if !is_known {
             tasks.wanted = Some(name);
         }
@@ -153,17 +176,21 @@ impl Entity {
         };
         let last_step = self.state.lock().steps.last_ended();
         let mut found = None;
+        let mut is_gone = false;
         if self.ticket(last_step).barrier().await.is_ok() {
             let _permit = self.journal.admission.force(None);
             let read = Box::pin(StoredTask::read(&self.journal, &self.id, &name));
-            found = read.await.ok().flatten();
+            if let Ok(task) = read.await {
+                is_gone = task.is_none();
+                found = task;
+            }
         }
         let tasks = &mut self.state.lock().tasks;
         // A stop hook may have changed the task in the meantime.
         if tasks.wanted.take().is_some() {
             match found {
                 Some(task) => drop(tasks.known.insert(name, task)),
-                None => tasks.missing = Some(name),
+                None => tasks.missing = Some(Missing { name, is_gone }),
             }
         }
     }
@@ -185,7 +212,7 @@ impl Entity {
         mut envelope: InboundCall,
         decode: &mut dyn FnMut(InboundCall) -> bool,
     ) {
-        self.state.lock().tasks.missing = None;
+        let missing = self.state.lock().tasks.missing.take();
         if !envelope.outsider.is_internal() {
             return envelope.refuse(SendFault::Unauthorized.into());
         }
@@ -194,7 +221,10 @@ impl Entity {
         };
         let task = self.state.lock().tasks.addressed_by(&report).cloned();
         let Some(mut task) = task else {
-            return envelope.refuse(AskFault::Refused("the attempt is not current".into()));
+            let name = &report.attempt.name;
+            let is_gone = missing.is_some_and(|task| task.is_gone && task.name == *name);
+            let is_outdated = is_gone || self.state.lock().tasks.known.contains_key(name);
+            return refuse_report(envelope, is_outdated);
         };
         let name = report.attempt.name;
         match report.action {
