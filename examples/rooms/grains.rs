@@ -34,7 +34,7 @@ pub enum Refusal {
 }
 
 #[message]
-#[derive(Clone)]
+#[derive(Debug, Clone)]
 pub struct Post {
     pub position: u64,
     pub author: String,
@@ -44,6 +44,7 @@ pub struct Post {
 
 /// What a member sees of a room.
 #[message]
+#[derive(Debug)]
 pub struct Overview {
     name: Option<String>,
     owner: String,
@@ -57,6 +58,7 @@ pub struct Overview {
 
 /// The whole answer so far, so that a page can join late or miss a broadcast.
 #[message]
+#[derive(Debug)]
 pub struct Draft {
     pub question: u64,
     pub text: String,
@@ -67,7 +69,7 @@ impl Broadcast for Draft {
 }
 
 #[grain(key = String, name = "Room", durable)]
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub struct Room {
     #[index(unique)]
     name: Option<String>,
@@ -198,8 +200,12 @@ impl Room {
     pub fn stop_answer(&mut self, question: u64, ctx: &mut Ctx<Self>) {
         if self.question.as_ref().map(|post| post.position) == Some(question) {
             ctx.cancel_task("answer");
-            let text = format!("{} [stopped]", self.draft.get_mut().trim_end());
-            self.answered(Ok(text), ctx);
+            // The draft is also empty after the room has moved, until the next token.
+            let result = match self.draft.get_mut().trim_end() {
+                "" => Err("it was stopped".to_owned()),
+                text => Ok(format!("{text} [stopped]")),
+            };
+            self.answered(result, ctx);
         }
     }
 

@@ -12,9 +12,10 @@ use axum::routing::{MethodRouter, get, post};
 
 use crate::Error;
 use crate::assistant::Answer;
-use crate::grains::{Draft, Refusal, Room, Wallet};
+use crate::grains::{Draft, Room, Wallet};
 
 const LISTED_ROOMS: usize = 1000;
+const MAX_KEY_BYTES: usize = 128;
 const MAX_USER_BYTES: usize = 20;
 
 pub async fn run(address: SocketAddr) -> Result<(), Error> {
@@ -68,10 +69,14 @@ async fn ask(
     request: Parts,
     axum::Json(text): axum::Json<String>,
 ) -> Result<Json<()>, Problem> {
-    let caller = authenticate(&request).ok_or_else(|| Problem::from_error(Refusal::NotAllowed))?;
+    let caller = authenticate(&request).ok_or_else(Problem::unauthenticated)?;
+    let user = caller.user().unwrap_or_default();
     let key = request.headers.get("idempotency-key");
-    let key = key.ok_or_else(|| Problem::from_error(Refusal::InvalidInput))?;
-    let wallet = node.grain::<Wallet>(caller.user().unwrap_or_default().to_owned());
+    let key = key.filter(|key| (1..=MAX_KEY_BYTES).contains(&key.len()));
+    let key = key.ok_or_else(|| Problem::invalid("Idempotency-Key", "missing or too long"))?;
+    // No header contains a newline, so the keys of two users cannot collide.
+    let key = [user.as_bytes(), key.as_bytes()].join(&b'\n');
+    let wallet = node.grain::<Wallet>(user.to_owned());
     let room = node.grain::<Room>(id);
     let charge_and_prompt = async {
         let transaction = node.transaction((wallet.charge(), room.prompt(text)));

@@ -104,6 +104,11 @@ fn first_visit() {
         400
     );
     assert_eq!(status("POST /api/Room/missing/join", "{}"), 404);
+    let ask = |headers: &[&str]| send(address, "POST /rooms/general/ask", headers, r#""why?""#);
+    assert_eq!(ask(&[JSON]).unwrap().status, 401);
+    let long_key = format!("Idempotency-Key: {}", "k".repeat(300));
+    let headers = ["Authorization: Bearer bob", JSON, long_key.as_str()];
+    assert_eq!(ask(&headers).unwrap().status, 400);
 
     drop(bob);
     ada.browser.expect("li.offline", "bob");
@@ -123,12 +128,15 @@ fn credits_run_out() {
     };
     assert_eq!(post("/api/Room/a/create", 0, r#"{"name":"a"}"#), 204);
     for question in 0..20 {
+        // A room answers one question at a time.
+        let create = format!("/api/Room/r{question}/create");
+        let name = format!(r#"{{"name":"r{question}"}}"#);
+        assert_eq!(post(&create, 0, &name), 204);
+        let ask = format!("/rooms/r{question}/ask");
         // The repeat is free.
         for _ in 0..2 {
-            assert_eq!(post("/rooms/a/ask", question, r#""why?""#), 204);
+            assert_eq!(post(&ask, question, r#""why?""#), 204);
         }
-        let stop = format!(r#"{{"question":{}}}"#, 2 * question);
-        assert_eq!(post("/api/Room/a/stop_answer", question, &stop), 204);
     }
     // The first refusal must not leave the assistant busy, which would be a 409.
     for question in 20..22 {

@@ -161,6 +161,13 @@ impl Chat {
         self.expect_post(&format!("{} [stopped]", completion.text));
         completion.expect_disconnect();
 
+        self.ada.ask("stop early");
+        let completion = self.model.accept("stop early");
+        self.expect_post("stop early");
+        self.bob.browser.click("#stop");
+        self.expect_post("No answer: it was stopped. The credit was refunded.");
+        completion.expect_disconnect();
+
         let completion = self.ask("fail");
         self.ada.browser.expect("#credits", "11 credits");
         drop(completion);
@@ -225,7 +232,7 @@ fn chat_survives_a_rolling_restart_and_a_kill() {
     chat.html_stays_text();
     chat.remove_member();
     chat.reload();
-    assert_eq!(chat.model.requests(), 11);
+    assert_eq!(chat.model.requests(), 12);
     chat.ada.expect_no_errors();
     chat.bob.expect_no_errors();
 }
