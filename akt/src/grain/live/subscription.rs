@@ -61,6 +61,12 @@ enum State {
 }
 
 impl Subscription {
+    /// Returns `false` while the grain has yet to accept a renewal.
+    #[cfg(feature = "http")]
+    pub(crate) fn is_open(&self) -> bool {
+        matches!(self.state, State::Open(_))
+    }
+
     /// Subscribes, and retries transient faults.
     #[inline(never)]
     pub(crate) fn open(target: Target) -> BoxFuture<'static, Result<Self, AskFault>> {
