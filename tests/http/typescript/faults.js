@@ -202,3 +202,23 @@ for (const hasQueryKeys of [false, true]) {
     assert.throws(() => api.Room(undefined), TypeError);
   });
 }
+
+test("a call that declines its key is not repeated", async (t) => {
+  const { room, accept } = setup(t);
+  const code = codeOf(room.keyed({}, { idempotencyKey: null }));
+  const socket = await accept();
+  assert.equal(socket.sent[0].idempotency_key, undefined);
+  socket.onclose({ code: 1006 });
+  assert.equal(await code, "outcome-unknown");
+});
+
+test("a slow download gets more time on the next connection", async (t) => {
+  const { room, accept, advance } = setup(t);
+  room.view.watch({}, () => {});
+  const first = await accept();
+  await advance(15_000);
+  assert.equal(first.readyState, 3);
+  const second = await accept();
+  await advance(30_000);
+  assert.equal(second.readyState, 1);
+});

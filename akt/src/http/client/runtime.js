@@ -18,6 +18,7 @@ const MAX_TIMER = 2 ** 31 - 1;
 const FIRST_BACKOFF = 200;
 const MAX_BACKOFF = 5_000;
 const PING_INTERVAL = 10_000;
+const MAX_PING_INTERVAL = 160_000;
 const HTTP_SILENCE = 45_000;
 const MESSAGE_BYTES = 65_536 - 32;
 const CLOSE_UNAUTHENTICATED = 4401;
@@ -41,6 +42,11 @@ function backoff(failures) {
 }
 function randomKey() {
     return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("-");
+}
+function keyOf(repeat, options) {
+    if (options.idempotencyKey === null)
+        return undefined;
+    return options.idempotencyKey ?? (repeat === "with-key" ? randomKey() : undefined);
 }
 function notify(callback) {
     try {
@@ -206,6 +212,7 @@ class Socket {
     attempts = new Map();
     socket;
     lastId = 0;
+    pingInterval = PING_INTERVAL;
     failures = 0;
     isReady;
     heartbeat;
@@ -256,14 +263,17 @@ class Socket {
                 this.disconnect(code);
         };
         const check = () => {
-            if (!isAlive)
+            if (!isAlive) {
+                if (socket.readyState === WebSocket.OPEN)
+                    this.pingInterval = Math.min(2 * this.pingInterval, MAX_PING_INTERVAL);
                 return drop();
+            }
             isAlive = false;
             this.failures = 0;
             socket.send(JSON.stringify({ type: "ping" }));
-            this.heartbeat = setTimeout(check, PING_INTERVAL);
+            this.heartbeat = setTimeout(check, this.pingInterval);
         };
-        this.heartbeat = setTimeout(check, PING_INTERVAL);
+        this.heartbeat = setTimeout(check, this.pingInterval);
         socket.onopen = () => {
             authorization(this.options)
                 .then((credentials) => socket.send(JSON.stringify({ type: "hello", authorization: credentials })))
@@ -353,13 +363,13 @@ class Session {
     }
     async post(path, input, options = {}) {
         const url = new URL(path, `${this.options.url}/`).href;
-        const request = { input: structuredClone(input), idempotency_key: options.idempotencyKey ?? randomKey() };
+        const request = { input: structuredClone(input), idempotency_key: keyOf("with-key", options) };
         const route = { verb: "POST", repeat: "with-key", timeout: 0, error: "json" };
         return this.complete(route, options, (receive) => sendHttp(this.options, url, route, request, receive));
     }
     async call(kind, key, route, input, options = {}) {
         const request = this.request("call", kind, key, route, input);
-        request.idempotency_key = options.idempotencyKey ?? (route.repeat === "with-key" ? randomKey() : undefined);
+        request.idempotency_key = keyOf(route.repeat, options);
         return this.reply(route, await this.complete(route, options, this.sender(route, request)));
     }
     subscribe(kind, key, route, input, listener, options = {}) {
@@ -417,6 +427,7 @@ class Session {
             if (this.closed)
                 throw this.closed;
             options.signal?.throwIfAborted();
+            const isRepeatable = route.repeat === "always" || (route.repeat === "with-key" && options.idempotencyKey !== null);
             let mayHaveRun = false;
             let reason = "the call timed out";
             const finish = () => {
@@ -453,7 +464,7 @@ class Session {
                 if (codeOf(problem) === "handler-error" && route.error !== null)
                     return succeed({ ok: false, error: problem.error });
                 mayHaveRun ||= !hadNoEffect(problem);
-                if (!isTransient(problem) || (mayHaveRun && route.repeat === "never"))
+                if (!isTransient(problem) || (mayHaveRun && !isRepeatable))
                     return fail(new AktError(problem));
                 reason = `the call timed out; last error: ${problem.detail ?? problem.title}`;
                 retrier.retry(message.isDisconnect);

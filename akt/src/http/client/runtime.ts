@@ -19,8 +19,8 @@ export interface Options {
 export interface CallOptions {
   /** Stops waiting and retrying. The call may still take effect. */
   signal?: AbortSignal;
-  /** Replaces the random key. */
-  idempotencyKey?: string;
+  /** Replaces the random key. With `null`, no key is sent, and a call that needs one is not retried once it may have run. */
+  idempotencyKey?: string | null;
   /** The time limit for all attempts together, in milliseconds. */
   timeout?: number;
 }
@@ -163,6 +163,7 @@ const MAX_TIMER = 2 ** 31 - 1;
 const FIRST_BACKOFF = 200;
 const MAX_BACKOFF = 5_000;
 const PING_INTERVAL = 10_000;
+const MAX_PING_INTERVAL = 160_000;
 /** Three of the server's keep-alive intervals. */
 const HTTP_SILENCE = 45_000;
 /** The server's limit for a message, less the space for its ID. */
@@ -198,6 +199,11 @@ function backoff(failures: number): number {
 /** Avoids `crypto.randomUUID`, which a page without HTTPS does not have. */
 function randomKey(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("-");
+}
+
+function keyOf(repeat: Route["repeat"], options: CallOptions): string | undefined {
+  if (options.idempotencyKey === null) return undefined;
+  return options.idempotencyKey ?? (repeat === "with-key" ? randomKey() : undefined);
 }
 
 /** Reports an exception in the application's callback as uncaught, without unwinding the client. */
@@ -359,6 +365,7 @@ class Socket {
   private readonly attempts = new Map<number, SocketAttempt>();
   private socket: WebSocket | undefined;
   private lastId = 0;
+  private pingInterval = PING_INTERVAL;
   private failures = 0;
   /** Undefined until the first connection has succeeded or failed. */
   private isReady: boolean | undefined;
@@ -411,14 +418,18 @@ class Socket {
     };
     // A browser hides ping frames, and may not notice a broken connection for minutes.
     const check = (): void => {
-      if (!isAlive) return drop();
+      if (!isAlive) {
+        // The pong may be behind a large message on a slow link.
+        if (socket.readyState === WebSocket.OPEN) this.pingInterval = Math.min(2 * this.pingInterval, MAX_PING_INTERVAL);
+        return drop();
+      }
       isAlive = false;
       // Only a connection that has lasted resets the backoff.
       this.failures = 0;
       socket.send(JSON.stringify({ type: "ping" }));
-      this.heartbeat = setTimeout(check, PING_INTERVAL);
+      this.heartbeat = setTimeout(check, this.pingInterval);
     };
-    this.heartbeat = setTimeout(check, PING_INTERVAL);
+    this.heartbeat = setTimeout(check, this.pingInterval);
     socket.onopen = () => {
       authorization(this.options)
         .then((credentials) => socket.send(JSON.stringify({ type: "hello", authorization: credentials })))
@@ -521,14 +532,14 @@ class Session {
 
   async post(path: string, input: unknown, options: CallOptions = {}): Promise<Result<unknown, unknown>> {
     const url = new URL(path, `${this.options.url}/`).href;
-    const request = { input: structuredClone(input), idempotency_key: options.idempotencyKey ?? randomKey() };
+    const request = { input: structuredClone(input), idempotency_key: keyOf("with-key", options) };
     const route = { verb: "POST", repeat: "with-key", timeout: 0, error: "json" } as const;
     return this.complete(route, options, (receive) => sendHttp(this.options, url, route, request, receive));
   }
 
   async call(kind: Kind, key: string, route: Route, input: unknown, options: CallOptions = {}): Promise<unknown> {
     const request = this.request("call", kind, key, route, input);
-    request.idempotency_key = options.idempotencyKey ?? (route.repeat === "with-key" ? randomKey() : undefined);
+    request.idempotency_key = keyOf(route.repeat, options);
     return this.reply(route, await this.complete(route, options, this.sender(route, request)));
   }
 
@@ -578,6 +589,7 @@ class Session {
     return new Promise((resolve, reject) => {
       if (this.closed) throw this.closed;
       options.signal?.throwIfAborted();
+      const isRepeatable = route.repeat === "always" || (route.repeat === "with-key" && options.idempotencyKey !== null);
       let mayHaveRun = false;
       let reason = "the call timed out";
       const finish = (): void => {
@@ -612,7 +624,7 @@ class Session {
         const problem = message.problem;
         if (codeOf(problem) === "handler-error" && route.error !== null) return succeed({ ok: false, error: problem.error });
         mayHaveRun ||= !hadNoEffect(problem);
-        if (!isTransient(problem) || (mayHaveRun && route.repeat === "never")) return fail(new AktError(problem));
+        if (!isTransient(problem) || (mayHaveRun && !isRepeatable)) return fail(new AktError(problem));
         reason = `the call timed out; last error: ${problem.detail ?? problem.title}`;
         retrier.retry(message.isDisconnect);
       };
