@@ -14,7 +14,7 @@ use super::cors::Origins;
 use super::operation::{EVENTS, Kind, Operation};
 use super::route::{self, Access, Authenticate};
 use super::socket::{self, View};
-use super::{HttpHandlers, client, events, grain, openapi};
+use super::{HttpHandlers, Problem, client, events, grain, openapi};
 use crate::actor::{CallInfo, Caller, WireProtocol};
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
 use crate::grain::Grain;
@@ -170,6 +170,9 @@ impl Api {
 
     /// Like [`authorize`](Self::authorize), but `authenticate` returns a future, so it can look a session up.
     ///
+    /// Return [`Problem::unauthenticated`] for invalid credentials, and [`Problem::unavailable`] if the
+    /// lookup fails, so that clients retry.
+    ///
     /// The future cannot borrow the request, so copy the credentials first. If it exceeds the
     /// [timeout](Self::timeout), the response is 503.
     pub fn authorize_async<S, F>(
@@ -179,7 +182,7 @@ impl Api {
     ) -> Router<S>
     where
         S: Clone + Send + Sync + 'static,
-        F: Future<Output = Option<Caller>> + Send + 'static,
+        F: Future<Output = Result<Caller, Problem>> + Send + 'static,
     {
         let document = openapi::document(&self, true);
         let access = Access::Checked {

@@ -113,6 +113,12 @@ impl Problem {
         Class::UNAUTHENTICATED.into()
     }
 
+    /// Creates a 503 response, which tells the client that the request had no effect and is safe to retry.
+    #[must_use]
+    pub fn unavailable() -> Self {
+        Class::NOT_DELIVERED.into()
+    }
+
     /// Creates a 403 response.
     #[must_use]
     pub fn forbidden() -> Self {
@@ -264,6 +270,11 @@ impl Problem {
             AskFault::NotSent(SendFault::Unauthorized) => Class::FORBIDDEN,
             AskFault::NotSent(SendFault::TooLarge { .. }) => Class::TOO_LARGE,
             AskFault::NotSent(SendFault::GrainKey(_)) => return Self::invalid_key(),
+            AskFault::NotSent(SendFault::Store(error)) | AskFault::Store(error)
+                if is_invalid_idempotency_key(error.detail()) =>
+            {
+                return Self::invalid("", error.detail());
+            }
             AskFault::Rejected(_) => return Self::new(Class::WRONG_STATE, fault.to_string()),
             AskFault::MailboxFull
             | AskFault::NotSent(SendFault::Overloaded | SendFault::Backpressure) => {
@@ -299,10 +310,27 @@ impl Problem {
     }
 }
 
+/// Recognizes a key of the wrong length by its message, because other errors have the same kind.
+pub(super) fn is_invalid_idempotency_key(detail: impl fmt::Display) -> bool {
+    detail
+        .to_string()
+        .starts_with("an idempotency key must have")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::actor::StoreError;
+    use crate::persistence::format::check_name;
+
+    #[test]
+    fn idempotency_key_of_the_wrong_length_is_invalid_input() {
+        for key in [String::new(), "k".repeat(1 << 16)] {
+            let error = check_name("an idempotency key", key.as_bytes()).unwrap_err();
+            let problem = Problem::from_fault(SendFault::Store(error).into());
+            assert_eq!(problem.status(), StatusCode::BAD_REQUEST);
+        }
+    }
 
     #[test]
     fn taken_value_is_a_conflict_that_names_its_index() {

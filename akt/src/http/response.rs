@@ -7,7 +7,7 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse, Response};
 
 use super::operation::encode;
-use super::problem::{Class, Problem};
+use super::problem::{Class, Problem, is_invalid_idempotency_key};
 use crate::actor::{AskError, AskFault, SendFault, StoreError, TellError};
 use crate::grain::index::IndexError;
 use crate::grain::{CallError, TransactionError};
@@ -143,6 +143,9 @@ impl<E: HandlerError> From<TransactionError<E>> for Problem {
             TransactionError::Aborted { fault, .. } => Self::from_abort(fault),
             TransactionError::OutcomeUnknown(_) => Class::OUTCOME_UNKNOWN.into(),
             TransactionError::KeyReused => Class::KEY_REUSED.into(),
+            TransactionError::Unsupported(reason) if is_invalid_idempotency_key(&reason) => {
+                Self::invalid("", reason)
+            }
             TransactionError::Unsupported(reason) => Self::internal(reason),
         }
     }

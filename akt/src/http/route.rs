@@ -26,7 +26,7 @@ type FromRequest<T> = Box<dyn Fn(&Parts) -> T + Send + Sync>;
 
 pub(super) enum Authenticate {
     Sync(FromRequest<Option<Caller>>),
-    Async(FromRequest<BoxFuture<'static, Option<Caller>>>),
+    Async(FromRequest<BoxFuture<'static, Result<Caller, Problem>>>),
 }
 
 pub(super) enum Access {
@@ -108,8 +108,12 @@ impl Service {
             Authenticate::Sync(authenticate) => authenticate(parts),
             Authenticate::Async(authenticate) => {
                 let caller = time::within(self.api.timeout, authenticate(parts)).await;
-                caller
-                    .ok_or_else(|| Problem::new(Class::NOT_DELIVERED, "authentication timed out"))?
+                let timed_out = || Problem::new(Class::NOT_DELIVERED, "authentication timed out");
+                // The call was not sent, even if the outcome of the lookup is unknown.
+                match caller.ok_or_else(timed_out)? {
+                    Err(problem) if problem.is_transient() => return Err(Problem::unavailable()),
+                    caller => Some(caller?),
+                }
             }
         };
         // No request may pass for the cluster itself.

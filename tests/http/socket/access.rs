@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use akt::actor::{CallInfo, Caller};
+use akt::http::Problem;
 use axum::http::request::Parts;
 use serde_json::json;
 
@@ -51,7 +52,7 @@ async fn first_message_authenticates() {
 
 #[tokio::test(start_paused = true)]
 async fn slow_authentication_is_transient() {
-    let hang = |_: &Parts| std::future::pending::<Option<Caller>>();
+    let hang = |_: &Parts| std::future::pending::<Result<Caller, Problem>>();
     let site = Site::with(|api| api.authorize_async(hang, |_| true)).await;
     let mut page = site.upgrade(&[]).await.unwrap();
     assert_eq!(page.ask(hello("ada")).await["close"], 1013);
@@ -59,7 +60,7 @@ async fn slow_authentication_is_transient() {
 
 #[test]
 fn slow_authentication_is_transient_over_http_too() {
-    let hang = |_: &Parts| std::future::pending::<Option<Caller>>();
+    let hang = |_: &Parts| std::future::pending::<Result<Caller, Problem>>();
     let timeout = Duration::from_millis(10);
     let server = Server::single(|api| api.timeout(timeout).authorize_async(hang, |_| true));
     problem(&server.get("/Account/a/balance"), 503, "not-delivered");
@@ -136,4 +137,30 @@ async fn hook_ends_every_kind_of_subscription() {
     page.idle(2).await;
     page.follow(request(1, "latest")).await;
     assert_eq!(page.receive().await["value"], "welcome");
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_session_lookup_is_transient() {
+    let fail = |_: &Parts| std::future::ready(Err(Problem::unavailable()));
+    let site = Site::with(|api| api.authorize_async(fail, |_| true)).await;
+    let mut page = site.upgrade(&[]).await.unwrap();
+    assert_eq!(page.ask(hello("ada")).await["close"], 1013);
+}
+
+#[tokio::test(start_paused = true)]
+async fn insecure_page_cannot_open_a_secure_socket() {
+    let site = Site::start().await;
+    for (origin, refusal) in [("http://site.test", Some(403)), ("https://site.test", None)] {
+        let headers = [("origin", origin), ("x-forwarded-proto", "https")];
+        assert_eq!(site.upgrade(&headers).await.err(), refusal);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn long_timeout_does_not_extend_the_wait_for_hello() {
+    let site = Site::with(|api| api.timeout(Duration::from_secs(50)).public()).await;
+    let mut silent = site.upgrade(&[]).await.unwrap();
+    let start = tokio::time::Instant::now();
+    assert_eq!(silent.receive().await["close"], 1013);
+    assert!(start.elapsed() < Duration::from_secs(7));
 }

@@ -55,7 +55,11 @@ async fn result_of_a_running_saga_is_pending() {
 fn socket_shares_authentication_and_keys_with_http() {
     let server = Server::single(|api| {
         api.websocket().authorize_async(
-            |request| std::future::ready(authenticate(request)),
+            |request| {
+                std::future::ready(
+                    authenticate(request).ok_or_else(akt::http::Problem::unauthenticated),
+                )
+            },
             |_| true,
         )
     });
@@ -176,4 +180,16 @@ async fn shutdown_finishes_running_calls_and_refuses_new_ones() {
     assert_eq!(page.receive().await["value"], true);
     assert_eq!(page.receive().await["close"], 1001);
     assert!(shutdown.await.unwrap().is_complete);
+}
+
+#[tokio::test(start_paused = true)]
+async fn canceled_calls_count_until_they_end() {
+    let site = Site::start().await;
+    let mut page = site.open("ada").await;
+    let wait = call(1, "Probe 1/a wait", json!({}));
+    for _ in 0..256 {
+        page.send(wait.clone()).await;
+        page.send(json!({ "type": "cancel", "id": 1 })).await;
+    }
+    assert_error(&page.ask(wait).await, "overloaded");
 }

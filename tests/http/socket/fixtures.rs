@@ -41,7 +41,8 @@ pub struct Board {
 impl Board {
     #[handler(http)]
     pub fn note(&self, text: String, ctx: &mut Ctx<Self>) {
-        ctx.broadcast(&Shout(text.clone())).unwrap();
+        // A note may be too large to broadcast.
+        ctx.broadcast(&Shout(text.clone())).ok();
         ctx.emit(text);
     }
 

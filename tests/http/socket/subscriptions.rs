@@ -137,3 +137,32 @@ async fn client_that_ignores_pings_is_dropped() {
     alive.idle(10).await;
     assert_eq!(site.audience().await, 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn joining_a_view_reads_it_again() {
+    let site = Site::start().await;
+    let mut page = site.open("ada").await;
+    for id in 1..=2 {
+        site.shared().produced.store(0, Ordering::SeqCst);
+        page.follow(subscribe(id, "Board a latest", json!({})))
+            .await;
+        assert_eq!(page.receive().await["id"], id);
+        assert!(site.shared().produced.load(Ordering::SeqCst) > 0);
+        page.idle(2).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unsent_results_of_views_count_toward_the_budget() {
+    let site = Site::with(|api| api.memory_limit(1 << 20).public()).await;
+    let latest = |id| subscribe(id, "Board a latest", json!({}));
+    let mut blocked = site.open("ada").await;
+    blocked.follow(latest(1)).await;
+    let mut other = site.open("bob").await;
+    // One result is being written, and the other waits. Only both exceed the limit.
+    for letter in ["a", "b"] {
+        site.note(&letter.repeat(600_000)).await;
+        other.idle(1).await;
+    }
+    assert_error(&other.ask(latest(2)).await, "overloaded");
+}

@@ -5,6 +5,7 @@
 use std::convert::Infallible;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::http::request::Parts;
 use futures_util::FutureExt;
@@ -25,6 +26,8 @@ use crate::http::route::Service;
 const BATCH_BYTES: usize = 32 << 10;
 /// A client that has sent nothing during this many pings is disconnected.
 const MAX_MISSED_PINGS: u8 = 2;
+/// Limits how long a socket without credentials counts as a stream.
+const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(service: Arc<Service>, upgrade: OnUpgrade, request: Box<Parts>) {
     let Some(mut connection) = open(service, upgrade, request).boxed().await else {
@@ -68,7 +71,11 @@ async fn greet(
     transport: &mut Transport,
     request: Box<Parts>,
 ) -> Result<Identity, Close> {
-    let hello = time::within(service.api.timeout, first_header(transport)).await;
+    let hello = time::within(
+        service.api.timeout.min(HELLO_TIMEOUT),
+        first_header(transport),
+    )
+    .await;
     let hello = hello.ok_or(Close::TRY_LATER)??;
     if hello.command != Command::Hello {
         return Err(Close::NO_HELLO);

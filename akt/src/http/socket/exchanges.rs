@@ -30,6 +30,8 @@ pub(super) struct Outgoing {
 #[derive(Default)]
 pub(super) struct Exchanges {
     open: Vec<Exchange>,
+    /// Canceled calls stay in their mailboxes, so they count toward the limits until they end.
+    canceled: Vec<Exchange>,
     /// The index of the exchange that is polled first.
     first: usize,
 }
@@ -44,8 +46,14 @@ impl Exchanges {
     }
 
     pub(super) fn has_capacity(&self, request_bytes: usize) -> bool {
-        let used: usize = self.open.iter().map(|open| open.request_bytes).sum();
-        self.open.len() < MAX_OPEN && used + request_bytes <= MAX_REQUEST_BYTES
+        let used: usize = self
+            .open
+            .iter()
+            .chain(&self.canceled)
+            .map(|open| open.request_bytes)
+            .sum();
+        self.open.len() + self.canceled.len() < MAX_OPEN
+            && used + request_bytes <= MAX_REQUEST_BYTES
     }
 
     pub(super) fn add(&mut self, exchange: Exchange) {
@@ -54,7 +62,9 @@ impl Exchanges {
     }
 
     pub(super) fn cancel(&mut self, id: Id) {
-        self.open.retain(|exchange| exchange.id != id);
+        let removed = self.open.extract_if(.., |exchange| exchange.id == id);
+        self.canceled
+            .extend(removed.filter(|exchange| exchange.is_call));
     }
 
     pub(super) fn cancel_subscriptions(&mut self) {
@@ -72,6 +82,8 @@ impl Exchanges {
     }
 
     fn poll_reply(&mut self, cx: &mut Context<'_>) -> Poll<Outgoing> {
+        self.canceled
+            .retain_mut(|call| call.replies.poll_next_unpin(cx).is_pending());
         let count = self.open.len();
         for offset in 0..count {
             let index = (self.first + offset) % count;

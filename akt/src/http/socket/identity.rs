@@ -62,7 +62,7 @@ impl Identity {
 async fn authenticate(service: &Service, request: &Parts) -> Result<Caller, Close> {
     match service.authenticate(request).await {
         Ok(caller) => Ok(caller),
-        Err(problem) if problem.is_transient() => Err(Close::TRY_LATER),
+        Err(problem) if problem.status().is_server_error() => Err(Close::TRY_LATER),
         Err(_) => Err(Close::UNAUTHENTICATED),
     }
 }

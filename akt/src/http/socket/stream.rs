@@ -3,7 +3,10 @@
 //! A task reads the source. If the socket polled it directly, a blocked write could suspend a read
 //! that holds a connection to the store.
 
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::{Context, Poll, ready};
 use std::vec;
 
 use futures_util::stream::{self, BoxStream};
@@ -12,6 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::dispatch::{Route, Unsent};
 use super::protocol::{Replies, Reply};
+use crate::actor::AskFault;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::grain::live::Subscription;
 use crate::http::capacity;
@@ -31,7 +35,11 @@ pub(super) fn subscribe(route: Arc<Route>, invocation: Invocation) -> Replies {
 
 async fn open(route: Arc<Route>, invocation: Invocation) -> Result<Replies, Problem> {
     let target = route.target()?;
-    let subscription = Subscription::open(target).await?;
+    let subscription = match Subscription::open(target).await {
+        // The grain cannot be watched. Its hook still decides on the call, as over HTTP.
+        Err(AskFault::Refused(_)) => None,
+        opened => Some(opened?),
+    };
     let operation = route.operation()?;
     let items = match (operation.invoke)(invocation.clone()).await? {
         Answer::Stream(items) => items,
@@ -127,28 +135,34 @@ impl Source {
 
 struct Reader {
     /// Makes the caller one of the grain's viewers, and fails when the call hook refuses it.
-    subscription: Subscription,
+    subscription: Option<Subscription>,
     buffer: Buffer,
     _source: TaskHandle,
 }
 
 impl Reader {
     async fn next_reply(&mut self) -> Reply {
-        tokio::select! {
-            biased;
-            problem = failure(&mut self.subscription) => Reply::error(problem),
-            reply = self.buffer.next_reply() => reply.unwrap_or_else(Reply::error),
-        }
+        let mut reply = pin!(self.buffer.next_reply());
+        let checked = poll_fn(|cx| {
+            if let Some(subscription) = &mut self.subscription {
+                ready!(poll_access(subscription, cx))?;
+            }
+            reply.as_mut().poll(cx)
+        });
+        checked.await.unwrap_or_else(Reply::error)
     }
 }
 
-async fn failure(subscription: &mut Subscription) -> Problem {
-    while let Some(notice) = subscription.next().await {
-        if let Err(fault) = notice {
-            return fault.into();
-        }
+/// Waits during a renewal, because a refusal by the call hook may have caused it.
+fn poll_access(subscription: &mut Subscription, cx: &mut Context<'_>) -> Poll<Result<(), Problem>> {
+    while let Poll::Ready(notice) = subscription.poll_next_unpin(cx) {
+        notice.ok_or(Class::INTERRUPTED)??;
     }
-    Class::INTERRUPTED.into()
+    if subscription.is_open() {
+        Poll::Ready(Ok(()))
+    } else {
+        Poll::Pending
+    }
 }
 
 struct Buffer {

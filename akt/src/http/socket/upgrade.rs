@@ -121,8 +121,12 @@ fn is_origin_allowed(api: &Api, headers: &HeaderMap) -> bool {
     let Some(origin) = headers.get(ORIGIN) else {
         return true;
     };
-    // The scheme is not compared, because a proxy may terminate TLS.
-    if let Some((_, authority)) = origin.to_str().unwrap_or_default().split_once("://")
+    // Only the proxy that terminates TLS knows the request's scheme.
+    let is_secure = headers
+        .get("x-forwarded-proto")
+        .is_some_and(|value| value.as_bytes().starts_with(b"https"));
+    if let Some((scheme, authority)) = origin.to_str().unwrap_or_default().split_once("://")
+        && (scheme == "https" || !is_secure)
         && let Some(host) = headers.get(HOST)
         && host.as_bytes().eq_ignore_ascii_case(authority.as_bytes())
     {

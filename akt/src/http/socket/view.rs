@@ -1,29 +1,38 @@
 //! Shares a live view among the sockets that have the same caller and arguments.
 //!
-//! A task reads the view and keeps only its latest result, so a slow socket delays no other.
+//! A task reads the view and replaces the result that a socket has not sent yet, so a slow socket
+//! delays no other.
 
 use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use futures_util::StreamExt;
-use futures_util::stream::{self, BoxStream};
+use futures_util::stream;
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 
-use super::dispatch::Route;
+use super::dispatch::{Route, Unsent};
 use super::protocol::{Replies, Reply};
 use crate::actor::{AskFault, Caller};
 use crate::dispatch::task;
 use crate::grain::live;
 use crate::http::method::{HttpMethod, ReadReply};
 use crate::http::problem::Problem;
-use crate::wire::Method;
+use crate::wire::{Method, MethodId};
 
-/// `None` until the first read has finished.
-type Latest = Option<Reply>;
-type Readers = Arc<Mutex<HashMap<Key, watch::Sender<Latest>>>>;
+/// The number of sockets that can wait to join a reader. The next one starts another reader.
+const MAX_JOINING: usize = 64;
+
+/// The result that one socket has yet to send.
+type Slot = Mutex<Option<Arc<Unsent>>>;
+type Readers = Arc<Mutex<HashMap<Key, ReaderHandle>>>;
+
+struct ReaderHandle {
+    changes: watch::Sender<()>,
+    joins: mpsc::Sender<Weak<Slot>>,
+}
 
 /// A handler that is marked `http(watch)`.
 pub(in crate::http) struct View {
@@ -71,51 +80,98 @@ impl View {
             caller: route.call.caller().clone(),
         };
         let mut readers = self.readers.lock();
+        let slot = Arc::new(Slot::default());
         // A reader that has lost its last socket is about to stop, so it is replaced.
-        if let Some(latest) = readers.get(&key).filter(|latest| !latest.is_closed()) {
-            return Ok(follow(latest.subscribe()));
+        if let Some(reader) = readers
+            .get(&key)
+            .filter(|reader| !reader.changes.is_closed())
+            && reader.joins.try_send(Arc::downgrade(&slot)).is_ok()
+        {
+            return Ok(follow(slot, reader.changes.subscribe()));
         }
-        let (latest, receiver) = watch::channel(None);
-        readers.insert(key.clone(), latest.clone());
+        let (changes, receiver) = watch::channel(());
+        let (joins, joining) = mpsc::channel(MAX_JOINING);
+        let handle = ReaderHandle {
+            changes: changes.clone(),
+            joins,
+        };
+        readers.insert(key.clone(), handle);
         drop(readers);
-        let results = live::view(target, self.method.id, key.arguments.clone());
         let reader = Reader {
             route,
             read: self.read,
+            method: self.method.id,
             key,
-            latest,
+            changes,
             readers: Arc::clone(&self.readers),
         };
-        task::spawn(reader.run(results));
-        Ok(follow(receiver))
+        let first = Arc::downgrade(&slot);
+        task::spawn(async move {
+            tokio::select! {
+                biased;
+                () = reader.changes.closed() => {}
+                () = reader.run(target, first, joining) => {}
+            }
+        });
+        Ok(follow(slot, receiver))
     }
 }
 
 struct Reader {
     route: Arc<Route>,
     read: ReadReply,
+    method: MethodId,
     key: Key,
-    latest: watch::Sender<Latest>,
+    changes: watch::Sender<()>,
     readers: Readers,
 }
 
 impl Reader {
-    async fn run(self, mut results: BoxStream<'static, Result<Bytes, AskFault>>) {
+    async fn run(
+        &self,
+        target: live::Target,
+        first: Weak<Slot>,
+        mut joining: mpsc::Receiver<Weak<Slot>>,
+    ) {
+        let mut results = live::view(target.clone(), self.method, self.key.arguments.clone());
+        let mut slots = vec![first];
+        let mut last_hash = None;
         loop {
+            slots.retain(|slot| slot.strong_count() > 0);
+            let existing = slots.len();
             let result = tokio::select! {
-                biased;
-                () = self.latest.closed() => None,
                 result = results.next() => result,
+                1.. = joining.recv_many(&mut slots, MAX_JOINING) => {
+                    // A new socket needs the hook's decision and a current result. The old view
+                    // stays open until then, so that the caller remains a viewer.
+                    let arguments = self.key.arguments.clone();
+                    let mut reopened = live::view(target.clone(), self.method, arguments);
+                    let result = reopened.next().await;
+                    results = reopened;
+                    result
+                }
             };
             let Some(result) = result else { return };
-            let reply = self.reply(result).unwrap_or_else(Reply::error);
-            if reply.is_last() {
-                // A client that subscribes again must not get the same failure from this reader.
+            let hash = result.as_deref().ok().map(xxhash_rust::xxh3::xxh3_128);
+            let unsent = Arc::new(Unsent::new(&self.route, self.reply(result)));
+            let is_last = unsent.reply.is_last();
+            if is_last {
+                // A client that subscribes again must not join this reader.
                 self.unregister();
-                self.latest.send_replace(Some(reply));
+            }
+            let up_to_date = if hash == last_hash && !is_last {
+                existing
+            } else {
+                0
+            };
+            last_hash = hash;
+            for slot in slots.iter().skip(up_to_date).filter_map(Weak::upgrade) {
+                *slot.lock() = Some(Arc::clone(&unsent));
+            }
+            self.changes.send_replace(());
+            if is_last {
                 return;
             }
-            self.latest.send_replace(Some(reply));
         }
     }
 
@@ -132,7 +188,7 @@ impl Reader {
         let mut readers = self.readers.lock();
         if readers
             .get(&self.key)
-            .is_some_and(|latest| latest.same_channel(&self.latest))
+            .is_some_and(|reader| reader.changes.same_channel(&self.changes))
         {
             readers.remove(&self.key);
         }
@@ -147,31 +203,35 @@ impl Drop for Reader {
 
 /// One socket's position in a view.
 struct Follower {
-    latest: watch::Receiver<Latest>,
+    slot: Arc<Slot>,
+    changes: watch::Receiver<()>,
     is_subscribed: bool,
 }
 
 impl Follower {
     async fn next_reply(&mut self) -> Option<Reply> {
         loop {
-            self.latest.changed().await.ok()?;
-            let latest = Latest::clone(&self.latest.borrow_and_update());
-            let Some(reply) = latest else { continue };
-            if self.is_subscribed || reply.is_last() {
+            if let Some(reply) = self.take_reply() {
                 return Some(reply);
             }
-            self.is_subscribed = true;
-            self.latest.mark_changed();
-            return Some(Reply::Subscribed);
+            self.changes.changed().await.ok()?;
         }
+    }
+
+    fn take_reply(&mut self) -> Option<Reply> {
+        let mut slot = self.slot.lock();
+        if self.is_subscribed || slot.as_ref()?.reply.is_last() {
+            return slot.take().map(|unsent| unsent.reply.clone());
+        }
+        self.is_subscribed = true;
+        Some(Reply::Subscribed)
     }
 }
 
-fn follow(mut latest: watch::Receiver<Latest>) -> Replies {
-    // A socket that joins a running reader starts with its current result.
-    latest.mark_changed();
+fn follow(slot: Arc<Slot>, changes: watch::Receiver<()>) -> Replies {
     let follower = Follower {
-        latest,
+        slot,
+        changes,
         is_subscribed: false,
     };
     let replies = stream::unfold(follower, |mut follower| async move {
