@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use akt::Node;
 use akt::actor::CallInfo;
+use akt::grain::GrainKind;
 use akt::grain::live::Broadcast;
 use akt::http::Api;
 use akt::prelude::*;
@@ -74,6 +75,25 @@ impl Board {
         stream
     }
 
+    /// Returns a stream that yields a value when the gate opens.
+    #[handler(http)]
+    pub fn gated(&self, ctx: &Ctx<Self>) -> Streaming<bool> {
+        let shared = ctx.extension::<Shared>().unwrap();
+        let (sender, stream) = Streaming::<bool>::channel(1);
+        tokio::spawn(async move {
+            let is_open = shared.gate.acquire().await.is_ok();
+            sender.try_send(is_open).ok();
+        });
+        stream
+    }
+
+    /// Keeps the grain busy until the gate opens twice.
+    #[handler]
+    pub async fn stall(&mut self, ctx: &Ctx<Self>) -> bool {
+        let shared = ctx.extension::<Shared>().unwrap();
+        shared.gate.acquire_many(2).await.is_ok()
+    }
+
     #[handler]
     pub fn audience(&self, ctx: &Ctx<Self>) -> u64 {
         ctx.viewers().len() as u64
@@ -87,6 +107,23 @@ impl Board {
     #[on(call)]
     fn check(&self, call: &CallInfo) -> bool {
         call.caller().user() != Some(self.last.as_str())
+    }
+}
+
+#[grain(key = String, name = "Worker")]
+#[derive(Default)]
+pub struct Worker {
+    token: u32,
+}
+
+#[handlers]
+impl Worker {
+    #[handler(http)]
+    pub fn tokens(&self) -> Streaming<u32> {
+        let (sender, stream) = Streaming::channel(1);
+        sender.try_send(self.token).unwrap();
+        sender.finish();
+        stream
     }
 }
 
@@ -119,8 +156,16 @@ impl Site {
     }
 
     pub async fn with(finish: impl FnOnce(Api) -> Router) -> Self {
-        let node = host().grain::<Board>().start().await.unwrap();
-        let api = api(node.system()).grain::<Board>().events::<Board>();
+        let node = host()
+            .grain::<Board>()
+            .grain_kind(GrainKind::<Worker>::default().stateless(1))
+            .start()
+            .await
+            .unwrap();
+        let api = api(node.system())
+            .grain::<Board>()
+            .events::<Board>()
+            .grain::<Worker>();
         let app = finish(api.broadcasts::<Board, Shout>().websocket());
         let (connections, accepted) = mpsc::unbounded_channel();
         tokio::spawn(axum::serve(Connections(accepted), app).into_future());

@@ -6,7 +6,7 @@ use std::time::Duration;
 use akt_tests::support::eventually;
 use serde_json::json;
 
-use super::fixtures::{Site, assert_error, subscribe, with};
+use super::fixtures::{Board, Site, assert_error, subscribe, with};
 
 #[tokio::test(start_paused = true)]
 async fn equal_views_share_a_read_and_outlive_a_handler_error() {
@@ -165,4 +165,32 @@ async fn unsent_results_of_views_count_toward_the_budget() {
         other.idle(1).await;
     }
     assert_error(&other.ask(latest(2)).await, "overloaded");
+}
+
+#[tokio::test(start_paused = true)]
+async fn stateless_worker_can_stream() {
+    let site = Site::start().await;
+    let mut page = site.open("ada").await;
+    page.follow(subscribe(1, "Worker a tokens", json!({})))
+        .await;
+    assert_eq!(page.receive().await["value"], 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn refusal_stops_a_stream_while_its_grain_is_busy() {
+    let site = Site::start().await;
+    let mut page = site.open("ada").await;
+    page.follow(subscribe(1, "Board a gated", json!({}))).await;
+    let board = site.node.grain::<Board>("a".to_owned());
+    let stall = async {
+        assert!(board.stall().await.unwrap());
+    };
+    let release = async {
+        for _ in 0..2 {
+            page.idle(1).await;
+            site.shared().gate.add_permits(1);
+        }
+    };
+    tokio::join!(site.note("ada"), stall, release);
+    assert_error(&page.receive().await, "forbidden");
 }
