@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use akt::actor::{CallInfo, Caller, MessageContext, SendFault};
 use akt::grain::live::{Broadcast, Broadcasts, Received};
@@ -17,6 +18,7 @@ use futures_util::{Stream, StreamExt};
 use crate::simulation::{SECOND, seed};
 
 const REFUSED: &str = "Err(NotSent(Unauthorized))";
+const DELETED: &str = "Err(NotSent(GrainDeleted))";
 
 #[message]
 struct Token {
@@ -54,6 +56,15 @@ impl Room {
     #[handler]
     pub fn online(&self, ctx: &Ctx<Self>) -> String {
         ctx.viewers().iter().filter_map(Caller::user).collect()
+    }
+
+    #[on(stop)]
+    fn stop(&self, ctx: &mut Ctx<Self>) {
+        if self.posts.contains("closing") && !self.posts.contains("a") {
+            let text = "a".to_owned();
+            ctx.broadcast(&Token { text: text.clone() }).unwrap();
+            ctx.emit(text);
+        }
     }
 
     #[on(event)]
@@ -98,6 +109,36 @@ impl Score {
     #[handler]
     pub fn say(&self, text: String, ctx: &Ctx<Self>) -> bool {
         ctx.broadcast(&Token { text }).is_ok()
+    }
+}
+
+/// The door with key 0 does not start.
+#[grain(key = u64, name = "LiveDoor", states(Closed, Open))]
+#[derive(Default)]
+struct Door {
+    reads: AtomicU32,
+}
+
+#[handlers]
+impl Door {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) -> Result<(), std::io::Error> {
+        if *ctx.key() == 0 {
+            return Err(std::io::Error::other("no such door"));
+        }
+        Ok(())
+    }
+
+    #[handler]
+    pub fn open(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.become_(DoorState::Open);
+    }
+
+    /// Returns the number of earlier reads, so that a view shows each of them.
+    #[handler(in = Open, otherwise = reject)]
+    pub fn look(&self, ctx: &Ctx<Self>) -> u32 {
+        drop(ctx.viewers());
+        self.reads.fetch_add(1, Ordering::Relaxed)
     }
 }
 
@@ -281,7 +322,7 @@ fn viewers_leave_when_they_unsubscribe_or_crash() {
 }
 
 #[test]
-fn restore_and_purge_refresh_views() {
+fn restore_refreshes_views() {
     let mut sim = cluster();
     let owner = owner(&mut sim);
     let seen = connect(&mut sim, 0, "a");
@@ -291,13 +332,120 @@ fn restore_and_purge_refresh_views() {
     expect(&mut sim, &seen.counts, "2");
     sim.store(owner).restore(&backup);
     expect(&mut sim, &seen.counts, "1");
+}
 
-    sim.run_for(SECOND * 5);
-    sim.run_on(3 - owner, |node| async move {
+fn purge(sim: &mut Simulation, node: usize) {
+    sim.run_on(node, |node| async move {
         let entity = node.grains().stored::<Room>().entity(&1).unwrap();
         entity.purge().await.unwrap();
     });
-    expect(&mut sim, &seen.counts, "0");
+}
+
+#[test]
+fn purge_ends_subscriptions_without_an_activation() {
+    let mut sim = cluster();
+    let owner = owner(&mut sim);
+    let seen = connect(&mut sim, 0, "a");
+    assert!(post(&mut sim, "x"));
+    sim.run_for(SECOND);
+    purge(&mut sim, 3 - owner);
+    sim.run_for(SECOND);
+    assert_eq!(seen.counts.all(), ["0", "1", DELETED]);
+    assert_eq!(seen.tokens.all(), ["x", DELETED]);
+    assert_eq!(sim.node(owner).unwrap().grains().count(), 0);
+    assert_eq!(connect(&mut sim, 0, "a").counts.all(), ["0"]);
+}
+
+#[test]
+fn unconfirmed_purge_reaches_views() {
+    let mut sim = cluster();
+    let owner = owner(&mut sim);
+    let seen = connect(&mut sim, owner, "a");
+    assert!(post(&mut sim, "x"));
+    sim.run_for(SECOND * 5);
+    sim.cut(3 - owner, owner);
+    purge(&mut sim, 3 - owner);
+    sim.heal();
+    // If the fault has moved the grain, the view is renewed instead.
+    sim.run_until("the view drops the purged state", |_| {
+        seen.counts
+            .all()
+            .last()
+            .is_some_and(|last| last == DELETED || last == "0")
+    });
+}
+
+#[test]
+fn ban_whose_write_fails_ends_nothing() {
+    let mut sim = cluster();
+    let owner = owner(&mut sim);
+    let seen = connect(&mut sim, 0, "a");
+    sim.store(owner).inject(Fault::Stalled);
+    let ban = sim.spawn(0, |node| async move {
+        node.grain::<Room>(1).post("a".to_owned()).await.is_ok()
+    });
+    sim.run_for(SECOND / 2);
+    sim.store(owner).inject(Fault::Full);
+    assert_eq!(sim.join(ban), Some(false));
+    sim.store(owner).heal();
+    sim.run_for(SECOND * 5);
+    assert!(post(&mut sim, "x"));
+    expect(&mut sim, &seen.counts, "1");
+    expect(&mut sim, &seen.tokens, "x");
+}
+
+#[test]
+fn ban_in_a_stop_hook_precedes_its_broadcast() {
+    let mut sim = cluster();
+    let seen = connect(&mut sim, 0, "a");
+    assert!(post(&mut sim, "closing"));
+    expect(&mut sim, &seen.tokens, REFUSED);
+    assert_eq!(seen.tokens.all(), ["closing", REFUSED]);
+}
+
+#[test]
+fn rejections_and_failed_starts_are_reported() {
+    TestKit::builder().grain::<Door>().run(async |kit| {
+        let door = kit.grain::<Door>(1);
+        let mut view = door.look().watch();
+        assert_eq!(
+            soon(view.recv()).await,
+            Some(Err(AskError::Rejected("Closed".into())))
+        );
+        door.open().await.unwrap();
+        assert_eq!(soon(view.recv()).await, Some(Ok(0)));
+
+        let mut view = kit.grain::<Door>(0).look().watch();
+        let failure = tokio::time::timeout(SECOND * 60, view.recv())
+            .await
+            .unwrap();
+        assert!(matches!(
+            failure,
+            Some(Err(AskError::NotSent(SendFault::GrainNotStarted(_))))
+        ));
+        assert_eq!(view.recv().await, None);
+    });
+}
+
+#[test]
+fn joins_share_a_refresh() {
+    TestKit::builder().grain::<Door>().run(async |kit| {
+        let door = kit.grain::<Door>(1);
+        door.open().await.unwrap();
+        let mut view = door.look().watch();
+        assert_eq!(soon(view.recv()).await, Some(Ok(0)));
+        let mut joined = Vec::new();
+        for _ in 0..10 {
+            joined.push(Broadcasts::<Token>::subscribe(&door).await.unwrap());
+            assert!(
+                tokio::time::timeout(SECOND / 500, view.recv())
+                    .await
+                    .is_err()
+            );
+        }
+        assert_eq!(soon(view.recv()).await, Some(Ok(1)));
+        drop(joined);
+    });
 }
 
 #[test]

@@ -161,6 +161,8 @@ impl Service {
 
     fn serve_peers(self: &Arc<Self>, remote: &Remote) {
         super::live::serve(remote);
+        #[cfg(feature = "persistence")]
+        super::live::refresh::serve(remote, Arc::downgrade(self));
         remote.set_grain_handler(Arc::new(Inbound {
             service: Arc::downgrade(self),
             system: self.router.system().clone(),
@@ -232,9 +234,8 @@ impl Service {
         if let Some(entry) = self.entry(kind, key) {
             entry.discard();
         }
-        if let Some(host) = self.hosts.get(&kind) {
-            host.live.close(key);
-        }
+        #[cfg(feature = "persistence")]
+        super::live::refresh::start(self, kind, key);
     }
 
     pub(super) fn entries(&self) -> std::vec::IntoIter<Arc<Entry>> {

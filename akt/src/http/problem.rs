@@ -268,6 +268,9 @@ impl Problem {
     pub(super) fn from_fault(fault: AskFault) -> Self {
         let class = match &fault {
             AskFault::NotSent(SendFault::Unauthorized) => Class::FORBIDDEN,
+            AskFault::NotSent(SendFault::GrainDeleted) => {
+                return Self::new(Class::NOT_FOUND, "the grain was deleted");
+            }
             AskFault::NotSent(SendFault::TooLarge { .. }) => Class::TOO_LARGE,
             AskFault::NotSent(SendFault::GrainKey(_)) => return Self::invalid_key(),
             AskFault::NotSent(SendFault::Store(error)) | AskFault::Store(error)

@@ -154,15 +154,18 @@ async fn joining_a_view_reads_it_again() {
 
 #[tokio::test(start_paused = true)]
 async fn unsent_results_of_views_count_toward_the_budget() {
-    let site = Site::with(|api| api.memory_limit(1 << 20).public()).await;
+    let site = Site::with(|api| api.memory_limit(350_000).public()).await;
     let latest = |id| subscribe(id, "Board a latest", json!({}));
     let mut blocked = site.open("ada").await;
     blocked.follow(latest(1)).await;
+    let mut also_blocked = site.open("eve").await;
+    also_blocked.follow(latest(1)).await;
     let mut other = site.open("bob").await;
-    // One result is being written, and the other waits. Only both exceed the limit.
+    // A result counts as at most half of the limit, so the two that are being written just fit.
     for letter in ["a", "b"] {
-        site.note(&letter.repeat(600_000)).await;
-        other.idle(1).await;
+        site.note(&letter.repeat(200_000)).await;
+        let silence = tokio::time::timeout(Duration::from_millis(200), other.receive());
+        assert!(silence.await.is_err());
     }
     assert_error(&other.ask(latest(2)).await, "overloaded");
 }
@@ -193,4 +196,19 @@ async fn refusal_stops_a_stream_while_its_grain_is_busy() {
     };
     tokio::join!(site.note("ada"), stall, release);
     assert_error(&page.receive().await, "forbidden");
+}
+
+#[tokio::test(start_paused = true)]
+async fn purge_ends_a_view() {
+    let site = Site::start().await;
+    site.note("one").await;
+    let mut page = site.open("ada").await;
+    page.follow(subscribe(1, "Board a latest", json!({}))).await;
+    assert_eq!(page.receive().await["value"], "one");
+    let boards = site.node.stored::<super::fixtures::Board>();
+    let board = boards.entity(&"a".to_owned()).unwrap();
+    board.purge().await.unwrap();
+    let ended = page.receive().await;
+    assert_eq!(ended["type"], "error");
+    assert_eq!(ended["problem"]["status"], 404);
 }

@@ -3,8 +3,9 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use akt::actor::{Caller, MessageContext};
+use akt::actor::{Caller, MessageContext, SendFault};
 use akt::grain::live::{Broadcasts, Received};
+use akt::prelude::AskError;
 use futures_util::stream::Fuse;
 use futures_util::{Stream, StreamExt};
 
@@ -101,7 +102,11 @@ pub async fn watch_deletion(user: &mut User) -> Checked<Outcome> {
     let basket = own_basket(user);
     user.ask(|| basket.mark_paid(user.op).timeout(user.world.patience / 2))
         .await?;
-    let mut view = Reader::new(basket.paid().watch());
+    let mut view = Reader::new(basket.paid().watch().map(|paid| match paid {
+        // A view that is renewed during the deletion shows an empty basket instead.
+        Err(AskError::NotSent(SendFault::GrainDeleted)) => Ok(true),
+        paid => paid.map(|paid| paid.is_empty()),
+    }));
     view.read_until(user, FIRST_VALUE, |values| !values.is_empty())
         .await?;
     let delay = user.seconds_up_to(6);
@@ -109,7 +114,7 @@ pub async fn watch_deletion(user: &mut User) -> Checked<Outcome> {
     delete_own_basket(user).await?;
     // A fault can delay the call that fills the basket.
     view.read_until(user, "a view follows a deletion", |values| {
-        values.last().unwrap().is_empty() || !user.world.is_healthy_since(user.began)
+        values.last() == Some(&true) || !user.world.is_healthy_since(user.began)
     })
     .await?;
     Ok(Outcome::NOTHING)

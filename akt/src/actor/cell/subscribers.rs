@@ -159,15 +159,20 @@ impl Turn {
             self.engine().phase,
             Phase::New | Phase::Started | Phase::Running
         );
-        let Some(subscribed) = self.subscribed().filter(|_| is_serving) else {
+        // What a durable grain's stop hook commits can revoke access too.
+        let is_checked = is_serving || (self.vtable().is_durable() && self.engine().has_state);
+        let Some(subscribed) = self.subscribed().filter(|_| is_checked) else {
             return;
         };
         let subscribers = Arc::clone(&subscribed.subscribers);
-        if std::mem::take(&mut subscribed.has_changed) {
+        if subscribed.has_changed {
+            subscribed.has_changed = !is_serving;
             if self.vtable().call_hook.is_some() {
                 subscribers.recheck(&mut |call| self.permits_subscriber(call));
             }
-            subscribers.notify();
+            if is_serving {
+                subscribers.notify();
+            }
         }
         if subscribers.is_retired()
             && let Some(observer) = self.observer()

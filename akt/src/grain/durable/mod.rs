@@ -168,7 +168,17 @@ async fn discard(service: &Service, entity: &EntityId) -> Vec<SocketAddr> {
             (!is_confirmed).then_some(node.addr)
         });
     }
-    join_all(replies).await.into_iter().flatten().collect()
+    let unconfirmed: Vec<_> = join_all(replies).await.into_iter().flatten().collect();
+    let owner = service
+        .coordinator()
+        .view()
+        .layout
+        .owner(kind, &entity.key)
+        .map(|owner| owner.addr);
+    if let Some(owner) = owner.filter(|owner| unconfirmed.contains(owner)) {
+        super::live::refresh::request(remote, owner, kind, &entity.key);
+    }
+    unconfirmed
 }
 
 impl DurableGrains for DurableService {

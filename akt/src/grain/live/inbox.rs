@@ -8,7 +8,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::proto::SubscriptionId;
+use super::proto::{Ending, SubscriptionId};
 
 const QUEUE_VALUES: usize = 1024;
 const QUEUE_BYTES: usize = 1 << 20;
@@ -36,7 +36,7 @@ enum Phase {
     Opening,
     /// The link unsubscribes the IDs that it is sent. Each is sent once, which bounds the channel.
     Open(UnboundedSender<SubscriptionId>),
-    Closed,
+    Closed(Ending),
 }
 
 pub(super) struct Inbox(Mutex<State>);
@@ -84,12 +84,16 @@ impl Inbox {
         })
     }
 
-    pub(super) fn close(&self) {
-        self.update(|state| state.phase = Phase::Closed);
+    pub(super) fn close(&self, ending: Ending) {
+        self.update(|state| state.phase = Phase::Closed(ending));
+    }
+
+    pub(super) fn is_deleted(&self) -> bool {
+        matches!(self.0.lock().phase, Phase::Closed(Ending::Deleted))
     }
 
     pub(super) fn unsubscribe(&self, id: SubscriptionId) {
-        let phase = std::mem::replace(&mut self.0.lock().phase, Phase::Closed);
+        let phase = std::mem::replace(&mut self.0.lock().phase, Phase::Closed(Ending::Interrupted));
         if let Phase::Open(link) = phase {
             // If the link has ended, so has the subscription.
             let _ = link.send(id);
@@ -131,7 +135,7 @@ impl Inbox {
             state.bytes -= value.bytes.len();
             return Poll::Ready(Some(Notice::Broadcast(value)));
         }
-        if matches!(state.phase, Phase::Closed) {
+        if matches!(state.phase, Phase::Closed(_)) {
             return Poll::Ready(None);
         }
         if std::mem::take(&mut state.has_changed) {

@@ -14,7 +14,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::inbox::Inbox;
 use super::proto::{
-    Event, FeedId, PollSession, ProcessId, SessionId, Subscribe, SubscriptionId, Unsubscribe,
+    Ending, Event, FeedId, PollSession, ProcessId, SessionId, Subscribe, SubscriptionId,
+    Unsubscribe,
 };
 use super::session::Sessions;
 use super::target::Via;
@@ -225,10 +226,10 @@ impl Link {
                     let _ = self.unsubscribe.send(id);
                 }
             }
-            Event::Closed { feed, id } => {
+            Event::Closed { feed, id, ending } => {
                 let inboxes = self.feeds.entry(feed).or_default();
                 if let Some(inbox) = inboxes.remove(&id) {
-                    inbox.close();
+                    inbox.close(ending);
                 }
                 if inboxes.is_empty() {
                     self.feeds.remove(&feed);
@@ -258,7 +259,7 @@ impl Drop for Link {
             let _ = ended.set(());
         }
         for inbox in self.feeds.values().flat_map(BTreeMap::values) {
-            inbox.close();
+            inbox.close(Ending::Interrupted);
         }
     }
 }

@@ -12,13 +12,17 @@
 //!    to one method of a grain form a *feed*, so that a notice or a value crosses the network once.
 //! 3. Whenever a subscription might miss something, it is closed: after a move, a repair, a lost poll,
 //!    or a refusal by the call hook. Its holder subscribes again, and only that attempt can fail it.
-//!    So a refusal in a step that is later aborted ends nothing.
+//!    So a refusal in a step that is later aborted ends nothing. Only the subscriptions to a deleted
+//!    grain end without such an attempt, which would create the grain again.
 //! 4. A view reads after it has subscribed and after each notice, with an ordinary call.
 
 mod broadcast;
 mod inbox;
 mod link;
+mod pacing;
 mod proto;
+#[cfg(feature = "persistence")]
+pub(super) mod refresh;
 mod registry;
 mod session;
 mod subscription;

@@ -63,12 +63,33 @@ pub(crate) fn broadcast_method(name: &str) -> String {
     format!("{BROADCAST_PREFIX}{name}")
 }
 
+/// Why a subscription was closed.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) enum Ending {
+    /// Its holder subscribes again.
+    Interrupted,
+    /// The grain's stored data is gone.
+    Deleted,
+}
+
 #[derive(Serialize, Deserialize)]
 pub(super) enum Event {
-    Opened { feed: FeedId, id: SubscriptionId },
-    Closed { feed: FeedId, id: SubscriptionId },
-    Changed { feed: FeedId },
-    Broadcast { feed: FeedId, value: Bytes },
+    Opened {
+        feed: FeedId,
+        id: SubscriptionId,
+    },
+    Closed {
+        feed: FeedId,
+        id: SubscriptionId,
+        ending: Ending,
+    },
+    Changed {
+        feed: FeedId,
+    },
+    Broadcast {
+        feed: FeedId,
+        value: Bytes,
+    },
 }
 
 /// Waits for a session's next events. The response is `None` if the session has ended.
@@ -100,4 +121,100 @@ impl Request for Unsubscribe {
     const NAME: &'static str = "akt.live.unsubscribe";
     const REQUIRES: Permissions = Permissions::CALL;
     type Response = ();
+}
+
+/// Tells a grain's node that another member has changed the stored data.
+#[cfg(feature = "persistence")]
+#[derive(Serialize, Deserialize)]
+pub(super) struct Refresh {
+    pub(super) kind: crate::wire::KindId,
+    pub(super) key: Bytes,
+}
+
+#[cfg(feature = "persistence")]
+impl Request for Refresh {
+    const NAME: &'static str = "akt.live.refresh";
+    type Response = ();
+}
+
+#[cfg(test)]
+#[cfg(feature = "persistence")]
+mod tests {
+    use super::*;
+    use crate::actor::remoting::transport::SUBSCRIBE;
+    use crate::wire::{KindId, MethodId};
+
+    #[derive(Serialize, Deserialize)]
+    struct Messages {
+        subscribe: Subscribe,
+        poll: PollSession,
+        responses: Vec<Option<Vec<Event>>>,
+        unsubscribes: Vec<Unsubscribe>,
+        refresh: Refresh,
+    }
+
+    fn messages() -> Messages {
+        let process = ProcessId(1);
+        let id = SubscriptionId(2);
+        let feed = FeedId(SubscriptionId(3));
+        let host = NodeId {
+            addr: "127.0.0.1:7000".parse().unwrap(),
+            incarnation: 4,
+        };
+        let session = SessionId {
+            host,
+            process,
+            first: id,
+        };
+        let closed = |ending| Event::Closed { feed, id, ending };
+        let value = Bytes::from_static(b"value");
+        let events = vec![
+            Event::Opened { feed, id },
+            Event::Changed { feed },
+            Event::Broadcast { feed, value },
+            closed(Ending::Interrupted),
+            closed(Ending::Deleted),
+        ];
+        let unsubscribe = |ids| Unsubscribe { session, ids };
+        Messages {
+            subscribe: Subscribe {
+                process,
+                id,
+                method: broadcast_method("token"),
+            },
+            poll: PollSession {
+                session,
+                received: 5,
+            },
+            responses: vec![Some(events), None],
+            unsubscribes: vec![unsubscribe(Some(vec![id])), unsubscribe(None)],
+            refresh: Refresh {
+                kind: KindId::of("Room"),
+                key: Bytes::from_static(b"key"),
+            },
+        }
+    }
+
+    /// `AKT_GOLDEN=write` creates the file if it is missing.
+    #[test]
+    fn messages_match_the_golden_file() {
+        assert_eq!(SUBSCRIBE, MethodId::of("akt.live.subscribe"));
+        assert_eq!(PollSession::NAME, "akt.live.poll");
+        assert_eq!(Unsubscribe::NAME, "akt.live.unsubscribe");
+        assert_eq!(Refresh::NAME, "akt.live.refresh");
+
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../tests/compat/live-messages-1.cbor"
+        );
+        let encoded = cbor::encode(&messages());
+        let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
+        if may_write && !std::fs::exists(path).unwrap() {
+            std::fs::write(path, &encoded).unwrap();
+        }
+        let golden = std::fs::read(path).unwrap();
+        assert_eq!(encoded, golden);
+        let decoded: Messages = cbor::decode(&golden).unwrap();
+        assert_eq!(cbor::encode(&decoded), golden);
+    }
 }

@@ -3,24 +3,29 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::proto::{BROADCAST_PREFIX, Event, FeedId, Subscribe, SubscriptionId};
+use super::proto::{BROADCAST_PREFIX, Ending, Event, FeedId, Subscribe, SubscriptionId};
 use super::session::{Session, Sessions};
 use crate::actor::cell::services::Owner;
 use crate::actor::cell::subscribers::{Permits, Subscribers};
 #[cfg(feature = "persistence")]
 use crate::actor::durable::{output::Output, ticket::Ticket};
 use crate::actor::{AskFault, CallInfo, Caller, InboundCall, SendFault};
+use crate::base::time;
 use crate::dispatch::task;
 use crate::grain::entry::Entry;
 use crate::grain::host::Host;
 use crate::grain::subscription::moved::new_owner;
 use crate::remote::cbor;
 use crate::wire::KeyBytes;
+
+/// Joins and leaves within this time refresh the views once.
+const PRESENCE_DELAY: Duration = Duration::from_millis(100);
 
 /// The most values that one durable step can broadcast.
 #[cfg(feature = "persistence")]
@@ -43,15 +48,8 @@ impl Registry {
         Some(feeds)
     }
 
-    fn find(&self, key: &KeyBytes) -> Option<Arc<Feeds>> {
+    pub(super) fn find(&self, key: &KeyBytes) -> Option<Arc<Feeds>> {
         self.grains.lock().get(key).cloned()
-    }
-
-    /// Makes the grain's subscribers start over, because its stored data was changed from outside.
-    pub(in crate::grain) fn close(&self, key: &[u8]) {
-        if let Some(feeds) = self.find(&KeyBytes::unchecked(key)) {
-            feeds.close_all();
-        }
     }
 
     /// Removes the grain and returns `true`, unless it has subscriptions.
@@ -68,12 +66,13 @@ impl Registry {
 
 /// Handles a request to subscribe, in the grain's turn.
 pub(in crate::grain) fn subscribe(entry: &Entry, mut call: InboundCall, permits: Permits<'_>) {
-    let subscriber = match admit(entry, &call, permits) {
-        Ok(subscriber) => subscriber,
-        Err(fault) => return call.refuse(fault),
-    };
+    let admitted = admit(entry, &call, permits);
     let finish = move |verdict: Result<(), AskFault>| {
-        let Admitted { feeds, session, id } = subscriber;
+        let Admitted { feeds, session, id } = match admitted {
+            Ok(admitted) => admitted,
+            // A refusal holds only if the state that the hook saw is committed.
+            Err(refusal) => return call.refuse(verdict.err().unwrap_or(refusal)),
+        };
         if let Err(fault) = verdict.and_then(|()| feeds.confirm(&session, id)) {
             feeds.close(&session, id);
             call.refuse(fault);
@@ -152,11 +151,13 @@ fn admit(entry: &Entry, call: &InboundCall, permits: Permits<'_>) -> Result<Admi
 
 /// Closes the grain's subscriptions when it has moved, and removes it when it has none.
 async fn monitor(host: Arc<Host>, key: KeyBytes, feeds: Arc<Feeds>) {
+    let mut presence = std::pin::pin!(feeds.report_presence());
     while !host.live.retire(&key, &feeds) {
         tokio::select! {
             biased;
             () = feeds.emptied.notified() => {}
             _ = new_owner(&host, key.as_slice()) => feeds.close_all(),
+            () = &mut presence => {}
         }
     }
 }
@@ -166,6 +167,7 @@ async fn monitor(host: Arc<Host>, key: KeyBytes, feeds: Arc<Feeds>) {
 pub(super) struct Feeds {
     state: Mutex<State>,
     emptied: Notify,
+    presence_changed: Notify,
     #[cfg(feature = "persistence")]
     held: Mutex<Vec<HeldBroadcast>>,
 }
@@ -183,6 +185,8 @@ struct State {
     feeds: Vec<Feed>,
     /// The grain has asked for its viewers, so its views may depend on them.
     uses_presence: bool,
+    /// The sorted callers, unless they have changed since the grain last asked.
+    viewers: Option<Vec<Caller>>,
     is_retired: bool,
 }
 
@@ -200,9 +204,9 @@ struct Member {
 }
 
 /// A copy of a subscription, because the hook must not run under a lock.
-struct Listed {
-    session: Arc<Session>,
-    id: SubscriptionId,
+pub(super) struct Listed {
+    pub(super) session: Arc<Session>,
+    pub(super) id: SubscriptionId,
     call: Arc<CallInfo>,
 }
 
@@ -260,33 +264,54 @@ impl Feeds {
             member.is_confirmed = true;
         }
         session.push(Event::Opened { feed: feed.id, id });
-        if state.uses_presence {
-            state.notify();
-        }
+        self.note_presence(&mut state);
         Ok(())
     }
 
+    fn note_presence(&self, state: &mut State) {
+        state.viewers = None;
+        if state.uses_presence {
+            self.presence_changed.notify_one();
+        }
+    }
+
+    /// Never returns.
+    async fn report_presence(&self) {
+        loop {
+            self.presence_changed.notified().await;
+            time::sleep(PRESENCE_DELAY).await;
+            self.state.lock().notify();
+        }
+    }
+
     pub(super) fn close(&self, session: &Session, id: SubscriptionId) {
+        self.end(session, id, Ending::Interrupted);
+    }
+
+    pub(super) fn end(&self, session: &Session, id: SubscriptionId, ending: Ending) {
         let mut state = self.state.lock();
         let Some(feed) = state.feed_with(session, id) else {
             return;
         };
         feed.members.remove(&id);
-        session.push(Event::Closed { feed: feed.id, id });
+        session.push(Event::Closed {
+            feed: feed.id,
+            id,
+            ending,
+        });
         session.forget(id);
         state.feeds.retain(|feed| !feed.members.is_empty());
         if state.feeds.is_empty() {
             self.emptied.notify_one();
-        } else if state.uses_presence {
-            state.notify();
         }
+        self.note_presence(&mut state);
     }
 
     fn close_all(&self) {
         self.recheck(&mut |_| false);
     }
 
-    fn list(&self) -> Vec<Listed> {
+    pub(super) fn list(&self) -> Vec<Listed> {
         let state = self.state.lock();
         let mut listed = Vec::new();
         for feed in &state.feeds {
@@ -380,14 +405,17 @@ impl Subscribers for Feeds {
     fn callers(&self) -> Vec<Caller> {
         let mut state = self.state.lock();
         state.uses_presence = true;
+        if let Some(viewers) = &state.viewers {
+            return viewers.clone();
+        }
         let members = state.feeds.iter().flat_map(|feed| feed.members.values());
         let confirmed = members.filter(|member| member.is_confirmed);
         let mut callers: Vec<_> = confirmed
             .map(|member| member.call.caller().clone())
             .collect();
-        drop(state);
         callers.sort_by(|left, right| left.credentials().cmp(&right.credentials()));
         callers.dedup();
+        state.viewers = Some(callers.clone());
         callers
     }
 

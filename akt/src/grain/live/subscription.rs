@@ -8,16 +8,20 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, Stream, StreamExt};
+use xxhash_rust::xxh3::xxh3_128;
 
 use super::link::Registration;
-use super::{Notice, Target};
+use super::{Notice, Target, pacing};
 use crate::actor::{AskFault, SendFault};
-use crate::base::backoff::Backoff;
+use crate::base::backoff::{Backoff, Delays};
 use crate::base::time;
 use crate::wire::MethodId;
 
 const RETRY: Backoff =
     Backoff::exponential(Duration::from_millis(20), Duration::from_secs(2)).jitter(0.2);
+
+/// After this many, the subscriber is told that the grain does not start.
+const FAILED_STARTS: u32 = 10;
 
 /// Whether the subscriber has reached the grain before.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,25 +30,50 @@ enum Contact {
     Repeated,
 }
 
-fn is_retried(target: &Target, fault: &AskFault, contact: Contact) -> bool {
-    match fault {
-        _ if target.system.is_shutting_down() => false,
-        // Each attempt would restart the grain.
-        AskFault::Panicked => false,
-        // The only host of the kind may be restarting.
-        AskFault::NotSent(SendFault::NoSuchGrainKind) => contact == Contact::Repeated,
-        fault => fault.is_transient(),
+struct Retries {
+    contact: Contact,
+    delays: Delays,
+    failed_starts: u32,
+}
+
+impl Retries {
+    fn new(target: &Target, contact: Contact) -> Self {
+        Self {
+            contact,
+            delays: RETRY.delays_from(target.system.random()),
+            failed_starts: 0,
+        }
+    }
+
+    /// Returns the delay before the next attempt, or the fault if there is to be none.
+    fn after(&mut self, target: &Target, fault: AskFault) -> Result<Duration, AskFault> {
+        let is_retried = match &fault {
+            _ if target.system.is_shutting_down() => false,
+            // Each panic would restart the grain, and a rejection lasts until its state changes.
+            AskFault::Panicked | AskFault::Rejected(_) => false,
+            // The only host of the kind may be restarting.
+            AskFault::NotSent(SendFault::NoSuchGrainKind) => self.contact == Contact::Repeated,
+            AskFault::NotSent(SendFault::GrainNotStarted(_)) => {
+                self.failed_starts += 1;
+                self.failed_starts < FAILED_STARTS
+            }
+            fault => fault.is_transient(),
+        };
+        is_retried.then(|| self.delays.advance()).ok_or(fault)
     }
 }
 
 async fn register(target: Target, contact: Contact) -> Result<Registration, AskFault> {
-    let mut delays = RETRY.delays_from(target.system.random());
+    if contact == Contact::Repeated {
+        pacing::wait(&target).await;
+    }
+    let mut retries = Retries::new(&target, contact);
     loop {
-        match Registration::open(&target).await {
-            Err(fault) if is_retried(&target, &fault, contact) => {}
-            result => return result,
-        }
-        time::sleep(delays.advance()).await;
+        let delay = match Registration::open(&target).await {
+            Ok(registration) => return Ok(registration),
+            Err(fault) => retries.after(&target, fault)?,
+        };
+        time::sleep(delay).await;
     }
 }
 
@@ -86,6 +115,10 @@ impl Stream for Subscription {
             if let Some(notice) = ready!(registration.inbox.poll_notice(cx)) {
                 return Poll::Ready(Some(Ok(notice)));
             }
+            if registration.inbox.is_deleted() {
+                this.state = State::Failed;
+                return Poll::Ready(Some(Err(SendFault::GrainDeleted.into())));
+            }
             this.state = State::Renewing(register(this.target.clone(), Contact::Repeated).boxed());
         }
         let State::Renewing(renewal) = &mut this.state else {
@@ -104,8 +137,8 @@ impl Stream for Subscription {
     }
 }
 
-/// Yields a handler's reply whenever it changes, and ends after an error. The arguments and the
-/// replies are in the named encoding.
+/// Yields a handler's reply whenever it changes, and ends after an error other than `Rejected`. The
+/// arguments and the replies are in the named encoding.
 #[inline(never)]
 pub(crate) fn view(
     target: Target,
@@ -122,7 +155,7 @@ pub(crate) fn view(
     let replies = stream::unfold(Some(reader), |reader| async move {
         let mut reader = reader?;
         let reply = reader.next_reply().await;
-        let reader = reply.is_ok().then_some(reader);
+        let reader = matches!(reply, Ok(_) | Err(AskFault::Rejected(_))).then_some(reader);
         Some((reply, reader))
     });
     replies.fuse().boxed()
@@ -146,22 +179,37 @@ impl Reader {
                 self.subscription = Some(Subscription::open(self.target.clone()).await?);
             }
             // Boxed, to keep an idle view small.
-            let reply = Box::pin(read(&self.target, self.method, &self.arguments)).await?;
-            let hash = xxhash_rust::xxh3::xxh3_128(&reply);
+            let reply = Box::pin(self.read()).await;
+            let hash = match &reply {
+                Ok(reply) => xxh3_128(reply),
+                // Inverted, to differ from a reply with the same bytes.
+                Err(AskFault::Rejected(state)) => !xxh3_128(state.as_bytes()),
+                Err(_) => return reply,
+            };
             if self.last.replace(hash) != Some(hash) {
-                return Ok(reply);
+                return reply;
             }
         }
     }
-}
 
-async fn read(target: &Target, method: MethodId, arguments: &Bytes) -> Result<Bytes, AskFault> {
-    let mut delays = RETRY.delays_from(target.system.random());
-    loop {
-        match target.ask(method, arguments.clone()).await {
-            Err(fault) if is_retried(target, &fault, Contact::Repeated) => {}
-            result => return result,
+    async fn read(&mut self) -> Result<Bytes, AskFault> {
+        let mut retries = Retries::new(&self.target, Contact::Repeated);
+        loop {
+            let reply = self.target.ask(self.method, self.arguments.clone()).await;
+            let delay = match reply {
+                Ok(reply) => return Ok(reply),
+                // The hook may have seen uncommitted state. Its refusal of a subscription is final.
+                Err(AskFault::NotSent(SendFault::Unauthorized)) => {
+                    let registration = register(self.target.clone(), Contact::Repeated).await?;
+                    self.subscription = Some(Subscription {
+                        target: self.target.clone(),
+                        state: State::Open(registration),
+                    });
+                    retries.delays.advance()
+                }
+                Err(fault) => retries.after(&self.target, fault)?,
+            };
+            time::sleep(delay).await;
         }
-        time::sleep(delays.advance()).await;
     }
 }

@@ -25,8 +25,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Clone)]
 pub(crate) struct Target {
     pub(super) system: ActorSystem,
-    kind: KindId,
-    key: Arc<[u8]>,
+    pub(super) kind: KindId,
+    pub(super) key: Arc<[u8]>,
     /// What the policy and the hook see.
     pub(super) method: Arc<str>,
     caller: Caller,

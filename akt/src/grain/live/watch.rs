@@ -68,7 +68,7 @@ pub(super) fn decode<T: Wire>(system: &ActorSystem, bytes: &[u8]) -> Result<T, A
 ///
 /// It reads only while it is polled, so a slow reader skips results. It follows the grain when that
 /// moves or restarts, and retries transient faults. It ends after any error other than
-/// [`AskError::Handler`].
+/// [`AskError::Handler`] and [`AskError::Rejected`].
 #[must_use = "a view does nothing until it is polled"]
 pub struct LiveView<T, E = Infallible> {
     /// `None` once the stream has ended.
@@ -101,7 +101,9 @@ impl<T, E> Stream for LiveView<T, E> {
         Poll::Ready(Some(match decoded {
             Ok(result) => result.map_err(AskError::Handler),
             Err(fault) => {
-                this.replies = None;
+                if !matches!(fault, AskFault::Rejected(_)) {
+                    this.replies = None;
+                }
                 Err(fault.widen())
             }
         }))

@@ -2,14 +2,17 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::http::{self, HeaderValue, Method};
 use bytes::Bytes;
+use futures_util::stream::iter;
 use futures_util::{FutureExt, StreamExt};
 
 use super::protocol::{Replies, Reply};
 use super::stream;
-use crate::actor::{CallInfo, Caller};
+use crate::actor::{AskFault, CallInfo, Caller};
+use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::grain::live;
 use crate::http::capacity::{self, Charge};
@@ -157,10 +160,11 @@ impl<'a> Request<'a> {
         let route = Arc::clone(&self.route);
         let kind = self.route.kind()?;
         let method = self.route.call.method();
+        let timeout = self.route.service.api.timeout;
         let replies = if let Some(broadcast) = kind.broadcasts.get(method) {
-            broadcast.subscribe(route)?
+            start_within(timeout, broadcast.subscribe(route)?)
         } else if let Some(view) = kind.views.get(method) {
-            view.subscribe(route, self.invocation()?.input)?
+            start_within(timeout, view.subscribe(route, self.invocation()?.input)?)
         } else if is_stream(self.route.operation()?) {
             stream::subscribe(route, self.invocation()?)
         } else {
@@ -213,4 +217,29 @@ fn is_stream(operation: &Operation) -> bool {
 fn string<'a>(fields: &Object<'a>, name: &str) -> Result<Cow<'a, str>, Problem> {
     let text = fields.get(name).and_then(Json::string);
     text.ok_or_else(|| Problem::invalid(name, "expected a string"))
+}
+
+/// Fails a subscription whose first reply is late, because it would otherwise retry without a limit.
+fn start_within(timeout: Duration, mut replies: Replies) -> Replies {
+    let started = async move {
+        let first = time::within(timeout, replies.next()).await;
+        match first {
+            Some(None) => iter(None::<Reply>).boxed(),
+            Some(first) => iter(first).chain(replies).boxed(),
+            None => iter([Reply::error(AskFault::Timeout)]).boxed(),
+        }
+    };
+    started.flatten_stream().boxed()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn subscription_that_never_starts_fails() {
+        let silent = futures_util::stream::pending().boxed();
+        let mut replies = start_within(Duration::from_secs(1), silent);
+        assert!(matches!(replies.next().await, Some(Reply::Error(_))));
+    }
 }

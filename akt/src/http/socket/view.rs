@@ -159,7 +159,7 @@ impl Reader {
                 // A client that subscribes again must not join this reader.
                 self.unregister();
             }
-            let up_to_date = if hash == last_hash && !is_last {
+            let up_to_date = if hash.is_some() && hash == last_hash && !is_last {
                 existing
             } else {
                 0
@@ -176,7 +176,15 @@ impl Reader {
     }
 
     fn reply(&self, result: Result<Bytes, AskFault>) -> Result<Reply, Problem> {
-        let encoded = result?;
+        let encoded = match result {
+            Err(fault @ AskFault::Rejected(_)) => {
+                return Ok(match Reply::error(fault) {
+                    Reply::Error(problem) => Reply::ViewError(problem),
+                    other => other,
+                });
+            }
+            result => result?,
+        };
         Ok(match self.route.reply((self.read)(&encoded)?)? {
             Reply::Result(value) => Reply::item(value),
             Reply::Error(problem) => Reply::ViewError(problem),
