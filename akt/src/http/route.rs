@@ -82,6 +82,7 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
 
 /// What an authorized request is addressed to.
 pub(super) struct Target<'a> {
+    pub(super) method: &'a str,
     pub(super) operation: &'a Operation,
     pub(super) key: String,
     pub(super) caller: Caller,
@@ -168,6 +169,7 @@ impl Service {
             return Err(Class::FORBIDDEN.into());
         }
         Ok(Target {
+            method: name,
             operation,
             key,
             caller,
@@ -185,6 +187,16 @@ impl Service {
         };
         let target = self.authorize(kind, &parts, caller)?;
         let operation = target.operation;
+        let is_rechecked =
+            self.api.has_websocket && matches!(operation.output, Output::Stream { .. });
+        let rechecked_call = is_rechecked.then(|| {
+            CallInfo::new(
+                target.caller.clone(),
+                kind.name,
+                target.key.as_str(),
+                Arc::<str>::from(target.method),
+            )
+        });
         let mut upload = Upload::default();
         let invocation = if parts.method == Method::POST {
             let body = time::within(
@@ -201,7 +213,11 @@ impl Service {
             .output
             .is_resumable()
             .then_some(invocation.last_event_id);
-        match (operation.invoke)(invocation).await {
+        let answer: BoxFuture<'static, Result<Answer, Problem>> = match rechecked_call {
+            Some(call) => Box::pin(socket::open_checked(Arc::clone(self), call, invocation)),
+            None => (operation.invoke)(invocation),
+        };
+        match answer.await {
             Ok(answer) => self.respond(operation, answer, last_id),
             Err(problem) if problem.is_transient() && is_event_source(operation, &parts) => {
                 Ok(events::respond_with_failure(problem))

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use akt::actor::{CallInfo, Caller};
 use akt::http::Problem;
+use akt_tests::support::soon;
 use axum::http::request::Parts;
 use serde_json::json;
+use tokio::io::AsyncReadExt;
 
 use super::fixtures::{Site, assert_error, call, hello, subscribe};
 use crate::http::client::problem;
@@ -163,4 +165,19 @@ async fn long_timeout_does_not_extend_the_wait_for_hello() {
     let start = tokio::time::Instant::now();
     assert_eq!(silent.receive().await["close"], 1013);
     assert!(start.elapsed() < Duration::from_secs(7));
+}
+
+#[tokio::test(start_paused = true)]
+async fn hook_also_ends_server_sent_events() {
+    let site = Site::start().await;
+    site.note("seen").await;
+    let mut events = site.event_source("/Board/a/events", "bob").await;
+    let mut text = String::new();
+    while !text.contains("seen") {
+        text.push(soon(events.read_u8()).await.unwrap().into());
+    }
+    site.note("bob").await;
+    soon(events.read_to_string(&mut text)).await.unwrap();
+    assert!(text.contains("urn:akt:forbidden"), "{text}");
+    assert!(!text.contains("bob"), "{text}");
 }

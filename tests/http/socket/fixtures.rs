@@ -16,7 +16,7 @@ use axum::Router;
 use axum::serve::Listener;
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
-use tokio::io::DuplexStream;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Error, Message};
@@ -88,7 +88,7 @@ impl Board {
     }
 
     /// Keeps the grain busy until the gate opens twice.
-    #[handler]
+    #[handler(transient)]
     pub async fn stall(&mut self, ctx: &Ctx<Self>) -> bool {
         let shared = ctx.extension::<Shared>().unwrap();
         shared.gate.acquire_many(2).await.is_ok()
@@ -199,6 +199,18 @@ impl Site {
             Err(Error::Http(response)) => Err(response.status().as_u16()),
             Err(error) => panic!("{error}"),
         }
+    }
+
+    /// Requests server-sent events, and returns the connection once the stream is open.
+    pub async fn event_source(&self, path: &str, user: &str) -> DuplexStream {
+        let (mut client, server) = tokio::io::duplex(8 << 10);
+        self.connections.send(server).unwrap();
+        let request = format!("GET {path} HTTP/1.0\r\nAuthorization: Bearer {user}\r\n\r\n");
+        client.write_all(request.as_bytes()).await.unwrap();
+        let mut status = [0; 12];
+        soon(client.read_exact(&mut status)).await.unwrap();
+        assert_eq!(&status, b"HTTP/1.0 200");
+        client
     }
 
     pub async fn open(&self, user: &str) -> Page {

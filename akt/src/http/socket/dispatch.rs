@@ -200,6 +200,7 @@ impl<'a> Request<'a> {
             }
         }
         let target = Target {
+            method: self.route.call.method(),
             operation: self.route.operation()?,
             key: self.route.call.key().to_owned(),
             caller: self.route.call.caller().clone(),

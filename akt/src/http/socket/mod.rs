@@ -8,6 +8,7 @@ mod broadcast;
 mod connection;
 mod dispatch;
 mod exchanges;
+mod fallback;
 mod identity;
 mod protocol;
 mod stream;
@@ -18,6 +19,7 @@ mod view;
 use std::time::Duration;
 
 pub(super) use self::broadcast::Broadcast;
+pub(super) use self::fallback::open_checked;
 pub(super) use self::upgrade::route;
 pub(super) use self::view::View;
 use super::Api;

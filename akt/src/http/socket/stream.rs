@@ -16,6 +16,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use super::dispatch::{Route, Unsent};
 use super::protocol::{Replies, Reply};
 use crate::actor::AskFault;
+use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::grain::live::Subscription;
 use crate::http::capacity;
@@ -34,12 +35,7 @@ pub(super) fn subscribe(route: Arc<Route>, invocation: Invocation) -> Replies {
 }
 
 async fn open(route: Arc<Route>, invocation: Invocation) -> Result<Replies, Problem> {
-    let target = route.target()?;
-    let subscription = match Subscription::open(target).await {
-        // The grain cannot be watched. Its hook still decides on the call, as over HTTP.
-        Err(AskFault::Refused(_)) => None,
-        opened => Some(opened?),
-    };
+    let subscription = watch_access(&route).await?;
     let operation = route.operation()?;
     let items = match (operation.invoke)(invocation.clone()).await? {
         Answer::Stream(items) => items,
@@ -142,15 +138,34 @@ struct Reader {
 
 impl Reader {
     async fn next_reply(&mut self) -> Reply {
-        let mut reply = pin!(self.buffer.next_reply());
-        let checked = poll_fn(|cx| {
-            if let Some(subscription) = &mut self.subscription {
-                ready!(poll_access(subscription, cx))?;
-            }
-            reply.as_mut().poll(cx)
-        });
+        let checked = while_allowed(self.subscription.as_mut(), self.buffer.next_reply());
         checked.await.unwrap_or_else(Reply::error)
     }
+}
+
+/// Returns `None` if the grain cannot be watched. Its hook then decides only on the call.
+pub(super) async fn watch_access(route: &Route) -> Result<Option<Subscription>, Problem> {
+    let opening = Subscription::open(route.target()?);
+    let opened = time::within(route.service.api.timeout, opening).await;
+    match opened.ok_or(AskFault::Timeout)? {
+        Err(AskFault::Refused(_)) => Ok(None),
+        opened => Ok(Some(opened?)),
+    }
+}
+
+/// Polls `next` only while the subscription is open, and fails when the subscription does.
+pub(super) async fn while_allowed<T>(
+    mut subscription: Option<&mut Subscription>,
+    next: impl Future<Output = Result<T, Problem>>,
+) -> Result<T, Problem> {
+    let mut next = pin!(next);
+    let checked = poll_fn(|cx| {
+        if let Some(subscription) = &mut subscription {
+            ready!(poll_access(subscription, cx))?;
+        }
+        next.as_mut().poll(cx)
+    });
+    checked.await
 }
 
 /// Waits during a renewal, because a refusal by the call hook may have caused it.
