@@ -717,7 +717,9 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __ReaderProtocol::Rename { name, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"rename");
                     let __answer = Self::rename(self, ::core::ops::Deref::deref(&name));
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
@@ -736,6 +738,7 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
+                            let __errors = ::akt::__private::ErrorCounter(&"compare");
                             let __answer = Self::compare(
                                     self,
                                     ::core::ops::Deref::deref(&one),
@@ -744,24 +747,29 @@ const _: () = {
                                     rows.lend(),
                                 )
                                 .await;
+                            __errors.disarm();
                             __reply.send(::core::result::Result::Ok(__answer));
                         })
                 }
                 __ReaderProtocol::Later { name, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"later");
                     let __future = Self::later(self, ::core::ops::Deref::deref(&name));
-                    ::akt::__private::Ctx::detach(
+                    ::akt::__private::Ctx::__detach(
                         __ctx,
                         async move { ::core::result::Result::Ok(__future.await) },
                         __reply,
+                        __errors,
                     );
                     __slot.done()
                 }
                 __ReaderProtocol::Inside { name, r#type, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"inside");
                     let __answer = Self::inside(
                         self,
                         ::core::ops::Deref::deref(&name),
                         ::core::ops::Deref::deref(&r#type),
                     );
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
@@ -774,22 +782,26 @@ const _: () = {
                             return __slot.done();
                         }
                     };
+                    let __errors = ::akt::__private::ErrorCounter(&"elided");
                     let __answer = Self::elided(
                         self,
                         ::core::ops::Deref::deref(&name),
                         ::core::ops::Deref::deref(&bytes),
                         rows.lend(),
                     );
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __ReaderProtocol::Order { item, count, by, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"order");
                     let __answer = Self::order(
                         self,
                         item,
                         count,
                         ::core::ops::Deref::deref(&by),
                     );
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

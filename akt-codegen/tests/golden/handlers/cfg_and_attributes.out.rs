@@ -491,25 +491,33 @@ const _: () = {
             match __message {
                 #[cfg(feature = "ticks")]
                 __MeterProtocol::Tick { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"tick");
                     let __answer = Self::tick(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 #[cfg_attr(test, cfg(windows))]
                 __MeterProtocol::Tock { tock, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"tock");
                     let __answer = Self::tock(self, tock);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 #[cfg(a)]
                 __MeterProtocol::Either { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"either");
                     let __answer = Self::either(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 #[cfg(not(a))]
                 __MeterProtocol::Either { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"either");
                     let __answer = Self::either(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

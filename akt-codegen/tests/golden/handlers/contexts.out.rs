@@ -448,11 +448,13 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __WatcherProtocol::Untyped { by, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"untyped");
                     let __answer = Self::untyped(
                         self,
                         <Ctx as ::akt::__private::ContextOf<Self>>::lent(__ctx),
                         by,
                     );
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
@@ -463,6 +465,9 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
+                            let __errors = ::akt::__private::ErrorCounter(
+                                &"untyped_mut",
+                            );
                             let __answer = {
                                 let __handler = ::core::pin::pin!(
                                     Self::untyped_mut(self, by, < akt::Context as
@@ -470,33 +475,40 @@ const _: () = {
                                 );
                                 ::akt::__private::Answering::new(&__reply, __handler).await
                             };
+                            __errors.disarm();
                             __reply.send(::core::result::Result::Ok(__answer));
                         })
                 }
                 __WatcherProtocol::Typed { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"typed");
                     let __answer = Self::typed(
                         self,
                         <Ctx<Self> as ::akt::__private::ContextOf<Self>>::lent_mut(__ctx),
                     );
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __WatcherProtocol::Renamed { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"renamed");
                     let __answer = Self::renamed(
                         self,
                         <Surroundings as ::akt::__private::ContextOf<
                             Self,
                         >>::lent_mut(__ctx),
                     );
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __WatcherProtocol::Render { context, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"render");
                     let __answer = Self::render(
                         self,
                         context,
                         <Ctx as ::akt::__private::ContextOf<Self>>::lent(__ctx),
                     );
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

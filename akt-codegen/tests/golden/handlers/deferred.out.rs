@@ -526,55 +526,65 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __LedgerProtocol::Audit { year, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"audit");
                     let __future = Self::audit(
                         self,
                         year,
                         <Ctx<Self> as ::akt::__private::ContextOf<Self>>::lent_mut(__ctx),
                     );
-                    ::akt::__private::Ctx::detach(
+                    ::akt::__private::Ctx::__detach(
                         __ctx,
                         async move { ::core::result::Result::Ok(__future.await) },
                         __reply,
+                        __errors,
                     );
                     __slot.done()
                 }
                 __LedgerProtocol::Close { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"close");
                     let __future = Self::close(self);
-                    ::akt::__private::Ctx::detach(__ctx, __future, __reply);
+                    ::akt::__private::Ctx::__detach(__ctx, __future, __reply, __errors);
                     __slot.done()
                 }
                 __LedgerProtocol::Flush { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"flush");
                     let __future = Self::flush(self);
-                    ::akt::__private::Ctx::detach(
+                    ::akt::__private::Ctx::__detach(
                         __ctx,
                         async move { ::core::result::Result::Ok(__future.await) },
                         __reply,
+                        __errors,
                     );
                     __slot.done()
                 }
                 __LedgerProtocol::OnEntry { entry, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"on_entry");
                     let __future = Self::on_entry(self, entry);
-                    ::akt::__private::Ctx::detach(
+                    ::akt::__private::Ctx::__detach(
                         __ctx,
                         async move {
                             ::akt::__private::ResultParts::into_result(__future.await)
                         },
                         __reply,
+                        __errors,
                     );
                     __slot.done()
                 }
                 __LedgerProtocol::Boxed { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"boxed");
                     let __future = Self::boxed(self);
-                    ::akt::__private::Ctx::detach(
+                    ::akt::__private::Ctx::__detach(
                         __ctx,
                         async move { ::core::result::Result::Ok(__future.await) },
                         __reply,
+                        __errors,
                     );
                     __slot.done()
                 }
                 __LedgerProtocol::Named { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"named");
                     let __future = Self::named(self);
-                    ::akt::__private::Ctx::detach(__ctx, __future, __reply);
+                    ::akt::__private::Ctx::__detach(__ctx, __future, __reply, __errors);
                     __slot.done()
                 }
                 __LedgerProtocol::__Signal(_) => __slot.done(),

@@ -556,7 +556,9 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __CacheProtocol::Get { key, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"get");
                     let __answer = Self::get(self, key);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
@@ -567,17 +569,23 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
+                            let __errors = ::akt::__private::ErrorCounter(&"replace");
                             let __answer = Self::replace(self, other, by).await;
+                            __errors.disarm();
                             __reply.send(::core::result::Result::Ok(__answer));
                         })
                 }
                 __CacheProtocol::Evict { width, last, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"evict");
                     let __answer = Self::evict(self, width, last);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __CacheProtocol::DropAll { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"drop_all");
                     let __answer = Self::drop_all(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

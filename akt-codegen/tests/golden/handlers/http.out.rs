@@ -363,13 +363,20 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __AccountProtocol::Balance { days_ago, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"balance");
                     let __answer = Self::balance(self, days_ago);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __AccountProtocol::Watch { last_event_id, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"watch");
                     let __answer = Self::watch(self, last_event_id);
-                    __reply.send(::akt::__private::ResultParts::into_result(__answer));
+                    __reply
+                        .send(
+                            __errors
+                                .check(::akt::__private::ResultParts::into_result(__answer)),
+                        );
                     __slot.done()
                 }
                 __AccountProtocol::__Signal(_) => __slot.done(),

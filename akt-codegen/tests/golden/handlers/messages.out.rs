@@ -324,6 +324,9 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
+                            let __errors = ::akt::__private::ErrorCounter(
+                                &"on_transfer",
+                            );
                             let __answer = {
                                 let __handler = ::core::pin::pin!(
                                     Self::on_transfer(self, transfer, < Ctx as
@@ -332,11 +335,16 @@ const _: () = {
                                 ::akt::__private::Answering::new(&__reply, __handler).await
                             };
                             __reply
-                                .send(::akt::__private::ResultParts::into_result(__answer));
+                                .send(
+                                    __errors
+                                        .check(::akt::__private::ResultParts::into_result(__answer)),
+                                );
                         })
                 }
                 __AccountProtocol::OnTick { _tick, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"on_tick");
                     let __answer = Self::on_tick(self, _tick);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

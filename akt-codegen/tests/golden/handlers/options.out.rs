@@ -553,22 +553,30 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __DoorProtocol::Unlock { code, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"unlock");
                     let __answer = Self::unlock(self, code);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __DoorProtocol::Lock { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"lock");
                     let __answer = Self::lock(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __DoorProtocol::Slam { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"slam");
                     let __answer = Self::slam(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __DoorProtocol::Engrave { text, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"engrave");
                     let __answer = Self::engrave(self, text);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
@@ -579,12 +587,16 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
+                            let __errors = ::akt::__private::ErrorCounter(&"state");
                             let __answer = Self::state(self).await;
+                            __errors.disarm();
                             __reply.send(::core::result::Result::Ok(__answer));
                         })
                 }
                 __DoorProtocol::Plain { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"plain");
                     let __answer = Self::plain(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

@@ -375,18 +375,24 @@ const _: () = {
             match __message {
                 #[cfg(feature = "lock")]
                 __DoorProtocol::Unlock { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"unlock");
                     let __answer = Self::unlock(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 #[cfg(feature = "fire")]
                 __DoorProtocol::Alarm { alarm, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"alarm");
                     let __answer = Self::alarm(self, alarm);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __DoorProtocol::Plain { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"plain");
                     let __answer = Self::plain(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

@@ -262,12 +262,16 @@ const _: () = {
         ) -> crate::facade::__private::Step<'__a> {
             match __message {
                 __AccountProtocol::Balance { __reply } => {
+                    let __errors = crate::facade::__private::ErrorCounter(&"balance");
                     let __answer = Self::balance(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __AccountProtocol::Secret { __reply } => {
+                    let __errors = crate::facade::__private::ErrorCounter(&"secret");
                     let __answer = Self::secret(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

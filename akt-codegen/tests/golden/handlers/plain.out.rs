@@ -374,7 +374,9 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __CounterProtocol::Add { amount, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"add");
                     let __answer = Self::add(self, amount);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
@@ -385,13 +387,19 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
+                            let __errors = ::akt::__private::ErrorCounter(&"slow");
                             let __answer = Self::slow(self, amount, times).await;
                             __reply
-                                .send(::akt::__private::ResultParts::into_result(__answer));
+                                .send(
+                                    __errors
+                                        .check(::akt::__private::ResultParts::into_result(__answer)),
+                                );
                         })
                 }
                 __CounterProtocol::Reset { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"reset");
                     let __answer = Self::reset(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

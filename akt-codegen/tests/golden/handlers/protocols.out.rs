@@ -325,16 +325,20 @@ const _: () = {
         ) -> facade::__private::Step<'__a> {
             match __message {
                 __AccountProtocol::Post { amount, __reply } => {
+                    let __errors = facade::__private::ErrorCounter(&"post");
                     let __answer = Self::post(self, amount);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __AccountProtocol::OnClose { close, __reply } => {
+                    let __errors = facade::__private::ErrorCounter(&"on_close");
                     let __answer = Self::on_close(
                         self,
                         close,
                         <Context as facade::__private::ContextOf<Self>>::lent_mut(__ctx),
                     );
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

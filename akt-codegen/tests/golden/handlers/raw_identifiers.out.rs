@@ -293,12 +293,16 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __structProtocol::Match { r#type, r#in, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"match");
                     let __answer = Self::r#match(self, r#type, r#in);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __structProtocol::_Self { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"self_");
                     let __answer = Self::self_(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

@@ -549,17 +549,23 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __DeskProtocol::Add { a, b, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"add");
                     let __answer = Self::add(self, a, b);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __DeskProtocol::Pinned { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"pinned");
                     let __answer = Self::pinned(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __DeskProtocol::Here { threads, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"here");
                     let __answer = Self::here(self, threads);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
@@ -571,13 +577,17 @@ const _: () = {
                     __slot
                         .run_on_any_thread(
                             ::akt::__private::std::boxed::Box::pin(async move {
+                                let __errors = ::akt::__private::ErrorCounter(&"large");
                                 let __answer = Self::large(self, byte).await;
+                                __errors.disarm();
                                 __reply.send(::core::result::Result::Ok(__answer));
                             }),
                         )
                 }
                 __DeskProtocol::Copy { _to, from, a, _a, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"copy");
                     let __answer = Self::copy(self, _to, from, a, _a);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

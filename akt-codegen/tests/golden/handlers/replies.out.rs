@@ -471,18 +471,27 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __SpeakerProtocol::Unit { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"unit");
                     let __answer = Self::unit(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __SpeakerProtocol::Plain { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"plain");
                     let __answer = Self::plain(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __SpeakerProtocol::Path { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"path");
                     let __answer = Self::path(self);
-                    __reply.send(::akt::__private::ResultParts::into_result(__answer));
+                    __reply
+                        .send(
+                            __errors
+                                .check(::akt::__private::ResultParts::into_result(__answer)),
+                        );
                     __slot.done()
                 }
                 __SpeakerProtocol::Alias { __reply } => {
@@ -492,18 +501,26 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
+                            let __errors = ::akt::__private::ErrorCounter(&"alias");
                             let __answer = Self::alias(self).await;
                             __reply
-                                .send(::akt::__private::ResultParts::into_result(__answer));
+                                .send(
+                                    __errors
+                                        .check(::akt::__private::ResultParts::into_result(__answer)),
+                                );
                         })
                 }
                 __SpeakerProtocol::Own { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"own");
                     let __answer = Self::own(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __SpeakerProtocol::Text { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"text");
                     let __answer = Self::text(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

@@ -258,7 +258,9 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __WatcherProtocol::Ping { __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"ping");
                     let __answer = Self::ping(self);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }

@@ -331,8 +331,13 @@ const _: () = {
         ) -> ::akt::__private::Step<'__a> {
             match __message {
                 __DeskProtocol::Due { name, at, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"due");
                     let __answer = Self::due(self, ::core::ops::Deref::deref(&name), at);
-                    __reply.send(::akt::__private::ResultParts::into_result(__answer));
+                    __reply
+                        .send(
+                            __errors
+                                .check(::akt::__private::ResultParts::into_result(__answer)),
+                        );
                     __slot.done()
                 }
                 __DeskProtocol::__Signal(_) => __slot.done(),

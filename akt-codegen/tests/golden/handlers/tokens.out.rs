@@ -468,7 +468,9 @@ const _: () = {
             match __message {
                 __DeskProtocol::Next { __reply } => {
                     let __reply = ::akt::__private::Ctx::hand(__ctx, __reply);
+                    let __errors = ::akt::__private::ErrorCounter(&"next");
                     Self::next(self, __reply);
+                    __errors.disarm();
                     __slot.done()
                 }
                 __DeskProtocol::Find { name, __reply } => {
@@ -479,6 +481,7 @@ const _: () = {
                     };
                     __slot
                         .run_on_any_thread(async move {
+                            let __errors = ::akt::__private::ErrorCounter(&"find");
                             Self::find(
                                     self,
                                     __reply,
@@ -486,15 +489,20 @@ const _: () = {
                                     name,
                                 )
                                 .await;
+                            __errors.disarm();
                         })
                 }
                 __DeskProtocol::OnNote { note, __reply } => {
                     let __reply = ::akt::__private::Ctx::hand(__ctx, __reply);
+                    let __errors = ::akt::__private::ErrorCounter(&"on_note");
                     Self::on_note(self, note, __reply);
+                    __errors.disarm();
                     __slot.done()
                 }
                 __DeskProtocol::Own { reply, list, __reply } => {
+                    let __errors = ::akt::__private::ErrorCounter(&"own");
                     let __answer = Self::own(self, reply, list);
+                    __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
