@@ -42,6 +42,7 @@ pub fn send(to: SocketAddr, request: &str, headers: &[&str], body: &str) -> io::
     let length = head
         .lines()
         .find_map(|line| line.strip_prefix("content-length:"));
+    let length = length.or(head.starts_with("http/1.1 204").then_some("0"));
     let mut body = vec![
         0;
         length
