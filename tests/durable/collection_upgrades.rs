@@ -275,6 +275,12 @@ async fn record_count(store: &MemoryStore) -> usize {
     entry_records(store, "Hall").await.len()
 }
 
+/// Releases up to 0.1.2 refuse any version but 1.
+async fn format_version(store: &MemoryStore) -> u8 {
+    let mut rows = store.activate(vec![entity("Hall", "a")]).await.unwrap();
+    rows.remove(0).snapshot.state.unwrap()[0]
+}
+
 async fn expect_guest(store: &MemoryStore, visits: u64) {
     release::<Second>(store, async |hall: SecondRef| {
         assert_eq!(hall.guest().await, Ok(Some(ada(visits))));
@@ -325,7 +331,20 @@ async fn unknown_collection_is_kept_and_a_dropped_one_is_deleted() {
     })
     .await;
     assert_eq!(record_count(&store).await, 1);
+    assert_eq!(format_version(&store).await, 2);
     expect_guest(&store, 2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_collection_in_use_raises_the_format_version() {
+    let store = MemoryStore::new();
+    for (count, version) in [(0, 1), (1, 2), (0, 1)] {
+        release::<Both>(&store, async move |hall: BothRef| {
+            hall.fill(count).await.unwrap();
+        })
+        .await;
+        assert_eq!(format_version(&store).await, version, "{count} entries");
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -338,13 +357,15 @@ async fn new_version_migrates_a_grain_that_skipped_a_release() {
 
 #[tokio::test(start_paused = true)]
 async fn repair_keeps_the_entries_of_a_pending_conversion() {
-    let node = builder(with_lines(2).await).grain::<Converted>();
+    let store = with_lines(2).await;
+    let node = builder(store.clone()).grain::<Converted>();
     let node = node.start().await.unwrap();
     let key = "a".to_owned();
     let stored = node.stored::<Converted>().entity(&key).unwrap();
     let shown = stored.state().await.unwrap();
     let state = shown.state.unwrap();
     stored.replace_state(shown.version, &state).await.unwrap();
+    assert_eq!(format_version(&store).await, 2);
     let numbers = node.grain::<Converted>(key).all().await;
     assert_eq!(numbers.unwrap(), [(0, 0), (1, 1)]);
 }

@@ -22,6 +22,10 @@ use crate::wire::{
 
 const VERSION: u8 = 1;
 
+/// The version byte of a state with a collection in use. The payload is the same, but versions up to
+/// 0.1.2 refuse it. Version 0.1.1 would otherwise drop the collection's header when it saves the state.
+pub(super) const WITH_COLLECTIONS: u8 = 2;
+
 /// The version byte of an encrypted value.
 pub(super) const ENCRYPTED: u8 = 0xE1;
 
@@ -262,7 +266,7 @@ pub(super) fn encode_change(state: Option<&Bytes>) -> Result<Bytes, StoreError> 
 
 pub(crate) fn payload(stored: &[u8]) -> Result<&[u8], String> {
     match stored.split_first() {
-        Some((&VERSION, payload)) => Ok(payload),
+        Some((&(VERSION | WITH_COLLECTIONS), payload)) => Ok(payload),
         Some((&ENCRYPTED, _)) => {
             Err("it is encrypted; start the node with `encryption` and the right keys".to_owned())
         }

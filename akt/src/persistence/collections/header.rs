@@ -1,7 +1,8 @@
 //! What the state holds for a collection.
 //!
 //! A header is an enum variant with a name that no Rust type can have. So code that expects another
-//! type refuses it, and code without the field keeps it as an unknown one.
+//! type refuses it, and code without the field keeps it as an unknown one. Releases of akt without
+//! collections refuse the whole state; see [`mark_if_in_use`].
 //!
 //! | Field | Contents |
 //! |---|---|
@@ -45,6 +46,25 @@ pub(crate) fn prefixes_in(state: &[u8]) -> Vec<Bytes> {
         .filter(|prefix| is_prefix(prefix))
         .map(Bytes::from)
         .collect()
+}
+
+/// A log that was cleared is still in use, because its positions must not start over.
+fn is_in_use(header: &Composite<'_>) -> bool {
+    let is_positive = |name: &str| format::read_note::<u64>(header, name).is_some_and(|it| it > 0);
+    is_positive("len") || is_positive("next")
+}
+
+/// Gives a state the version byte [`format::WITH_COLLECTIONS`] if dropping a header would lose data.
+pub(crate) fn mark_if_in_use(state: &mut Bytes) {
+    let payload = format::payload(state).unwrap_or_default();
+    let needs_mark = Composite::parse(payload).is_some_and(|parsed| {
+        let mut headers = parsed.fields.iter().filter_map(|field| parse(field.value));
+        headers.any(|header| is_in_use(&header))
+    });
+    if needs_mark {
+        let marked = [&[format::WITH_COLLECTIONS][..], payload].concat();
+        *state = marked.into();
+    }
 }
 
 pub(super) fn write(raw: &RawCollection, name: &str, key_format: &str, out: &mut NamedWriter<'_>) {

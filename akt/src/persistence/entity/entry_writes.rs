@@ -13,7 +13,7 @@ use crate::actor::durable::{Access, StepNumber};
 use crate::actor::{StoreError, StoredState};
 use crate::base::limits::{DURABLE_PENDING_BYTES, STORE_PAGE_BYTES};
 use crate::persistence::collections::{
-    CollectionField, KeyState, StepEntries, fields_of, is_header, prefixes_in,
+    CollectionField, KeyState, StepEntries, fields_of, is_header, mark_if_in_use, prefixes_in,
 };
 use crate::persistence::format::{self, rejected};
 use crate::persistence::generations::{deletion_task, entry_store};
@@ -49,8 +49,10 @@ fn with_headers_of(old: &Snapshot, new: &Snapshot) -> Option<Snapshot> {
     for note in &mut notes {
         note.names = MIGRATION_NOTE;
     }
+    let mut state = format::from_payload(&parse(old)?.with_notes(&notes));
+    mark_if_in_use(&mut state);
     Some(Snapshot {
-        state: Some(format::from_payload(&parse(old)?.with_notes(&notes))),
+        state: Some(state),
         event: old.event,
     })
 }

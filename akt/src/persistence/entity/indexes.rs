@@ -39,7 +39,9 @@ impl Entity {
         {
             self.snapshots().add_metadata(state);
         }
-        encoded != snapshot.state
+        // The version bytes differ if a collection is in use.
+        let stored_payload = snapshot.state.as_deref().map(format::payload);
+        encoded.as_deref().map(format::payload) != stored_payload
     }
 
     /// Makes the next write send the loaded values that the indexes may lack, even if it does not change them.

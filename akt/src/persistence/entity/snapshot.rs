@@ -17,7 +17,7 @@ use crate::base::limits::DURABLE_STATE_BYTES;
 use crate::base::panic::{catch, discard};
 use crate::base::text::Sanitized;
 use crate::persistence::DurableOptions;
-use crate::persistence::collections::prefixes_in;
+use crate::persistence::collections::{mark_if_in_use, prefixes_in};
 use crate::persistence::format::{self, rejected};
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{EntityId, PageLimit, Snapshot, Store};
@@ -73,6 +73,10 @@ impl Carried {
         if self.extras.is_some() || !generations.is_empty() {
             self.extras.get_or_insert_default().generations = generations;
         }
+    }
+
+    fn has_unknown(&self) -> bool {
+        self.extras.as_ref().is_some_and(|it| it.unknown.is_some())
     }
 
     fn set_unknown(&mut self, unknown: Option<Box<UnknownFields>>) {
@@ -443,7 +447,7 @@ impl<'a> Snapshots<'a> {
             Some(state) if self.options.has_events => self.add_metadata(state),
             Some(state) => {
                 self.carried.lock().origin = Origin::StoredState;
-                self.add_unknown_fields(state)?;
+                self.complete_plain(state)?;
             }
         }
         Ok(snapshot)
@@ -456,7 +460,7 @@ impl<'a> Snapshots<'a> {
         state: &mut Bytes,
     ) -> Result<(), StoreError> {
         if !self.options.has_events {
-            return self.add_unknown_fields(state);
+            return self.complete_plain(state);
         }
         self.carried.lock().origin = Origin::StoredState;
         self.add_metadata(state);
@@ -472,6 +476,15 @@ impl<'a> Snapshots<'a> {
         *state = format::rewrite(state, |value, out| {
             write_with_metadata(value, &metadata, out)
         });
+    }
+
+    fn complete_plain(&self, state: &mut Bytes) -> Result<(), StoreError> {
+        self.add_unknown_fields(state)?;
+        // An unknown field may be a collection too.
+        if self.options.has_collections || self.carried.lock().has_unknown() {
+            mark_if_in_use(state);
+        }
+        Ok(())
     }
 
     fn add_unknown_fields(&self, state: &mut Bytes) -> Result<(), StoreError> {
