@@ -1,12 +1,15 @@
 //! A store that goes back in time while a batch is running.
 
 use akt::persistence::StoreSource;
+use akt_tests::support::Warnings;
 use tokio::sync::Notify;
 
 use crate::projection::fixtures::*;
 use crate::projection::history::WithoutHistories;
 
 const LOST: u64 = 2;
+
+const REBUILD: &str = "rebuild the projection";
 
 #[tokio::test(start_paused = true)]
 async fn event_at_a_lost_position_is_handled() {
@@ -40,8 +43,14 @@ async fn check_lost_position(source: fn(MemoryStore) -> StoreSource) {
         deposit(&node, "a", [LOST]).await;
         soon(handling.notified()).await;
         pass(Duration::from_millis(delay)).await;
+        let warnings = Warnings::capture();
         store.restore(&backup);
         pass(secs(30)).await;
+        // A restore after the commit also undoes what the handler has written to the store.
+        if delay < 250 {
+            let log = warnings.take();
+            assert_eq!(log.matches(REBUILD).count(), 1, "after {delay} ms: {log}");
+        }
 
         // Without `InspectableStore`, only a failed write makes the grain reload.
         let account = node.grain::<Account>("a".to_owned());
@@ -77,12 +86,14 @@ impl Failover {
 }
 
 async fn check_label(store: MemoryStore, projection: Projection<String, Change>) {
+    let warnings = Warnings::capture();
     let (node, projection) = start(store, projection).await;
     pass(secs(30)).await;
     deposit(&node, "a", [1]).await;
     pass(secs(30)).await;
     caught_up(&projection).await;
     assert_eq!(node.grain::<Label>(1).get().await.unwrap(), "set");
+    assert!(!warnings.take().contains(REBUILD), "no event was lost");
 }
 
 #[tokio::test(start_paused = true)]

@@ -100,7 +100,10 @@ impl Runner {
             handling.push(self.handle(page, deadline));
         }
         let mut batch = join_all(handling).await;
-        self.commit(&mut batch).await?;
+        if let Err(error) = self.commit(&mut batch).await {
+            self.note_unconfirmed(batch);
+            return Err(error);
+        }
         for Handled { range, failed, .. } in batch {
             if let Some(failed) = failed {
                 self.note_failure(range.slice, failed);

@@ -6,6 +6,9 @@
 //! The store can also keep an event, but lose what its handler wrote through a grain on any node. So the
 //! commit requires the timeline on which the handlers began. On a store without timelines, the events
 //! are checked again after the commit instead.
+//!
+//! What a handler has done with a lost event cannot be undone, so it is reported. A failover first shows
+//! as a broken connection, so the events of any failed commit are checked once the store responds again.
 
 use super::Runner;
 use super::batch::{Handled, HandledEvent};
@@ -78,6 +81,28 @@ impl Runner {
             found = events_at(&*self.store, kind, &at).await?;
         }
         Ok(found.iter().any(is_replacement))
+    }
+
+    pub(super) fn note_unconfirmed(&mut self, batch: Vec<Handled>) {
+        // The first batch to fail is the one that was running when the store went back.
+        if self.unconfirmed.is_empty() {
+            let last = batch.into_iter().filter_map(|mut page| page.events.pop());
+            self.unconfirmed = last.map(|event| event.stored).collect();
+        }
+    }
+
+    /// If the store fails, the next step tries again.
+    pub(super) async fn report_lost_events(&mut self) {
+        let events: Vec<&Event> = self.unconfirmed.iter().collect();
+        let Ok(is_lost) = self.has_lost(&events).await else {
+            return;
+        };
+        self.unconfirmed.clear();
+        if is_lost {
+            let message = "the handler ran for events that the store has lost; rebuild the projection to remove their effects";
+            tracing::error!(projection = %self.record.name, "{message}");
+            self.note_error(message.to_owned());
+        }
     }
 
     pub(super) async fn check_before_commit(

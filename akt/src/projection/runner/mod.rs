@@ -41,7 +41,7 @@ use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::Store;
 use crate::persistence::journal::unix_millis;
-use crate::persistence::store::{History, Positions, SLICES, SaveOutcome, SliceRange};
+use crate::persistence::store::{Event, History, Positions, SLICES, SaveOutcome, SliceRange};
 
 pub(super) struct Runner {
     definition: Arc<Definition>,
@@ -67,6 +67,8 @@ pub(super) struct Runner {
     retries: BTreeMap<u16, Retry>,
     /// The last error, until it is in the record.
     error: Option<StoredError>,
+    /// The last handled event of each page of a batch whose commit failed. The store may have lost them.
+    unconfirmed: Vec<Event>,
     prefetched: Vec<Page>,
     batch_size: usize,
     batches: usize,
@@ -95,6 +97,7 @@ impl Runner {
             pin_deadline: None,
             retries: BTreeMap::new(),
             error: None,
+            unconfirmed: Vec::new(),
             prefetched: Vec::new(),
             batch_size: PROJECTION_BATCH,
             batches: 0,
@@ -134,6 +137,9 @@ impl Runner {
             if !is_stopping {
                 self.release_version_pin().await?;
             }
+        }
+        if !self.unconfirmed.is_empty() {
+            Box::pin(self.report_lost_events()).await;
         }
         let updated = self.update_control(is_stopping).await;
         // A runner that cannot write the record must still show that it is stalled.
