@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use akt::grain::GrainSpec;
 use akt::grain::index::IndexError;
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt_tests::support::Warnings;
 
 use super::{OldRoom, deploy};
@@ -188,6 +189,9 @@ async fn random_initial_value_of_an_event_sourced_grain_is_reported() {
     );
 }
 
+/// The day whose deadline does not depend on [`OUTSIDE`].
+const FIXED_DAY: u64 = 1;
+
 #[grain(key = u64, name = "Room", durable)]
 #[derive(Default)]
 struct EditedRoom {
@@ -201,8 +205,16 @@ impl EditedRoom {
         self.day
     }
 
+    #[handler]
+    pub fn set_day(&mut self, day: u64) {
+        self.day = day;
+    }
+
     #[index]
     fn deadline(&self) -> Option<u64> {
+        if self.day == FIXED_DAY {
+            return Some(self.day);
+        }
         Some(self.day + OUTSIDE.get()?)
     }
 }
@@ -232,4 +244,60 @@ async fn index_follows_changed_code_without_a_new_version() {
     for days in [Some(30), None, Some(3)] {
         check(days, true).await;
     }
+}
+
+/// Long enough for the full pass that follows a start.
+const FULL_PASS_SECONDS: u64 = 310;
+
+#[tokio::test(start_paused = true)]
+async fn change_outside_the_sample_rebuilds_the_index() {
+    const LAST: u64 = 70;
+    for (days, is_encrypted) in [
+        (Some(7), false),
+        (Some(9), false),
+        (None, false),
+        (None, true),
+    ] {
+        OUTSIDE.set(Some(7));
+        let mut node = builder(MemoryStore::new());
+        if is_encrypted {
+            node = node.encryption(Encryption::new(
+                MasterKey::new([1; 32]),
+                MemoryKeyStore::new(),
+            ));
+        }
+        let node = node.grain::<EditedRoom>().start().await.unwrap();
+        for key in 0..LAST {
+            node.grain::<EditedRoom>(key)
+                .set_day(FIXED_DAY)
+                .await
+                .unwrap();
+        }
+        node.grain::<EditedRoom>(LAST).set_day(0).await.unwrap();
+        pass(5).await;
+
+        OUTSIDE.set(days);
+        let warnings = Warnings::capture();
+        pass(FULL_PASS_SECONDS).await;
+        assert_eq!(warnings.take().contains("is rebuilt"), days != Some(7));
+        let deadlines = node.index(EditedRoom::by_deadline());
+        for value in [7_u64, 9] {
+            let expected = (days == Some(value)).then_some(LAST);
+            assert_eq!(deadlines.get(&value).await, Ok(expected));
+        }
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn clock_based_default_of_an_inactive_grain_is_reported() {
+    OUTSIDE.set(Some(1));
+    let _node = upgrade::<DatedRoom>(&MemoryStore::new()).await;
+    pass(FULL_PASS_SECONDS).await;
+    OUTSIDE.set(Some(2));
+    let warnings = Warnings::capture();
+    tokio::time::advance(secs(24 * 3600)).await;
+    pass(FULL_PASS_SECONDS).await;
+    // A node may take the jump for a pause and rebuild the index. Both errors name the cause.
+    assert_eq!(warnings.take().matches("is clock-based").count(), 2);
 }

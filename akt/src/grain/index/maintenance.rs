@@ -12,7 +12,7 @@ use bytes::Bytes;
 
 use super::build::{Build, Step};
 use super::proto::marker;
-use super::{HostedIndex, IndexProblem, route};
+use super::{HostedIndex, IndexProblem, route, verify};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{STORE_RETRY, STORE_TIMEOUT};
@@ -126,6 +126,10 @@ pub(in crate::grain) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
             needs_sample: !index.spec.is_optional,
         };
         tasks.push(task::spawn_on(runtime, maintainer.run()));
+        if !index.spec.is_optional {
+            let passes = verify::run(Arc::clone(service), Arc::clone(index));
+            tasks.push(task::spawn_on(runtime, passes));
+        }
     }
     if service.hosts.values().any(|host| host.is_durable()) {
         tasks.push(task::spawn_on(
@@ -217,16 +221,7 @@ impl Maintainer {
 
     /// Runs once per start, so hosts with different code do not keep rebuilding the index.
     async fn check_sample(&mut self) -> Result<(), StoreError> {
-        let index = &self.index;
-        if let Some(key) = index.find_outdated().await? {
-            let entity = index.kind.entity(key).path();
-            tracing::error!(
-                entity,
-                index = index.spec.name,
-                "an index does not match the code, and is rebuilt; set a new `version` in `#[index]`"
-            );
-            index.begin_build().await?;
-        }
+        self.index.verify_sample().await?;
         self.needs_sample = false;
         Ok(())
     }

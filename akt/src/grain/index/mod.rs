@@ -11,8 +11,8 @@ mod maintenance;
 mod proto;
 mod query;
 mod route;
-mod sample;
 mod status;
+mod verify;
 
 pub use self::cursor::{IndexCursor, ParseCursorError};
 pub use self::error::IndexError;

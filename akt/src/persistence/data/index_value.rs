@@ -14,6 +14,12 @@ impl StoredKind {
         index_store(self.store().await?)
     }
 
+    pub(crate) async fn unencrypted_index_store(
+        &self,
+    ) -> Result<&dyn SecondaryIndexStore, StoreError> {
+        index_store(&*self.journal.connect().await?.unencrypted)
+    }
+
     /// Returns how often this node has seen the store go back in time.
     pub(crate) fn restores(&self) -> u32 {
         self.journal.restore_detector.restores()

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use ring::hmac;
 
 use super::store::{EPOCH_BITS, Encrypted, key_of};
+use crate::persistence::index::hashed_name;
 use crate::persistence::store::{
     EntityId, FillOutcome, IndexChange, IndexFill, IndexId, IndexRow, IndexScan, ScannedIndex,
     SecondaryIndexStore, Store, StoreFuture, StoredIndex, ValueRange, Write,
@@ -23,7 +24,7 @@ use crate::persistence::{StoreError, StoreErrorKind};
 fn convert_name(name: &str) -> Arc<str> {
     match name.strip_prefix('#') {
         Some(rest) => rest.into(),
-        None => format!("#{name}").into(),
+        None => hashed_name(name),
     }
 }
 

@@ -188,6 +188,12 @@ pub(crate) fn declared_name(stored_name: &str) -> &str {
     stored_name.split(':').next().unwrap_or(stored_name)
 }
 
+/// Returns the name under which an encrypted store keeps the hashed values of an index.
+#[cfg(any(feature = "cluster", feature = "encryption"))]
+pub(crate) fn hashed_name(stored_name: &str) -> Arc<str> {
+    format!("#{stored_name}").into()
+}
+
 /// Returns the store's indexes. A build and a lost claim need its other optional parts too.
 pub(crate) fn index_store(store: &dyn Store) -> Result<&dyn SecondaryIndexStore, StoreError> {
     let detail = "`#[index]` needs a store that implements `SecondaryIndexStore`, `IndexedStore` \
