@@ -454,6 +454,91 @@ async fn shutdown_waits_only_for_the_grace_period() {
     assert_eq!(host.attempts(), ["2 from 1"]);
 }
 
+/// Declares another release of `Count`.
+macro_rules! release {
+    ($name:ident, $owner:ident, { $($fields:tt)* }) => {
+        #[message]
+        struct $name { $($fields)* }
+
+        impl Task for $name {
+            type Owner = $owner;
+            const NAME: &'static str = "Count";
+
+            async fn run(self, _: TaskContext<Self>) -> Finished<Self> {
+                std::future::pending().await
+            }
+        }
+    };
+}
+
+release!(Extended, Tally, { next: u64, step: u64 });
+release!(Careless, Tally, { position: Option<u64> });
+release!(Careful, Tally, { #[rename_from = "next"] position: u64 });
+release!(TextCount, TextTally, { next: u64 });
+
+/// A release of `Tally` that takes another result.
+#[grain(key = String, name = "Tally", durable)]
+#[derive(Default)]
+struct TextTally {
+    last: Option<String>,
+}
+
+#[handlers]
+impl TextTally {
+    #[handler]
+    pub fn done(&mut self, total: String) {
+        self.last = Some(total);
+    }
+}
+
+/// Returns the store of a node that was stopped after it had begun `work`.
+async fn stopped_during(work: Count) -> MemoryStore {
+    let store = MemoryStore::new();
+    let host = Host::on(store.clone()).await;
+    host.begin(work).await;
+    pass(10).await;
+    host.node.shutdown().await;
+    store
+}
+
+async fn assert_refused(node: NodeBuilder, reason: &str) {
+    let error = node.start().await.map(drop).unwrap_err().to_string();
+    assert!(error.contains("task `t`"), "{error}");
+    assert!(error.contains(reason), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn schema_check_covers_inputs_and_checkpoints() {
+    // The slower task reaches no checkpoint.
+    for seconds in [8, 1000] {
+        let store = stopped_during(count(100, seconds)).await;
+        let release = || builder(store.backup()).grain::<Tally>();
+        assert_refused(release(), "`Count` is not registered").await;
+        assert_refused(release().task::<Extended>(), "`step` is missing").await;
+        assert_refused(release().task::<Careless>(), "rename_from").await;
+        release()
+            .task::<Extended>()
+            .check_schema()
+            .await
+            .unwrap_err();
+        release().task::<Count>().check_schema().await.unwrap();
+        release().task::<Careful>().start().await.unwrap();
+        release().accept_schema("Tally").start().await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn schema_check_covers_stored_results() {
+    let store = stopped_during(count(PANICS_ONCE, 0)).await;
+    let changed = builder(store.clone())
+        .grain::<TextTally>()
+        .task::<TextCount>();
+    assert_refused(changed, "arguments of `done`").await;
+    // The result has replaced the task's value.
+    let extended = builder(store).grain::<Tally>().task::<Extended>();
+    extended.start().await.unwrap();
+}
+
 /// With `AKT_GOLDEN=write`, it writes the file first.
 #[tokio::test(start_paused = true)]
 async fn task_record_has_format_1() {

@@ -30,6 +30,13 @@ pub(super) fn record_name(name: &str) -> Result<Bytes, StoreError> {
     Ok(parts.concat().into())
 }
 
+/// The inverse of [`record_name`].
+#[cfg(feature = "cluster")]
+pub(super) fn name_in(record_name: &[u8]) -> Option<&str> {
+    let reminder = record_name.strip_prefix(&[REMINDER_PREFIX])?;
+    str::from_utf8(reminder).ok()?.strip_prefix(NAME_PREFIX)
+}
+
 /// A task that has no result yet.
 #[derive(Clone)]
 pub(crate) struct StoredTask {

@@ -54,6 +54,11 @@ impl MethodTable {
         }
     }
 
+    #[cfg(feature = "cluster")]
+    pub(crate) fn all(&self) -> Vec<MethodInfo> {
+        (self.methods)()
+    }
+
     /// Returns the handler that `id` reaches, whether it is a current ID or an alias.
     pub(crate) fn find(&self, id: MethodId) -> Option<Handler> {
         let methods = (self.methods)();

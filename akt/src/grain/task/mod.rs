@@ -31,6 +31,7 @@ use super::spec::kind_of;
 use super::{Grain, GrainExt, GrainsBuilder, GrainsError};
 use crate::actor::{Actor, Call, Ctx, StoreError, StoreErrorKind};
 use crate::base::limits::{TASK_GRACE_PERIOD, TASK_LIMIT};
+use crate::persistence::data::schema::TaskType;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::{Durable, format};
 use crate::system::{ActorSystem, SystemExt};
@@ -203,6 +204,7 @@ impl GrainsBuilder {
             waiting: Kind::queue(),
             run: run::<T>,
         };
+        TaskType::of::<T>().register(self.system(), owner.text, T::NAME);
         if !Runner::of(self.system()).register(kind) {
             self.invalid = Some(GrainsError::InvalidKind {
                 name: owner.text,

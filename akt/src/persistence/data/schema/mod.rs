@@ -6,11 +6,13 @@
 //! again, which allows rollbacks and restarts during an upgrade.
 
 mod record;
+mod tasks;
 mod values;
 
 use bytes::Bytes;
 
 use self::record::SchemaRecord;
+pub(crate) use self::tasks::TaskType;
 use self::values::ValueCheck;
 use super::{DataError, StoredKind, read};
 use crate::actor::{ActorPath, StoreError, StoreErrorKind};
@@ -37,6 +39,22 @@ pub(crate) enum Extent {
         deadline: Instant,
     },
     Everything,
+}
+
+impl Extent {
+    fn is_late(self) -> bool {
+        matches!(self, Self::Changes { deadline } if time::now() >= deadline)
+    }
+
+    /// Leaves half of the remaining time for a later part of the check.
+    fn first_half(self) -> Self {
+        let Self::Changes { deadline } = self else {
+            return self;
+        };
+        let now = time::now();
+        let deadline = time::later(now, deadline.saturating_duration_since(now) / 2);
+        Self::Changes { deadline }
+    }
 }
 
 /// A kind that has grains in the store, but that the program does not register.
@@ -88,7 +106,7 @@ impl StoredKind {
     /// Fails with [`StoreErrorKind::Config`] if the running code would misread stored data.
     pub(crate) async fn check_schema(&self, extent: Extent) -> Result<(), StoreError> {
         let kind = self.types.name();
-        let current = SchemaRecord::of(&*self.types);
+        let current = SchemaRecord::of(self);
         let earlier = recorded(self.store().await?, kind).await?;
         // Without a record, nothing shows that the program has changed.
         let is_unchanged = earlier.as_ref().is_none_or(|it| it.covers(&current));
@@ -105,7 +123,10 @@ impl StoredKind {
                 suspects_all: is_unchanged,
                 reads_all_entries: matches!(extent, Extent::Everything),
             };
-            problem = self.value_problem(&check, extent).await?;
+            problem = self.task_problem(&check, extent.first_half()).await?;
+            if problem.is_none() {
+                problem = self.value_problem(&check, extent).await?;
+            }
         }
         let Some(problem) = problem else {
             return Ok(());
@@ -162,9 +183,7 @@ impl StoredKind {
             page.items.retain(|row| row.exists());
             next = page.next;
             for row in page.items {
-                let is_late =
-                    matches!(extent, Extent::Changes { deadline } if time::now() >= deadline);
-                if is_late && checked >= MIN_CHECKED {
+                if extent.is_late() && checked >= MIN_CHECKED {
                     tracing::warn!(
                         kind = self.types.name(),
                         checked,
@@ -192,7 +211,7 @@ impl StoredKind {
 
     async fn needs_record(&self, store: &dyn Store) -> Result<bool, StoreError> {
         let kind = self.types.name();
-        let current = SchemaRecord::of(&*self.types);
+        let current = SchemaRecord::of(self);
         if let Some(earlier) = recorded(store, kind).await? {
             return Ok(!earlier.covers(&current));
         }
@@ -215,7 +234,7 @@ pub(crate) async fn save(store: &dyn Store, kinds: &[StoredKind]) -> Result<(), 
         let id = record_id(kind.types.name());
         let row = bounded(store.activate(vec![id.clone()])).await?.pop();
         let row = row.unwrap_or_default();
-        let mut record = SchemaRecord::of(&*kind.types);
+        let mut record = SchemaRecord::of(kind);
         if let Some(earlier) = row.snapshot.state.as_deref().and_then(SchemaRecord::decode) {
             record.inherit(earlier);
         }
@@ -251,7 +270,7 @@ pub(crate) async fn unregistered(
         let mut same_schema = Vec::new();
         if let Some(stored) = recorded(store, &name).await? {
             for kind in kinds {
-                let current = SchemaRecord::of(&*kind.types);
+                let current = SchemaRecord::of(kind);
                 if current.key == stored.key && current.fields == stored.fields {
                     same_schema.push(kind.types.name());
                 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::actor::StoreError;
-use crate::persistence::data::KindTypes;
+use crate::persistence::data::StoredKind;
 use crate::persistence::format;
 use crate::wire::{Arguments, stable_id};
 
@@ -19,7 +19,7 @@ static FIELDS: Arguments = Arguments::new(&["key", "fields", "accepted"]);
 pub(super) struct SchemaRecord {
     /// The layout of the key.
     pub(super) key: String,
-    /// The fields of the state and the events at any depth, as `Type::field`.
+    /// The fields of the state, the events and the tasks at any depth, as `Type::field`.
     pub(super) fields: BTreeSet<String>,
     /// The fingerprints of the schemas that have run on the store, newest first.
     accepted: Vec<u64>,
@@ -33,7 +33,8 @@ pub(super) struct PossibleRename {
 
 impl SchemaRecord {
     /// Describes the running code. The fingerprint is part of the stored format.
-    pub(super) fn of(types: &dyn KindTypes) -> Self {
+    pub(super) fn of(kind: &StoredKind) -> Self {
+        let types = &kind.types;
         let schema = types.schema();
         let key = schema.key.unwrap_or_default();
         let mut numbers = vec![
@@ -49,6 +50,20 @@ impl SchemaRecord {
         let roots = schema.types.iter().map(|(_, ty)| *ty);
         for root in roots.chain(schema.event_type) {
             fields.extend(root.nested_fields());
+        }
+        let tasks = kind.task_types();
+        for (name, task) in &tasks {
+            numbers.extend([stable_id(name), task.fingerprint]);
+            fields.extend(task.wire_type.nested_fields());
+        }
+        // A task's result can be a call of any handler.
+        if !tasks.is_empty() {
+            let mut methods = types.methods().all();
+            methods.sort_by_key(|method| method.id.0);
+            for method in methods {
+                numbers.extend([method.id.0, method.fingerprint].map(u64::from));
+                numbers.extend(method.aliases.iter().map(|alias| u64::from(alias.0)));
+            }
         }
         let add = |seed: u64, number: u64| xxh3_64_with_seed(&number.to_le_bytes(), seed);
         let accepted = vec![numbers.into_iter().fold(stable_id(&key), add)];

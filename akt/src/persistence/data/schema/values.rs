@@ -11,7 +11,7 @@ use crate::wire::{NamedError, NamedReader, UnknownFields, is_well_formed, read_n
 
 /// Why a well-formed value does not fit its type.
 #[derive(Debug, thiserror::Error)]
-enum Mismatch {
+pub(super) enum Mismatch {
     #[error("{0}")]
     Undecodable(NamedError),
     #[error(
@@ -147,7 +147,7 @@ impl ValueCheck {
         Ok(None)
     }
 
-    fn compare(
+    pub(super) fn compare(
         &self,
         stored: &[u8],
         decode: &mut dyn FnMut(&mut NamedReader<'_>) -> Result<(), NamedError>,
