@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use akt::actor::{CallInfo, Caller, MessageContext, SendFault};
 use akt::grain::live::{Broadcast, Broadcasts, Received};
 use akt::persistence::Fault;
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::prelude::*;
 use akt::remote::Permissions;
 use akt::testkit::TestKit;
@@ -139,6 +140,44 @@ impl Door {
     pub fn look(&self, ctx: &Ctx<Self>) -> u32 {
         drop(ctx.viewers());
         self.reads.fetch_add(1, Ordering::Relaxed)
+    }
+}
+
+const COUNTS_STARTS: u64 = 1;
+const COUNTS_STOPS: u64 = 2;
+
+/// Its key selects the hook that changes the state.
+#[grain(key = u64, name = "LiveTally", idle = "2s", durable)]
+#[derive(Default)]
+struct Tally {
+    count: u32,
+}
+
+#[handlers]
+impl Tally {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        self.count += u32::from(*ctx.key() == COUNTS_STARTS);
+    }
+
+    #[on(stop)]
+    fn stop(&mut self, ctx: &mut Ctx<Self>) {
+        self.count += u32::from(*ctx.key() == COUNTS_STOPS);
+    }
+
+    #[handler]
+    pub fn set(&mut self, count: u32) {
+        self.count = count;
+    }
+
+    #[handler]
+    pub fn clear(&self, ctx: &mut Ctx<Self>) {
+        ctx.delete_state();
+    }
+
+    #[handler]
+    pub fn count(&self) -> u32 {
+        self.count
     }
 }
 
@@ -373,6 +412,95 @@ fn unconfirmed_purge_reaches_views() {
             .last()
             .is_some_and(|last| last == DELETED || last == "0")
     });
+}
+
+/// Starts two nodes with an encrypted store. Node 1 hosts the tallies.
+fn tally_cluster() -> Simulation {
+    let keys = MemoryKeyStore::new();
+    let mut sim = Simulation::new(seed(), 2, move |index, node| {
+        let node = node.encryption(Encryption::new(MasterKey::new([1; 32]), keys.clone()));
+        match index {
+            0 => node,
+            _ => node.grain::<Tally>(),
+        }
+    });
+    sim.start_all();
+    sim.run_for(SECOND * 2);
+    sim
+}
+
+fn watch_tally(sim: &mut Simulation, key: u64) -> Log {
+    let counts = Log::default();
+    let log = counts.clone();
+    let _task = sim.spawn(0, move |node| async move {
+        let view = node.grain::<Tally>(key).count().watch();
+        record(view, log).await;
+    });
+    counts
+}
+
+fn set_tally(sim: &mut Simulation, key: u64, count: u32) {
+    sim.run_on(0, move |node| async move {
+        node.grain::<Tally>(key).set(count).await.unwrap();
+    });
+}
+
+fn is_tally_stored(sim: &mut Simulation, key: u64) -> bool {
+    sim.run_on(1, move |node| async move {
+        let entity = node.stored::<Tally>().entity(&key).unwrap();
+        entity.exists().await.unwrap()
+    })
+}
+
+#[test]
+fn subscribing_does_not_undo_a_purge_or_erasure() {
+    let mut sim = tally_cluster();
+    for key in [COUNTS_STARTS, COUNTS_STOPS] {
+        for erases in [false, true] {
+            set_tally(&mut sim, key, 10);
+            sim.run_on(1, move |node| async move {
+                if erases {
+                    node.erase::<Tally>(key).await.unwrap();
+                } else {
+                    let entity = node.stored::<Tally>().entity(&key).unwrap();
+                    entity.purge().await.unwrap();
+                }
+            });
+            let counts = watch_tally(&mut sim, key);
+            expect(&mut sim, &counts, DELETED);
+            sim.run_for(SECOND);
+            assert!(!is_tally_stored(&mut sim, key));
+        }
+    }
+}
+
+#[test]
+fn late_read_does_not_store_a_deleted_grain() {
+    let mut sim = tally_cluster();
+    sim.run_on(0, |node| async move {
+        let tally = node.grain::<Tally>(COUNTS_STARTS);
+        let mut view = tally.count().watch();
+        assert_eq!(view.recv().await, Some(Ok(1)));
+        // Unlike a purge, this leaves the subscription open, so the read follows the passivation.
+        tally.clear().await.unwrap();
+        tokio::time::sleep(SECOND * 8).await;
+        assert_eq!(
+            view.recv().await,
+            Some(Err(AskError::NotSent(SendFault::GrainDeleted)))
+        );
+    });
+    assert!(!is_tally_stored(&mut sim, COUNTS_STARTS));
+}
+
+#[test]
+fn call_stores_a_deleted_grain_that_is_watched() {
+    let mut sim = cluster();
+    assert!(post(&mut sim, "x"));
+    purge(&mut sim, 1);
+    let seen = connect(&mut sim, 0, "a");
+    assert!(post(&mut sim, "y"));
+    expect(&mut sim, &seen.counts, "1");
+    assert_eq!(seen.counts.all(), ["0", "1"]);
 }
 
 #[test]

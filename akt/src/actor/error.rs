@@ -71,8 +71,8 @@ pub enum SendFault {
     /// The grain failed or panicked during startup, with this message. The next call retries.
     #[error("the grain did not start; the next call retries: {0}")]
     GrainNotStarted(Arc<str>),
-    /// A subscription has ended, because its grain was purged or erased, or has expired.
-    #[error("the grain was deleted; subscribe again to activate a new one")]
+    /// A subscription has ended or was refused, because its grain's stored data was deleted.
+    #[error("the grain was deleted; call it to create a new one, then subscribe again")]
     GrainDeleted,
     /// The remote actor's mailbox, or the send queue to its node, is full. Use `send()` to wait for capacity.
     #[error("the remote mailbox or send queue is full; use `send()` to wait for capacity")]

@@ -62,6 +62,8 @@ pub(super) struct Entry {
     pub(super) is_moving: AtomicBool,
     /// The activation is stopping because it is idle.
     pub(super) is_passivating: AtomicBool,
+    /// The grain is deleted, and active only for its subscribers.
+    pub(super) stays_deleted: AtomicBool,
     pub(super) last_use: LastUse,
     pub(super) admission: EntryAdmission,
     /// Allocated on first use, to keep idle entries small.
@@ -83,6 +85,7 @@ impl Entry {
             is_claimed: AtomicBool::new(false),
             is_moving: AtomicBool::new(false),
             is_passivating: AtomicBool::new(false),
+            stays_deleted: AtomicBool::new(false),
             last_use: LastUse::default(),
             admission: EntryAdmission::default(),
             state: OnceBox::new(),
@@ -181,6 +184,11 @@ impl Owner for Entry {
 
     fn subscribers(&self) -> Option<Arc<dyn Subscribers>> {
         self.host.upgrade()?.live.subscribers(self)
+    }
+
+    #[cfg(feature = "persistence")]
+    fn stays_deleted(&self) -> &AtomicBool {
+        &self.stays_deleted
     }
 
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>> {

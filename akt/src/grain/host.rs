@@ -226,6 +226,7 @@ impl Host {
             entry.is_moving.store(false, Ordering::Relaxed);
             entry.is_claimed.store(false, Ordering::Relaxed);
             entry.is_passivating.store(false, Ordering::Relaxed);
+            entry.stays_deleted.store(false, Ordering::Relaxed);
             match (kind.spawn)(self.router.system(), grain, Arc::clone(entry), grant) {
                 Ok(actor) => Ok(Live { actor }),
                 Err(SpawnError::Stopping) => Err(SendFault::Stopped),

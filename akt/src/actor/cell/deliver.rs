@@ -92,6 +92,10 @@ impl Turn {
             // Its caller already has the error.
             return message.discard();
         }
+        #[cfg(all(feature = "cluster", feature = "persistence"))]
+        if self.vtable().is_durable() {
+            self.note_sender(message, origin);
+        }
         #[cfg(feature = "persistence")]
         if self.vtable().is_durable()
             && (self.leave_to_successor(message, origin)

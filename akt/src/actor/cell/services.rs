@@ -92,6 +92,10 @@ pub(crate) trait Owner: Activations {
     /// Returns an `ActorRef` that survives passivation.
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
 
+    /// Returns the flag that is set while a deleted grain is active only for its subscribers.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    fn stays_deleted(&self) -> &std::sync::atomic::AtomicBool;
+
     /// Takes the permit with which the activation was admitted.
     #[cfg(feature = "persistence")]
     fn take_permit(&self) -> Option<crate::actor::admission::Permit>;

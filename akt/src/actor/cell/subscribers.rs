@@ -36,6 +36,10 @@ pub(crate) trait Subscribers: Send + Sync {
     #[cfg(feature = "persistence")]
     fn end_step(self: Arc<Self>);
 
+    /// Ends all subscriptions with [`SendFault::GrainDeleted`].
+    #[cfg(feature = "persistence")]
+    fn end_as_deleted(&self);
+
     fn callers(&self) -> Vec<Caller>;
 
     /// Returns `true` if there are no subscriptions, and none will be added.

@@ -279,6 +279,14 @@ pub(crate) trait Gate: Any + Send + Sync {
     #[cfg(feature = "cluster")]
     fn has_emitted_or_deleted(&self) -> bool;
 
+    /// Returns `true` if committing the running step would store a state or an event.
+    #[cfg(feature = "cluster")]
+    fn would_store_state(&self, state: &dyn StoredState, access: Access) -> bool;
+
+    /// Returns `true` if the running step has added a record, such as a reminder.
+    #[cfg(feature = "cluster")]
+    fn has_added_record(&self) -> bool;
+
     /// Returns the error of a read for which the running step would wait forever.
     fn failed_read(&self) -> Option<StoreError>;
 

@@ -21,6 +21,10 @@ pub(crate) const READ_EVENTS: MethodId = MethodId::of("akt.events");
 /// The method of a call that subscribes to a grain's changes or broadcasts.
 #[cfg(any(feature = "cluster", feature = "persistence"))]
 pub(crate) const SUBSCRIBE: MethodId = MethodId::of("akt.live.subscribe");
+/// Marks a subscription or a view's read. Both use the named encoding, which has no other use for a
+/// fingerprint.
+#[cfg(feature = "cluster")]
+pub(crate) const SUBSCRIBER_FINGERPRINT: u32 = u32::MAX;
 /// The first byte of an envelope with an idempotency key. The call's method follows.
 pub(crate) const KEYED: u8 = 0;
 /// Replaces [`KEYED`] if the key must not be reused with other arguments.
@@ -195,6 +199,11 @@ impl InboundCall {
     #[cfg(any(feature = "cluster", feature = "persistence"))]
     pub(crate) fn is_subscription(&self) -> bool {
         self.method == SUBSCRIBE
+    }
+
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn is_from_subscriber(&self) -> bool {
+        self.form == Encoding::Named && self.fingerprint == SUBSCRIBER_FINGERPRINT
     }
 
     pub(crate) fn is_envelope(&self) -> bool {

@@ -13,8 +13,9 @@
 //! 3. Whenever a subscription might miss something, it is closed: after a move, a repair, a lost poll,
 //!    or a refusal by the call hook. Its holder subscribes again, and only that attempt can fail it.
 //!    So a refusal in a step that is later aborted ends nothing. Only the subscriptions to a deleted
-//!    grain end without such an attempt, which would create the grain again.
+//!    grain end without such an attempt.
 //! 4. A view reads after it has subscribed and after each notice, with an ordinary call.
+//!    Subscriptions and reads are marked, so that the grain's cell can tell them from other calls.
 
 mod broadcast;
 mod inbox;

@@ -402,6 +402,13 @@ impl Subscribers for Feeds {
         }
     }
 
+    #[cfg(feature = "persistence")]
+    fn end_as_deleted(&self) {
+        for listed in self.list() {
+            self.end(&listed.session, listed.id, Ending::Deleted);
+        }
+    }
+
     fn callers(&self) -> Vec<Caller> {
         let mut state = self.state.lock();
         state.uses_presence = true;

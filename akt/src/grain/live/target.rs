@@ -9,6 +9,7 @@ use tokio::sync::oneshot;
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Loopback;
+use crate::actor::remoting::transport::SUBSCRIBER_FINGERPRINT;
 use crate::actor::{ActorRef, AskFault, Caller, MessageContext, Protocol, ReplySink, SendFault};
 use crate::base::time;
 use crate::dispatch::Home;
@@ -80,6 +81,7 @@ impl Target {
         let (sender, reply) = oneshot::channel();
         let mut call = Loopback::new(Encoding::Named).into_call();
         call.method = method;
+        call.fingerprint = SUBSCRIBER_FINGERPRINT;
         call.body = body;
         call.sink = Some(Box::new(Waiter(sender)));
         call.deadline = Some(time::later(time::now(), CALL_TIMEOUT));

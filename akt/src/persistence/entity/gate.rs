@@ -222,6 +222,29 @@ impl Gate for Entity {
         !state.open.changes.events.is_empty() || state.open.deleted_after.is_some()
     }
 
+    #[cfg(feature = "cluster")]
+    fn would_store_state(&self, fields: &dyn StoredState, access: Access) -> bool {
+        let state = self.state.lock();
+        let open = &state.open;
+        if self.options.has_events || open.deleted_after.is_some() {
+            return open.changes.events.len() > open.deleted_after.unwrap_or(0);
+        }
+        let before = open.before.clone();
+        // Serialization runs user code.
+        drop(state);
+        match access {
+            Access::Read => false,
+            Access::Write => true,
+            Access::Hook | Access::Start => before != format::encode_state(fields).ok(),
+        }
+    }
+
+    #[cfg(feature = "cluster")]
+    fn has_added_record(&self) -> bool {
+        let state = self.state.lock();
+        state.open.changes.records.values().any(Option::is_some)
+    }
+
     fn failed_read(&self) -> Option<StoreError> {
         if !self.options.has_collections {
             return None;

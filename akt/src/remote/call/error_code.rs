@@ -38,6 +38,7 @@ const NO_QUORUM: u32 = 25;
 const DATACENTER_UNREACHABLE: u32 = 26;
 const DATACENTER_TABLE_STALE: u32 = 27;
 const WRONG_DATACENTER: u32 = 28;
+const GRAIN_DELETED: u32 = 29;
 /// A flag on the code of the error that a forwarded ask failed with.
 const FORWARD_FAILED: u32 = 1 << 16;
 
@@ -158,6 +159,7 @@ fn send_code(fault: &SendFault, header: &mut Header, text: &mut Arc<str>) -> u32
         SendFault::NoGrains => NO_GRAINS,
         SendFault::NoSuchGrainKind => NO_SUCH_GRAIN_KIND,
         SendFault::GrainMoving => GRAIN_MOVING,
+        SendFault::GrainDeleted => GRAIN_DELETED,
         SendFault::GrainNotStarted(why) => with_text(text, why, GRAIN_NOT_STARTED),
         SendFault::TooLarge { bytes, limit } => {
             header.method = u32::try_from(*bytes).unwrap_or(u32::MAX);
@@ -214,6 +216,7 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         DATACENTER_UNREACHABLE => SendFault::DatacenterUnreachable(text()).into(),
         DATACENTER_TABLE_STALE => SendFault::DatacenterTableStale.into(),
         WRONG_DATACENTER => SendFault::WrongDatacenter(text()).into(),
+        GRAIN_DELETED => SendFault::GrainDeleted.into(),
         TIMEOUT => AskFault::Timeout,
         STOPPED => AskFault::Stopped,
         NO_REPLY => AskFault::NoReply,

@@ -5,6 +5,8 @@ mod admission;
 mod chain;
 mod claim;
 mod start_work;
+#[cfg(feature = "cluster")]
+mod subscribers;
 mod trace;
 mod vtable;
 
@@ -501,6 +503,11 @@ impl Turn {
             trace.start();
         }
         self.track_start_work(access);
+        #[cfg(feature = "cluster")]
+        if self.would_recreate(&*gate, access) {
+            self.refuse_recreation();
+            return Ok(());
+        }
         // Only a write lets a grain find the outcome if the coordinator fails.
         if self.has_changed_since_savepoint() {
             gate.force_write();
@@ -613,6 +620,8 @@ impl Turn {
             return false;
         }
         self.dequeue_ahead(STORE_PAGE);
+        #[cfg(feature = "cluster")]
+        self.stay_deleted_unless_called();
         let Some(work) = self.work_if_any().filter(|work| !work.front.is_empty()) else {
             return false;
         };

@@ -62,6 +62,13 @@ impl Turn {
         self.work_if_any()?.start.as_deref_mut()
     }
 
+    /// Returns `true` if the start hooks or their callbacks have left a message to the actor itself.
+    #[cfg(feature = "cluster")]
+    pub(super) fn has_told_itself(&mut self) -> bool {
+        self.start_work()
+            .is_some_and(|start| !start.told.is_empty())
+    }
+
     /// Notes the wait or deferred message that is about to be handled.
     pub(in crate::actor::cell) fn enter_work(&mut self, id: u64) {
         if self

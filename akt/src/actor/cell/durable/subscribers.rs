@@ -1,0 +1,124 @@
+//! Keeps subscribers from storing a deleted grain again.
+//!
+//! Loads and reads store no data, but an activation's hooks, timers and pipes can. So a deleted grain
+//! that was activated for subscribers may store nothing until someone else calls it. The decision
+//! follows the load, so a deletion is either seen or fences the activation's writes.
+//!
+//! The store does not tell a purge from `Ctx::delete_state`. Refusing every subscription would
+//! therefore keep users from watching a grain that has only emptied itself.
+
+use std::sync::atomic::Ordering;
+
+use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::pending::deferred::Origin;
+use crate::actor::cell::turn::Turn;
+use crate::actor::durable::{Access, Gate};
+use crate::actor::error::SendFault;
+use crate::actor::remoting::transport::InboundCall;
+
+/// Returns `true` if `message` is an undecoded call for which `test` holds.
+fn is_call(message: &mut dyn AnyMessage, test: fn(&InboundCall) -> bool) -> bool {
+    message.without_context(|message| {
+        message.take_inbound().is_some_and(|call| {
+            let holds = test(&call);
+            message.set_inbound(call);
+            holds
+        })
+    })
+}
+
+/// Returns `true` if the call comes from a subscriber, or runs no handler.
+fn is_passive(call: &InboundCall) -> bool {
+    call.is_from_subscriber() || call.is_wake() || call.is_late()
+}
+
+/// Stored calls and task reports that precede the load were deleted with the grain.
+fn is_passive_or_outdated(call: &InboundCall) -> bool {
+    is_passive(call) || call.is_due() || call.is_task_report()
+}
+
+impl Turn {
+    fn stays_deleted(&self) -> bool {
+        let owner = self.base().owner();
+        owner.is_some_and(|owner| owner.stays_deleted().load(Ordering::Relaxed))
+    }
+
+    fn set_stays_deleted(&self, value: bool) {
+        if let Some(owner) = self.base().owner() {
+            owner.stays_deleted().store(value, Ordering::Relaxed);
+        }
+    }
+
+    /// Follows the load of a deleted grain, once its first messages are dequeued.
+    pub(super) fn stay_deleted_unless_called(&mut self) {
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        let mut has_subscriber = false;
+        for message in work.front.messages_mut() {
+            if !is_call(&mut **message, is_passive_or_outdated) {
+                return;
+            }
+            has_subscriber |= is_call(&mut **message, InboundCall::is_from_subscriber);
+        }
+        self.set_stays_deleted(has_subscriber);
+    }
+
+    /// Records whether anyone but subscribers uses the activation. Decoding loses that information.
+    pub(in crate::actor::cell) fn note_sender(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        origin: Origin,
+    ) {
+        if self.stays_deleted() && origin.timer == 0 && !is_call(message, is_passive) {
+            self.set_stays_deleted(false);
+        }
+    }
+
+    fn would_store_state(&mut self, gate: &dyn Gate, access: Access) -> bool {
+        self.stored()
+            .is_some_and(|state| gate.would_store_state(state, access))
+    }
+
+    /// A message to the grain itself counts, because it would pass for an ordinary call.
+    pub(super) fn would_recreate(&mut self, gate: &dyn Gate, access: Access) -> bool {
+        self.stays_deleted()
+            && (gate.has_added_record()
+                || self.has_told_itself()
+                || self.would_store_state(gate, access))
+    }
+
+    /// Discards the running step, and ends the activation and its subscriptions. The next activation
+    /// gets the other messages.
+    pub(super) fn refuse_recreation(&mut self) {
+        self.roll_back(Some(SendFault::GrainDeleted.into()));
+        if let Some(owner) = self.base().owner() {
+            owner.mark_stale();
+            if let Some(subscribers) = owner.subscribers() {
+                subscribers.end_as_deleted();
+            }
+        }
+        self.refuse_waiting_subscribers();
+        // An activation that ends without a message would count as a failed start.
+        let activity = self.engine().activity;
+        self.begin_message();
+        self.engine().activity = activity;
+    }
+
+    fn refuse_waiting_subscribers(&mut self) {
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        for mut kept in std::mem::take(&mut work.front).take_all() {
+            if !is_call(&mut *kept.message, InboundCall::is_from_subscriber) {
+                work.front.push(kept);
+                continue;
+            }
+            drop(kept.message.take_context());
+            if let Some(call) = kept.message.take_inbound() {
+                call.refuse(SendFault::GrainDeleted.into());
+            }
+        }
+        self.publish_waiting();
+    }
+}
