@@ -504,6 +504,22 @@ fn call_stores_a_deleted_grain_that_is_watched() {
 }
 
 #[test]
+fn stop_hook_refreshes_views_without_a_loop() {
+    let mut sim = tally_cluster();
+    let counts = watch_tally(&mut sim, COUNTS_STOPS);
+    expect(&mut sim, &counts, "1");
+    set_tally(&mut sim, COUNTS_STOPS, 10);
+    expect(&mut sim, &counts, "11");
+    let is_passivated = |sim: &Simulation| sim.node(1).unwrap().grains().count() == 0;
+    sim.run_until("the tally is passivated", is_passivated);
+    for _ in 0..8 {
+        sim.run_for(SECOND);
+        assert!(is_passivated(&sim));
+    }
+    assert_eq!(counts.all(), ["0", "1", "10", "11"]);
+}
+
+#[test]
 fn ban_whose_write_fails_ends_nothing() {
     let mut sim = cluster();
     let owner = owner(&mut sim);

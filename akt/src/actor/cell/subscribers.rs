@@ -18,6 +18,11 @@ use crate::actor::error::{AskFault, SendFault};
 use crate::actor::remoting::transport::InboundCall;
 use crate::base::panic::contain;
 
+/// The most consecutive activations whose stop refreshes the views. A start hook can make other actors
+/// call the grain, so calls do not prove that it is in use.
+#[cfg(feature = "persistence")]
+const STOP_REFRESHES: u32 = 8;
+
 /// Runs the call hook for a subscription.
 pub(crate) type Permits<'a> = &'a mut dyn FnMut(&CallInfo) -> bool;
 
@@ -40,6 +45,10 @@ pub(crate) trait Subscribers: Send + Sync {
     #[cfg(feature = "persistence")]
     fn end_as_deleted(&self);
 
+    /// Replaces the number of consecutive activations whose stop has refreshed the views.
+    #[cfg(feature = "persistence")]
+    fn swap_stop_refreshes(&self, count: u32) -> u32;
+
     fn callers(&self) -> Vec<Caller>;
 
     /// Returns `true` if there are no subscriptions, and none will be added.
@@ -51,6 +60,12 @@ pub(super) struct Subscribed {
     subscribers: Arc<dyn Subscribers>,
     /// The state may have changed since the subscriptions were checked.
     has_changed: bool,
+    /// The number of activations right before this one whose stop has refreshed the views.
+    #[cfg(feature = "persistence")]
+    stop_refreshes: u32,
+    /// Someone other than a subscriber has called this activation.
+    #[cfg(feature = "persistence")]
+    was_called: bool,
 }
 
 impl Turn {
@@ -67,10 +82,17 @@ impl Turn {
         let Some(subscribers) = self.base().owner().and_then(|owner| owner.subscribers()) else {
             return;
         };
-        let has_changed = self.subscribed().is_some_and(|known| known.has_changed);
+        if let Some(known) = self.subscribed() {
+            known.subscribers = subscribers;
+            return;
+        }
         self.extras().observer.get_or_insert_default().subscribed = Some(Subscribed {
+            #[cfg(feature = "persistence")]
+            stop_refreshes: subscribers.swap_stop_refreshes(0),
+            #[cfg(feature = "persistence")]
+            was_called: false,
             subscribers,
-            has_changed,
+            has_changed: false,
         });
         self.engine().observes();
     }
@@ -145,6 +167,48 @@ impl Turn {
         }
     }
 
+    #[cfg(feature = "persistence")]
+    pub(super) fn has_subscribers(&mut self) -> bool {
+        self.subscribed().is_some()
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(super) fn note_ordinary_call(&mut self) {
+        if let Some(subscribed) = self.subscribed() {
+            subscribed.was_called = true;
+        }
+    }
+
+    /// Refreshes the views if a stop or passivation hook changes the stored state. Their reads go to
+    /// the next activation, which starts after the commit.
+    #[cfg(feature = "persistence")]
+    pub(super) fn report_change_at_stop(&mut self, gate: &dyn Gate, access: Access) {
+        use super::Activity;
+
+        let is_stopping = matches!(
+            self.engine().activity,
+            Activity::StopHook | Activity::PassivateHook
+        );
+        if is_stopping
+            && self.has_subscribers()
+            && (gate.has_emitted_or_deleted() || self.would_store_state(gate, access))
+            && let Some(subscribed) = self.subscribed()
+        {
+            // Without a limit, a hook that always changes the state would keep the grain active.
+            let limit = if subscribed.was_called {
+                STOP_REFRESHES
+            } else {
+                1
+            };
+            if subscribed.stop_refreshes < limit {
+                subscribed
+                    .subscribers
+                    .swap_stop_refreshes(subscribed.stop_refreshes + 1);
+                subscribed.subscribers.notify();
+            }
+        }
+    }
+
     /// The check comes first, so that a caller who loses access in a step gets none of its broadcasts.
     #[cfg(feature = "persistence")]
     pub(super) fn after_step(&mut self) {
@@ -158,7 +222,7 @@ impl Turn {
     /// This need not wait for the commit, because the replies to the resulting reads do.
     #[inline(never)]
     fn report_change(&mut self) {
-        // A read after a stop hook would activate the grain again, and so it would never stay passivated.
+        // A read after a stop hook activates the grain again, so `report_change_at_stop` decides on it.
         let is_serving = matches!(
             self.engine().phase,
             Phase::New | Phase::Started | Phase::Running

@@ -187,6 +187,8 @@ struct State {
     uses_presence: bool,
     /// The sorted callers, unless they have changed since the grain last asked.
     viewers: Option<Vec<Caller>>,
+    #[cfg(feature = "persistence")]
+    stop_refreshes: u32,
     is_retired: bool,
 }
 
@@ -407,6 +409,11 @@ impl Subscribers for Feeds {
         for listed in self.list() {
             self.end(&listed.session, listed.id, Ending::Deleted);
         }
+    }
+
+    #[cfg(feature = "persistence")]
+    fn swap_stop_refreshes(&self, count: u32) -> u32 {
+        std::mem::replace(&mut self.state.lock().stop_refreshes, count)
     }
 
     fn callers(&self) -> Vec<Caller> {

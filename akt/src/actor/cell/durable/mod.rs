@@ -514,6 +514,8 @@ impl Turn {
         }
         #[cfg(feature = "cluster")]
         self.before_commit(&*gate);
+        #[cfg(feature = "cluster")]
+        self.report_change_at_stop(&*gate, access);
         let committed = self
             .stored()
             .map_or(Ok(()), |state| gate.commit(state, access));

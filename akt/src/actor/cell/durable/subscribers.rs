@@ -70,12 +70,18 @@ impl Turn {
         message: &mut dyn AnyMessage,
         origin: Origin,
     ) {
-        if self.stays_deleted() && origin.timer == 0 && !is_call(message, is_passive) {
+        let is_watched = self.stays_deleted() || self.has_subscribers();
+        if is_watched && origin.timer == 0 && !is_call(message, is_passive) {
             self.set_stays_deleted(false);
+            self.note_ordinary_call();
         }
     }
 
-    fn would_store_state(&mut self, gate: &dyn Gate, access: Access) -> bool {
+    pub(in crate::actor::cell) fn would_store_state(
+        &mut self,
+        gate: &dyn Gate,
+        access: Access,
+    ) -> bool {
         self.stored()
             .is_some_and(|state| gate.would_store_state(state, access))
     }
