@@ -373,6 +373,28 @@ fn restore_refreshes_views() {
     expect(&mut sim, &seen.counts, "1");
 }
 
+#[test]
+fn each_restore_refreshes_views_of_a_passivated_grain() {
+    let mut sim = cluster();
+    let owner = owner(&mut sim);
+    let users = [connect(&mut sim, 0, "a"), connect(&mut sim, owner, "b")];
+    assert!(post(&mut sim, "x"));
+    let backup = sim.store(owner).backup();
+    for _ in 0..2 {
+        assert!(post(&mut sim, "y"));
+        for seen in &users {
+            expect(&mut sim, &seen.counts, "2");
+        }
+        sim.run_until("the room is passivated", |sim| {
+            sim.node(owner).unwrap().grains().count() == 0
+        });
+        sim.store(owner).restore(&backup);
+        for seen in &users {
+            expect(&mut sim, &seen.counts, "1");
+        }
+    }
+}
+
 fn purge(sim: &mut Simulation, node: usize) {
     sim.run_on(node, |node| async move {
         let entity = node.grains().stored::<Room>().entity(&1).unwrap();
@@ -477,13 +499,16 @@ fn subscribing_does_not_undo_a_purge_or_erasure() {
 #[test]
 fn late_read_does_not_store_a_deleted_grain() {
     let mut sim = tally_cluster();
-    sim.run_on(0, |node| async move {
+    let mut view = sim.run_on(0, |node| async move {
         let tally = node.grain::<Tally>(COUNTS_STARTS);
         let mut view = tally.count().watch();
         assert_eq!(view.recv().await, Some(Ok(1)));
         // Unlike a purge, this leaves the subscription open, so the read follows the passivation.
         tally.clear().await.unwrap();
-        tokio::time::sleep(SECOND * 8).await;
+        view
+    });
+    sim.run_for(SECOND * 8);
+    sim.run_on(0, |_| async move {
         assert_eq!(
             view.recv().await,
             Some(Err(AskError::NotSent(SendFault::GrainDeleted)))
