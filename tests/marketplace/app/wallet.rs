@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use akt::actor::CallInfo;
 use akt::prelude::*;
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
@@ -15,6 +16,8 @@ use crate::world::{Mark, World};
 
 pub const PERIOD: Duration = Duration::from_secs(4);
 pub const TICKS: u32 = 3;
+/// The claim of a caller who has access until the wallet has an entry of the given operation.
+pub const GUEST_UNTIL: &str = "guest_until";
 
 #[message(codec = json)]
 #[derive(Debug, Clone, Deserialize)]
@@ -59,6 +62,16 @@ impl Wallet {
 
 #[handlers]
 impl Wallet {
+    #[on(call)]
+    fn check(&self, call: &CallInfo) -> bool {
+        let until = call.caller().claim(GUEST_UNTIL);
+        until.is_none_or(|op| {
+            self.entries
+                .iter()
+                .all(|entry| op.parse::<OpId>() != Ok(entry.op))
+        })
+    }
+
     #[handler]
     pub fn post(&mut self, entry: Entry, ctx: &mut Ctx<Self>) -> Result<(), String> {
         check_funds(self.entries.iter().chain([&entry]))?;

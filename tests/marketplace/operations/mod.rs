@@ -92,5 +92,6 @@ kinds! {
     3 views::watch_ledger [Views]
     2 views::listen [Views]
     2 views::visit [Views]
+    2 views::lose_access [Views]
     1 views::watch_deletion [Views, Purge]
 }

@@ -11,7 +11,7 @@ use futures_util::{Stream, StreamExt};
 
 use super::operator::{delete_own_basket, own_basket};
 use super::payments::outcome;
-use crate::app::{Entry, Leg, OPENING_BALANCE};
+use crate::app::{Entry, GUEST_UNTIL, Leg, OPENING_BALANCE};
 use crate::coverage::Rare;
 use crate::plan::Feature;
 use crate::user::{Checked, User, ensure};
@@ -194,4 +194,67 @@ pub async fn visit(user: &mut User) -> Checked<Outcome> {
     })
     .await?;
     Ok(Outcome::NOTHING)
+}
+
+/// Turns the call hook's refusal into `None`.
+fn unless_refused<T, E>(item: Result<T, AskError<E>>) -> Result<Option<T>, AskError<E>> {
+    match item {
+        Err(AskError::NotSent(SendFault::Unauthorized)) => Ok(None),
+        item => item.map(Some),
+    }
+}
+
+/// Subscribes as a guest, and posts the entry that ends the guest's access. No fault excuses a leak.
+pub async fn lose_access(user: &mut User) -> Checked<Outcome> {
+    const ENDS: &str = "a subscription ends when its caller loses access";
+    let delay = user.seconds_up_to(10);
+    let user = &*user;
+    let entry = Leg::Receipt.of(user.op, 0);
+    let as_guest = || {
+        let guest = Caller::new("guest").with_claim(GUEST_UNTIL, user.key());
+        MessageContext::new().with_caller(guest)
+    };
+    let subscribed = user.ask(|| {
+        as_guest()
+            .scope(async { unless_refused(Broadcasts::<Entry>::subscribe(&user.wallet).await) })
+    });
+    let Some(broadcasts) = subscribed.await? else {
+        // An earlier run has posted the entry, as the audit verifies.
+        return Ok(Outcome::Posted(vec![Leg::Receipt]));
+    };
+    let mut broadcasts = Reader::new(broadcasts.map(unless_refused));
+    let view = as_guest().enter(|| user.wallet.entries().watch());
+    let mut view = Reader::new(view.map(unless_refused));
+    view.read_until(user, FIRST_VALUE, |values| !values.is_empty())
+        .await?;
+    broadcasts.read_for(user, delay).await;
+    user.ask(|| user.wallet.post(entry).idempotency_key(user.key()))
+        .await?;
+    view.read_until(user, ENDS, |values| matches!(values.last(), Some(None)))
+        .await?;
+    broadcasts
+        .read_until(user, ENDS, |items| matches!(items.last(), Some(None)))
+        .await?;
+
+    let ledger = user.ask(|| user.wallet.entries()).await?;
+    let mut hidden: Vec<_> = ledger
+        .into_iter()
+        .skip_while(|other| *other != entry)
+        .collect();
+    // A superseded activation can reply with an older ledger.
+    hidden.push(entry);
+    let mut seen: Vec<Entry> = view.items.into_iter().flatten().flatten().collect();
+    for item in broadcasts.items {
+        if let Some(Received::Value(value)) = item {
+            seen.push(value);
+        }
+    }
+    user.world.facts().shown.extend(&seen);
+    seen.retain(|value| hidden.contains(value));
+    ensure(
+        seen.is_empty(),
+        "a subscriber receives nothing after it loses access",
+        seen,
+    )?;
+    Ok(Outcome::Posted(vec![Leg::Receipt]))
 }
