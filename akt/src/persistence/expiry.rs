@@ -10,9 +10,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::{join, select};
 
-use super::format::{self, FAILURE_PREFIX, KEY_PREFIX};
+use super::format;
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
 use super::key_record::{KeyPages, KeyRecord, Retention, latest_key};
+use super::record_kind::RecordKind;
 use super::store::{DueBy, EntityId, IndexedStore, Record, RecordId};
 use super::{FailedCall, StoreError, StoreErrorKind, generations, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
@@ -27,10 +28,6 @@ const KIND: &str = format::EXPIRY_KIND;
 /// unique within its entity.
 const FAILURE_NAME_BYTES: usize = 25;
 
-/// Starts the name of a task that cleans up the list of suspended sagas. It differs from the
-/// prefix of the list's entries, because the records of one write need distinct names.
-const SUSPENDED_PREFIX: u8 = b'u';
-
 pub(super) fn task_owner(kind: &str) -> EntityId {
     EntityId::new(KIND, kind.as_bytes().to_vec())
 }
@@ -42,9 +39,7 @@ pub(super) fn key_task(entity: &EntityId, retention: Retention, due: u64) -> Rec
     };
     Record {
         entity: task_owner(&entity.kind),
-        name: [&[KEY_PREFIX][..], &due.to_be_bytes(), &entity.key]
-            .concat()
-            .into(),
+        name: RecordKind::Key.name(&[&due.to_be_bytes(), &entity.key]),
         data,
         due: Some(due),
     }
@@ -60,12 +55,7 @@ pub(super) fn failure_records(
     data: Bytes,
 ) -> [Record; 2] {
     let unique = unique.map(u64::to_be_bytes);
-    let name = [
-        &[FAILURE_PREFIX][..],
-        &time.to_be_bytes(),
-        unique.as_flattened(),
-    ]
-    .concat();
+    let name = RecordKind::Failure.name(&[&time.to_be_bytes(), unique.as_flattened()]);
     let task = Record {
         entity: task_owner(&entity.kind),
         name: [&name[..], &entity.key].concat().into(),
@@ -74,7 +64,7 @@ pub(super) fn failure_records(
     };
     let failure = Record {
         entity: entity.clone(),
-        name: name.into(),
+        name,
         data,
         due: None,
     };
@@ -87,7 +77,7 @@ pub(super) fn failure_records(
 pub(crate) fn suspended_sagas_task(kind: &str, id: &str) -> Record {
     Record {
         entity: task_owner(kind),
-        name: [&[SUSPENDED_PREFIX], id.as_bytes()].concat().into(),
+        name: RecordKind::SuspendedCleanup.name(&[id.as_bytes()]),
         data: Bytes::new(),
         due: Some(1),
     }
@@ -100,7 +90,7 @@ fn subject(task: &Record, skip: usize) -> Option<EntityId> {
 }
 
 fn failure_of(task: &Record) -> Option<RecordId> {
-    (task.name.first() == Some(&FAILURE_PREFIX)).then_some(())?;
+    RecordKind::Failure.matches(&task.name).then_some(())?;
     Some(RecordId {
         entity: subject(task, FAILURE_NAME_BYTES)?,
         name: task.name.slice(..FAILURE_NAME_BYTES),
@@ -116,13 +106,12 @@ pub(crate) async fn failed_calls(
 ) -> Result<Vec<FailedCall>, StoreError> {
     let store = indexed(&*journal.connect().await?.store)?;
     let owner = task_owner(kind);
-    let mut after: Bytes = [&[FAILURE_PREFIX][..], &since.to_be_bytes()]
-        .concat()
-        .into();
+    let end = RecordKind::Failure.end();
+    let mut after = RecordKind::Failure.name(&[&since.to_be_bytes()]);
     let mut calls = Vec::new();
     while calls.len() < limit {
         let wanted = STORE_PAGE.min(limit - calls.len());
-        let tasks = bounded(store.scan(&owner, &after, &[FAILURE_PREFIX + 1], wanted)).await?;
+        let tasks = bounded(store.scan(&owner, &after, &end, wanted)).await?;
         let Some(last) = tasks.last() else { break };
         after = last.name.clone();
         let mut found = bounded(store.find(tasks.iter().filter_map(failure_of).collect())).await?;
@@ -189,7 +178,7 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
             run_tasks(indexed, &tasks, now).await?;
             has_cleared_entries |= tasks
                 .iter()
-                .any(|task| task.name.starts_with(&[SUSPENDED_PREFIX]));
+                .any(|task| RecordKind::SuspendedCleanup.matches(&task.name));
             previous = tasks;
         }
         // This follows the removal of the tasks, so an entry that it misses still has one. After a
@@ -224,7 +213,7 @@ async fn delete_cleared(store: &dyn IndexedStore, list: &EntityId) -> Result<(),
 
 async fn run_tasks(store: &dyn IndexedStore, tasks: &[Record], now: u64) -> Result<(), StoreError> {
     for task in tasks {
-        if task.name.first() == Some(&KEY_PREFIX)
+        if RecordKind::Key.matches(&task.name)
             && let Some(entity) = subject(task, 1 + size_of::<u64>())
             && let Ok((window, ttl)) = format::decode(&task.data)
         {

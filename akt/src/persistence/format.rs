@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 
 use bytes::{Buf, Bytes};
 
+#[cfg(feature = "cluster")]
+use super::record_kind::RecordKind;
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
 use crate::actor::remoting::transport::{
@@ -81,15 +83,6 @@ const UNREADABLE: u8 = 0xE0;
 /// The state change that records a deletion.
 pub(crate) const DELETED: &[u8] = &[VERSION];
 
-/// The first byte of a record's name.
-pub(super) const FAILURE_PREFIX: u8 = b'f';
-#[cfg(feature = "saga")]
-pub(crate) const SAGA_STEP_PREFIX: u8 = b'j';
-pub(super) const KEY_PREFIX: u8 = b'k';
-#[cfg(feature = "saga")]
-pub(crate) const SAGA_SIGNALS_PREFIX: u8 = b'p';
-pub(crate) const REMINDER_PREFIX: u8 = b'r';
-pub(super) const SEND_PREFIX: u8 = b's';
 /// Ends the name of an encrypted send whose sender can be told of an erasure.
 pub(super) const RETURN_ADDRESS_SUFFIX: &[u8] = b"\xffreturn1";
 
@@ -191,7 +184,7 @@ pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError>
 pub(crate) fn removed_history(kind: &str) -> super::store::RecordId {
     super::store::RecordId {
         entity: super::store::EntityId::new(SWEEP_KIND, kind.to_owned()),
-        name: Bytes::from_static(b"h"),
+        name: RecordKind::RemovedHistory.name(&[]),
     }
 }
 

@@ -14,6 +14,7 @@ use bytes::Bytes;
 
 use super::format::{self, GENERATIONS_KIND as KIND};
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
+use super::record_kind::RecordKind;
 use super::store::{
     ENTRY_PREFIX, EntityId, EntryStore, PageLimit, RangeRemoval, Record, RecordRange,
 };
@@ -24,9 +25,6 @@ use crate::system::ActorSystem;
 
 /// The length of a generation's prefix: [`ENTRY_PREFIX`] and an ID.
 pub(crate) const PREFIX_BYTES: usize = 17;
-
-/// The first byte of a task's name. The generation's ID and the entity's key follow.
-const TASK_PREFIX: u8 = b'g';
 
 /// The size at which a batch of deletions is committed. On SQLite, other writes wait for it.
 const BATCH: PageLimit = PageLimit {
@@ -44,7 +42,7 @@ pub(crate) fn entry_store(store: &dyn Store) -> Result<&dyn EntryStore, StoreErr
 /// Returns the task that deletes the entries of `entity` whose names start with `prefix`.
 pub(crate) fn deletion_task(entity: &EntityId, prefix: &[u8]) -> Record {
     debug_assert!(
-        prefix.len() == PREFIX_BYTES && prefix.starts_with(&[ENTRY_PREFIX]),
+        prefix.len() == PREFIX_BYTES && RecordKind::Entry.matches(prefix),
         "not the prefix of a generation"
     );
     let id = prefix.get(1..).unwrap_or_default();
@@ -54,7 +52,7 @@ pub(crate) fn deletion_task(entity: &EntityId, prefix: &[u8]) -> Record {
     };
     Record {
         entity: EntityId::new(KIND, entity.kind.as_bytes().to_vec()),
-        name: [&[TASK_PREFIX][..], id, &entity.key].concat().into(),
+        name: RecordKind::GenerationCleanup.name(&[id, &entity.key]),
         data,
         due: Some(1),
     }
@@ -129,7 +127,7 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
         // A single pass keeps a kind that adds tasks all the time from holding up the others.
         let mut next = Some(RecordRange::with_prefix(
             EntityId::new(KIND, kind),
-            &[TASK_PREFIX],
+            &[RecordKind::GenerationCleanup.prefix()],
         ));
         while let Some(range) = next {
             let tasks = bounded(entries.range(range.clone())).await?;

@@ -6,8 +6,9 @@
 use bytes::Bytes;
 
 use super::digest::Digest;
-use super::format::{self, KEY_PREFIX, TRANSACTION_METHOD};
+use super::format::{self, TRANSACTION_METHOD};
 use super::journal::{bounded, millis};
+use super::record_kind::RecordKind;
 use super::store::{EntityId, IndexedStore, Record};
 use super::{DurableOptions, StoreError, renamed_keys};
 use crate::base::limits::{IDEMPOTENCY_TTL, STORE_PAGE};
@@ -42,14 +43,12 @@ pub(super) struct KeyRecord {
 
 impl KeyRecord {
     pub(super) fn name(method: MethodId, key: &[u8]) -> Bytes {
-        [&[KEY_PREFIX][..], &method.0.to_be_bytes(), key]
-            .concat()
-            .into()
+        RecordKind::Key.name(&[&method.0.to_be_bytes(), key])
     }
 
     /// The inverse of [`name`](Self::name).
     pub(super) fn parse_name(name: &[u8]) -> Option<(MethodId, &[u8])> {
-        let (method, key) = name.strip_prefix(&[KEY_PREFIX])?.split_first_chunk()?;
+        let (method, key) = RecordKind::Key.strip(name)?.split_first_chunk()?;
         Some((MethodId(u32::from_be_bytes(*method)), key))
     }
 
@@ -173,7 +172,7 @@ impl<'a> KeyPages<'a> {
         Self {
             store,
             entity,
-            after: Some(Bytes::from_static(&[KEY_PREFIX])),
+            after: Some(RecordKind::Key.name(&[])),
         }
     }
 
@@ -181,9 +180,8 @@ impl<'a> KeyPages<'a> {
         let Some(after) = self.after.take() else {
             return Ok(None);
         };
-        let page = self
-            .store
-            .scan(self.entity, &after, &[KEY_PREFIX + 1], STORE_PAGE);
+        let end = RecordKind::Key.end();
+        let page = self.store.scan(self.entity, &after, &end, STORE_PAGE);
         let page = bounded(page).await?;
         self.after = page.get(STORE_PAGE - 1).map(|last| last.name.clone());
         Ok(Some(page))

@@ -46,6 +46,7 @@ pub(crate) mod listing;
 mod measures;
 mod ordered;
 pub(crate) mod polling;
+pub(crate) mod record_kind;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 mod rename;
 pub(crate) mod renamed_keys;

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use super::expiry::task_owner;
 use super::journal::{Journal, bounded, indexed};
 use super::key_record::KeyRecord;
+use super::record_kind::RecordKind;
 use super::store::{EntityId, RecordId};
 use super::{StoreError, format, retired_key};
 use crate::wire::inspect::{Composite, Field};
@@ -20,7 +21,7 @@ pub(super) const NOTE: &str = "akt.renamed";
 pub(super) fn marker() -> RecordId {
     RecordId {
         entity: task_owner(""),
-        name: Bytes::from_static(b"n"),
+        name: RecordKind::Renamed.name(&[]),
     }
 }
 
@@ -42,7 +43,7 @@ pub(crate) fn with_mark(response: &[u8]) -> Bytes {
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(super) fn mark_record(entity: &EntityId, name: &[u8], data: &[u8]) -> Option<Bytes> {
     let is_key = if &*entity.kind == format::EXPIRY_KIND {
-        name.starts_with(&[retired_key::PREFIX])
+        RecordKind::RetiredKey.matches(name)
     } else {
         KeyRecord::is_of_transaction(name)
     };

@@ -11,10 +11,9 @@ use super::expiry::task_owner;
 use super::format::TRANSACTION_METHOD;
 use super::journal::millis;
 use super::key_record::KeyRecord;
+use super::record_kind::RecordKind;
 use super::store::{EntityId, Record, RecordId};
 use crate::base::limits::RETIRED_KEY_TTL;
-
-pub(super) const PREFIX: u8 = b't';
 
 /// Returns where the key with this record name is after `entity` is deleted. The hash is part of the
 /// stored format.
@@ -22,7 +21,7 @@ pub(super) fn id(entity: &EntityId, name: &[u8]) -> RecordId {
     let hash = xxh3_128_with_seed(&entity.key, xxh3_64(name));
     RecordId {
         entity: task_owner(&entity.kind),
-        name: [&[PREFIX][..], &hash.to_be_bytes()].concat().into(),
+        name: RecordKind::RetiredKey.name(&[&hash.to_be_bytes()]),
     }
 }
 

@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use super::StoreError;
 use super::format::{self, rejected};
+use super::record_kind::RecordKind;
 use super::store::EntityId;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{SendFault, WireProtocol};
@@ -96,8 +97,7 @@ pub(crate) type StoredFailure = (bool, String);
 
 /// Returns `true` for a durable send without a return address.
 pub(super) fn is_lost_by_erasure(record: &super::store::Record) -> bool {
-    record.name.starts_with(&[format::SEND_PREFIX])
-        && !record.name.ends_with(format::RETURN_ADDRESS_SUFFIX)
+    RecordKind::Send.matches(&record.name) && !record.name.ends_with(format::RETURN_ADDRESS_SUFFIX)
 }
 
 /// Reports the durable sends that raced with an erasure.

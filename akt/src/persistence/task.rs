@@ -8,8 +8,9 @@ use std::fmt;
 use bytes::Bytes;
 
 use super::StoreError;
-use super::format::{self, REMINDER_PREFIX, check_name};
+use super::format::{self, check_name};
 use super::journal::Journal;
+use super::record_kind::RecordKind;
 use super::store::{EntityId, Record};
 use super::stored_call::StoredCall;
 use crate::wire::{Arguments, MethodId, Wire};
@@ -26,14 +27,13 @@ static REPORT_FIELDS: Arguments =
 
 pub(super) fn record_name(name: &str) -> Result<Bytes, StoreError> {
     check_name("a task's name", name.as_bytes())?;
-    let parts: [&[u8]; 3] = [&[REMINDER_PREFIX], NAME_PREFIX.as_bytes(), name.as_bytes()];
-    Ok(parts.concat().into())
+    Ok(RecordKind::Reminder.name(&[NAME_PREFIX.as_bytes(), name.as_bytes()]))
 }
 
 /// The inverse of [`record_name`].
 #[cfg(feature = "cluster")]
 pub(super) fn name_in(record_name: &[u8]) -> Option<&str> {
-    let reminder = record_name.strip_prefix(&[REMINDER_PREFIX])?;
+    let reminder = RecordKind::Reminder.strip(record_name)?;
     str::from_utf8(reminder).ok()?.strip_prefix(NAME_PREFIX)
 }
 

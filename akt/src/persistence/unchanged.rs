@@ -6,10 +6,8 @@
 use super::StoreError;
 use super::format;
 use super::journal::Journal;
+use super::record_kind::RecordKind;
 use super::store::{EntityId, Record, RecordId, Write};
-
-/// The name of the entity's record, which a purge deletes like any other.
-const NAME: &[u8] = b"o";
 
 /// The entity was the same at all of these sequences.
 #[derive(Clone, Copy)]
@@ -19,10 +17,11 @@ pub(super) struct Unchanged {
 }
 
 impl Unchanged {
+    /// Identifies the entity's record, which a purge deletes like any other.
     pub(super) fn id(entity: EntityId) -> RecordId {
         RecordId {
             entity,
-            name: NAME.into(),
+            name: RecordKind::Unchanged.name(&[]),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
 
-use super::format::SEND_PREFIX;
+use super::record_kind::RecordKind;
 use super::store::{Record, RecordId};
 use super::stored_call::{CallFailure, ReplyTo, StoredCall};
 use super::{FailedCall, StoreError};
@@ -48,8 +48,8 @@ pub(super) fn notice(
     let unique = xxh3_128_with_seed(&deleted.name, recipient);
     Ok(Some(Record {
         entity: sender,
-        name: [&[SEND_PREFIX][..], &unique.to_be_bytes()].concat().into(),
+        name: RecordKind::Send.name(&[&unique.to_be_bytes()]),
         data: notice.encode()?,
-        due: Some(0),
+        due: Record::IMMEDIATE,
     }))
 }

@@ -12,10 +12,9 @@ use crate::persistence::expiry;
 use crate::persistence::format::SUSPENDED_SAGAS_KIND;
 use crate::persistence::journal::{Journal, bounded, inspectable};
 use crate::persistence::listing;
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, RecordId};
 use crate::system::ActorSystem;
-
-const PREFIX: &[u8] = b"i";
 
 fn owner(kind: &str) -> EntityId {
     EntityId::new(SUSPENDED_SAGAS_KIND, kind.as_bytes().to_vec())
@@ -23,7 +22,7 @@ fn owner(kind: &str) -> EntityId {
 
 /// Returns the records that add a saga to the list, or remove it.
 pub(super) fn update(kind: &str, id: &str, is_suspended: bool) -> Vec<Record> {
-    let name = [PREFIX, id.as_bytes()].concat().into();
+    let name = RecordKind::SuspendedSaga.name(&[id.as_bytes()]);
     if is_suspended {
         return vec![listing::entry(owner(kind), name)];
     }
@@ -74,6 +73,6 @@ pub(super) async fn page(
 
 fn ids(entries: &[Record]) -> Vec<String> {
     let names = entries.iter().map(|entry| &entry.name);
-    let ids = names.filter_map(|name| name.strip_prefix(PREFIX));
+    let ids = names.filter_map(|name| RecordKind::SuspendedSaga.strip(name));
     ids.map(|id| String::from_utf8_lossy(id).into()).collect()
 }

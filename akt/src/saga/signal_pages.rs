@@ -14,8 +14,9 @@ use super::signal::{Buffered, INLINE_BYTES, wait_label};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::DURABLE_RECORD_BYTES;
 use crate::persistence::entity::Entity;
-use crate::persistence::format::{self, SAGA_SIGNALS_PREFIX};
+use crate::persistence::format;
 use crate::persistence::journal::{self as store, bounded, indexed};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{Record, RecordId};
 use crate::system::ActorSystem;
 
@@ -61,9 +62,7 @@ impl Page {
     }
 
     fn record_name(self) -> Bytes {
-        [&[SAGA_SIGNALS_PREFIX][..], &self.number.to_be_bytes()]
-            .concat()
-            .into()
+        RecordKind::SagaSignals.name(&[&self.number.to_be_bytes()])
     }
 
     /// Replaces the placeholder with the page's signals. The page must have been committed.

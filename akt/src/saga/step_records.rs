@@ -10,15 +10,14 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{SAGA_STEPS_INLINE, STORE_PAGE};
 use crate::grain::Grains;
 use crate::persistence::entity::Entity;
-use crate::persistence::format::{self, SAGA_STEP_PREFIX};
+use crate::persistence::format;
 use crate::persistence::journal::{self as store, bounded, indexed};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record};
 use crate::system::ActorSystem;
 
 fn name(index: u32) -> Bytes {
-    [&[SAGA_STEP_PREFIX][..], &index.to_be_bytes()]
-        .concat()
-        .into()
+    RecordKind::SagaStep.name(&[&index.to_be_bytes()])
 }
 
 /// The steps that have records, while they are not in the journal.
@@ -41,7 +40,7 @@ impl StepRecords {
         let mut page = Vec::new().into_iter();
         for index in 0..stored {
             if page.len() == 0 {
-                let first = vec![SAGA_STEP_PREFIX].into();
+                let first = RecordKind::SagaStep.name(&[]);
                 let after = index.checked_sub(1).map_or(first, name);
                 page = Box::pin(read_page(system, saga, after)).await?.into_iter();
             }
@@ -116,6 +115,7 @@ async fn read_page(
 ) -> Result<Vec<Record>, StoreError> {
     let journal = store::Journal::of(system);
     let store = indexed(&*journal.connect().await?.store)?;
-    let page = bounded(store.scan(saga, &after, &[SAGA_STEP_PREFIX + 1], STORE_PAGE));
+    let end = RecordKind::SagaStep.end();
+    let page = bounded(store.scan(saga, &after, &end, STORE_PAGE));
     page.await.map_err(StoreError::unwritten)
 }

@@ -10,8 +10,9 @@ use crate::actor::{Actor, Call, Ctx, StoreError, WireProtocol};
 use crate::grain::Grain;
 use crate::grain::task::is_reserved;
 use crate::persistence::entity::{Entity, NewReminder};
-use crate::persistence::format::{REMINDER_PREFIX, check_name, rejected};
+use crate::persistence::format::{check_name, rejected};
 use crate::persistence::journal::{millis, unix_millis};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{Callback, Repeat, ReplyTo, StoredCall};
 use crate::persistence::{Durable, FailedCall};
@@ -225,5 +226,5 @@ impl<G: Actor> fmt::Debug for ReminderSetup<'_, G> {
 }
 
 fn record_name(name: &str) -> Bytes {
-    [&[REMINDER_PREFIX], name.as_bytes()].concat().into()
+    RecordKind::Reminder.name(&[name.as_bytes()])
 }

@@ -13,7 +13,7 @@ use super::{DataError, DataStream, Page, StoredEntity, StoredKind, paged, read};
 use crate::base::limits::STORE_PAGE;
 use crate::base::panic::{catch, discard};
 use crate::persistence::FailedCall;
-use crate::persistence::format::{FAILURE_PREFIX, REMINDER_PREFIX, SEND_PREFIX};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, RecordId};
 use crate::persistence::stored_call::{Repeat, StoredCall};
 use crate::persistence::task::{self, StoredTask};
@@ -87,7 +87,7 @@ fn time(millis: u64) -> SystemTime {
 
 impl StoredKind {
     pub(super) fn waiting_call(&self, record: &Record) -> WaitingCall {
-        let reminder = record.name.strip_prefix(&[REMINDER_PREFIX]);
+        let reminder = RecordKind::Reminder.strip(&record.name);
         let mut waiting = WaitingCall {
             id: CallId::of(record),
             reminder: reminder.map(|name| String::from_utf8_lossy(name).into_owned()),
@@ -95,7 +95,7 @@ impl StoredKind {
             method: None,
             arguments: None,
             repeat: None,
-            due: record.due.filter(|due| *due > 0).map(time),
+            due: record.due.filter(|_| !record.is_immediate()).map(time),
             sent: None,
             failures: 0,
             error: None,
@@ -174,11 +174,11 @@ impl StoredEntity {
     }
 
     pub(super) fn waiting_records(&self) -> DataStream<Record> {
-        self.records(REMINDER_PREFIX, SEND_PREFIX)
+        self.records(RecordKind::Reminder.prefix(), RecordKind::Send.prefix())
     }
 
     pub(super) fn failure_records(&self) -> DataStream<Record> {
-        self.records(FAILURE_PREFIX, FAILURE_PREFIX)
+        self.records(RecordKind::Failure.prefix(), RecordKind::Failure.prefix())
     }
 
     /// Returns the grain's reminders by name, and then the durable sends to it by sender.

@@ -8,8 +8,9 @@ use super::expire::{ERASED_EPOCH, is_empty};
 use super::{DataError, DataStream, Page, StoredEntity, paged, read};
 use crate::actor::StoreError;
 use crate::base::limits::PURGE_RECORDS;
-use crate::persistence::format::{self, SEND_PREFIX};
+use crate::persistence::format;
 use crate::persistence::key_record::{KeyRecord, Retention};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{ENTRY_PREFIX, EntityId, PageLimit, Record, RecordRange, Write};
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::{FailedCall, generations, retired_key, undelivered};
@@ -70,7 +71,7 @@ impl StoredEntity {
         let mut has_entries = false;
         while let Some(record) = records.try_next().await? {
             // Entries sort after all other records.
-            if record.name.starts_with(&[ENTRY_PREFIX]) {
+            if RecordKind::Entry.matches(&record.name) {
                 has_entries = true;
                 break;
             }
@@ -111,7 +112,7 @@ impl StoredEntity {
                             data: Bytes::new(),
                             ..retired
                         });
-                    } else if record.name.starts_with(&[SEND_PREFIX]) {
+                    } else if RecordKind::Send.matches(&record.name) {
                         write
                             .put
                             .extend(self.failure_notice(&record, write.time).await?);
@@ -175,7 +176,7 @@ impl StoredEntity {
         deleted: &Record,
         now: u64,
     ) -> Result<Option<Record>, StoreError> {
-        let is_send = deleted.name.starts_with(&[SEND_PREFIX]);
+        let is_send = RecordKind::Send.matches(&deleted.name);
         let Some(Ok(call)) = is_send.then(|| StoredCall::decode(&deleted.data)) else {
             return Ok(None);
         };

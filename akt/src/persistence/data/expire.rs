@@ -23,11 +23,9 @@ use crate::persistence::format::{self, SWEEP_KIND as KIND};
 use crate::persistence::journal::{bounded, millis};
 use crate::persistence::key_record::KeyRecord;
 use crate::persistence::polling;
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, ListedEntity, Record, RecordId, Snapshot, Write};
 use crate::persistence::unchanged::Unchanged;
-
-/// The first byte of a note's name. The entity's key follows.
-const NOTE_PREFIX: u8 = b'w';
 
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -66,7 +64,7 @@ impl Note {
 }
 
 fn note_name(key: &[u8]) -> Bytes {
-    [&[NOTE_PREFIX], key].concat().into()
+    RecordKind::SweepNote.name(&[key])
 }
 
 impl StoredKind {
@@ -305,10 +303,8 @@ impl StoredKind {
         }
         let mut write = entity.with_purge(entity.empty_write(&row)).await?;
         // A durable send that arrives after this point is not among the names, and is delivered.
-        let is_waiting = |name: &Bytes| {
-            let prefixes = format::REMINDER_PREFIX..=format::SEND_PREFIX;
-            name.first().is_some_and(|first| prefixes.contains(first))
-        };
+        let is_waiting =
+            |name: &Bytes| RecordKind::Reminder.matches(name) || RecordKind::Send.matches(name);
         if write.delete.iter().any(is_waiting)
             || entity.waiting_records().try_next().await?.is_some()
         {

@@ -18,8 +18,9 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::PURGE_RECORDS;
 use crate::base::time;
 use crate::persistence::FailedCall;
-use crate::persistence::format::{self, SEND_PREFIX};
+use crate::persistence::format;
 use crate::persistence::index::{has_claims, submit_claim};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{Activation, Record, Snapshot, Write, WriteOutcome};
 use crate::persistence::stored_call::StoredCall;
 
@@ -51,9 +52,9 @@ fn resent(failure: &Record, now: u64) -> Result<Record, DataError> {
     call.sent = Some(now);
     Ok(Record {
         entity: failure.entity.clone(),
-        name: [&[SEND_PREFIX], &failure.name[..]].concat().into(),
+        name: RecordKind::Send.name(&[&failure.name[..]]),
         data: call.encode()?,
-        due: Some(0),
+        due: Record::IMMEDIATE,
     })
 }
 
@@ -189,9 +190,9 @@ impl StoredEntity {
                     call.keep_phase(record.due);
                     record.data = call.encode()?;
                 }
-                let is_send = record.name.first() == Some(&SEND_PREFIX);
+                let is_send = RecordKind::Send.matches(&record.name);
                 // Writing a send that is due again could move it behind later ones.
-                if record.due != Some(0) {
+                if !record.is_immediate() {
                     record.due = Some(if is_send { 0 } else { write.time });
                     write.put.push(record);
                 }
@@ -349,7 +350,7 @@ impl StoredEntity {
         let sends = write
             .put
             .iter()
-            .filter(|record| record.due == Some(0) && record.entity != write.entity);
+            .filter(|record| record.is_immediate() && record.entity != write.entity);
         let recipients: Vec<_> = sends.map(|record| record.entity.clone()).collect();
         let connection = journal.connect().await?;
         let outcome = if has_claims(&write) {

@@ -12,8 +12,9 @@ use bytes::Bytes;
 
 use super::cipher::{Cipher, Nonces, Place, is_encrypted};
 use super::store::{Encrypted, Reader};
-use crate::persistence::format::{self, RETURN_ADDRESS_SUFFIX, SEND_PREFIX};
+use crate::persistence::format::{self, RETURN_ADDRESS_SUFFIX};
 use crate::persistence::journal::unix_millis;
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, RecordId, Write};
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
 use crate::persistence::{StoreError, undelivered};
@@ -40,7 +41,7 @@ impl ReturnAddress {
         let (generation, kind, key, callback): (u32, String, Bytes, Bytes) =
             format::decode(address).ok()?;
         // Other names end with a user's text, which must not pass for an address.
-        (base.starts_with(&[SEND_PREFIX]) && is_encrypted(&callback)).then(|| Self {
+        (RecordKind::Send.matches(base) && is_encrypted(&callback)).then(|| Self {
             name: name.slice_ref(base),
             generation,
             sender: EntityId::new(kind, key),
@@ -57,9 +58,8 @@ pub(super) fn addressed(
     cipher: &Cipher,
     nonces: &mut Nonces,
 ) -> Option<Bytes> {
-    let call = send
-        .name
-        .starts_with(&[SEND_PREFIX])
+    let call = RecordKind::Send
+        .matches(&send.name)
         .then(|| StoredCall::decode(&send.data))?
         .ok()?;
     if matches!(call.reply_to, ReplyTo::Nobody) {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::reminders::KeepsTick;
-use crate::persistence::format::SEND_PREFIX;
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{IndexChange, Record, Snapshot};
 
 /// Counted per event or record, so that the size limit also bounds their number.
@@ -72,7 +72,7 @@ impl Changes {
     /// is. A reminder needs no such check, because the write that set it has changed the row.
     pub(super) fn require_call(&mut self, name: &Bytes) {
         let is_unwritten = matches!(self.records.get(name), Some(Some(_)));
-        if name.starts_with(&[SEND_PREFIX]) && !is_unwritten {
+        if RecordKind::Send.matches(name) && !is_unwritten {
             self.required.push(name.clone());
         }
     }

@@ -16,17 +16,17 @@ use crate::actor::meter::Measure;
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, StoreError, StoreErrorKind, StoredState};
 use crate::base::time;
-use crate::persistence::format::{KEY_PREFIX, REMINDER_PREFIX};
 use crate::persistence::index::build_request;
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::IndexId;
 
 impl State {
     /// Forgets the idempotency keys and the reminder changes of a step that is not committed.
     fn forget_records_of(&mut self, step: &Open) {
         for name in step.changes.records.keys() {
-            if name.starts_with(&[KEY_PREFIX]) {
+            if RecordKind::Key.matches(name) {
                 self.keys.remove(name);
-            } else if name.starts_with(&[REMINDER_PREFIX]) {
+            } else if RecordKind::Reminder.matches(name) {
                 // The step may have changed or canceled a tick that was in the mailbox.
                 self.inbox.forget(name);
                 self.inbox.request_read();

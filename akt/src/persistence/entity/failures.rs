@@ -24,8 +24,8 @@ use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX,
 };
 use crate::base::text::Sanitized;
-use crate::persistence::format::REMINDER_PREFIX;
 use crate::persistence::journal::millis;
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::{CallFailure, Callback, ReplyTo, StoredCall};
 use crate::persistence::{FailedCall, expiry};
@@ -35,7 +35,7 @@ use crate::wire::{AlignedBuffer, EncodeError, MethodId};
 const BACKOFF: Backoff = Backoff::exponential(REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX);
 
 fn reminder_name(record: &Record) -> Option<String> {
-    let name = record.name.strip_prefix(&[REMINDER_PREFIX])?;
+    let name = RecordKind::Reminder.strip(&record.name)?;
     Some(String::from_utf8_lossy(name).into_owned())
 }
 

@@ -24,7 +24,8 @@ use crate::base::limits::{
 };
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::format::{Envelope, OnDone, SEND_PREFIX, named_call};
+use crate::persistence::format::{Envelope, OnDone, named_call};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{DueBy, DuePage, EntityId, PageLimit, Record};
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
 use crate::wire::stable_id;
@@ -246,10 +247,8 @@ struct Page {
 impl Page {
     /// Merges the durable sends, which keep their order, with the records that have a due time.
     fn merge(read: DuePage, limit: usize) -> Self {
-        let (sends, mut timed): (Vec<_>, Vec<_>) = read
-            .records
-            .into_iter()
-            .partition(|record| record.due == Some(0));
+        let (sends, mut timed): (Vec<_>, Vec<_>) =
+            read.records.into_iter().partition(Record::is_immediate);
         timed.sort_by_key(|record| record.due);
         let has_more_sends = read.are_sends_cut || sends.len() >= limit;
         let has_more_timed = read.are_timed_cut || timed.len() >= limit;
@@ -384,12 +383,12 @@ impl Entity {
             first + state.inbox.next(),
         ]
         .map(u64::to_be_bytes);
-        let name = [&[SEND_PREFIX], numbers.as_flattened(), &self.id.key];
+        let name = RecordKind::Send.name(&[numbers.as_flattened(), &self.id.key]);
         Ok(Record {
             entity: to,
-            name: name.concat().into(),
+            name,
             data: call.encode()?,
-            due: Some(0),
+            due: Record::IMMEDIATE,
         })
     }
 
@@ -581,7 +580,7 @@ mod tests {
             entity: EntityId::new("List", Vec::new()),
             name: Bytes::new(),
             data: Bytes::new(),
-            due: Some(0),
+            due: Record::IMMEDIATE,
         };
         inbox.push(record);
         assert_eq!(inbox.page_size(), STORE_PAGE);

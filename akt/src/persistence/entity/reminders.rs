@@ -17,8 +17,8 @@ use super::{Entity, State};
 use crate::actor::StoreError;
 use crate::base::catch_up::next_tick_millis;
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::format::REMINDER_PREFIX;
 use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, RecordId, Write};
 use crate::persistence::stored_call::{Repeat, StoredCall};
 
@@ -76,7 +76,7 @@ impl ReminderChanges {
         let set = write
             .put
             .iter()
-            .filter(|record| record.name.starts_with(&[REMINDER_PREFIX]));
+            .filter(|record| RecordKind::Reminder.matches(&record.name));
         Self {
             set: set.cloned().collect(),
             canceled: write.delete.clone(),

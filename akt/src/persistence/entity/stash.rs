@@ -12,7 +12,7 @@ use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::reply::Handover;
 use crate::actor::{AskFault, InboundCall};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES};
-use crate::persistence::format::SEND_PREFIX;
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
 use crate::wire::MethodId;
@@ -107,7 +107,7 @@ impl Entity {
         let mut stashed = StoredCall::new(call.method, call.body.clone());
 
         // A store orders sends by insertion, so only an untouched record keeps its place.
-        let is_send = handled.name.starts_with(&[SEND_PREFIX]);
+        let is_send = RecordKind::Send.matches(&handled.name);
         let is_deleted = state.open.changes.records.get(&handled.name) == Some(&None);
         let has_same_reply = has_reply || matches!(original.reply_to, ReplyTo::Nobody);
         if is_send && is_deleted && has_same_reply && original.is_same_call(&stashed) {

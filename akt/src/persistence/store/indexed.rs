@@ -76,6 +76,14 @@ pub struct RecordId {
 }
 
 impl Record {
+    /// The due time of a record that waits for no clock, such as a new durable send.
+    pub(crate) const IMMEDIATE: Option<u64> = Some(0);
+
+    /// Returns `true` if the record is due whatever the time.
+    pub(crate) fn is_immediate(&self) -> bool {
+        self.due == Self::IMMEDIATE
+    }
+
     /// Returns the record's identity.
     #[must_use]
     pub fn id(&self) -> RecordId {

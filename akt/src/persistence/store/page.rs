@@ -72,7 +72,7 @@ impl DuePage {
         let is_cut = |is_send: bool| {
             let group = records
                 .iter()
-                .filter(|record| (record.due == Some(0)) == is_send);
+                .filter(|record| record.is_immediate() == is_send);
             group.map(|record| record.data.len()).sum::<usize>() >= limit.bytes
         };
         Self {

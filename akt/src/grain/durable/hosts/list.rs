@@ -10,6 +10,7 @@ use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::persistence::format::HOSTS_KIND;
 use crate::persistence::journal::{indexed, inspectable, unavailable};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, RecordId, Store, Write, WriteOutcome};
 use crate::remote::cbor;
 use crate::wire::KindId;
@@ -69,12 +70,14 @@ fn entity() -> EntityId {
 
 /// Returns the name of the record of the process with this random ID.
 pub(super) fn name(id: u64) -> Bytes {
-    format!("h{id:016x}").into()
+    RecordKind::Host.name(&[format!("{id:016x}").as_bytes()])
 }
 
 pub(super) async fn read(store: &dyn Store) -> Result<Vec<Record>, StoreError> {
     let list = entity();
-    indexed(store)?.scan(&list, b"h", b"i", HOSTS_MAX).await
+    let start = [RecordKind::Host.prefix()];
+    let end = RecordKind::Host.end();
+    indexed(store)?.scan(&list, &start, &end, HOSTS_MAX).await
 }
 
 pub(super) async fn put(

@@ -2,8 +2,9 @@
 
 use crate::actor::StoreError;
 use crate::persistence::entity::Entity;
-use crate::persistence::format::{KEY_PREFIX, SAGA_KEY_PREFIX, TRANSACTION_METHOD};
+use crate::persistence::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
 use crate::persistence::key_record::{KeyPages, KeyRecord};
+use crate::persistence::record_kind::RecordKind;
 
 impl Entity {
     /// Leaves the key of the running step unused, so that a retry runs the handler again.
@@ -11,7 +12,7 @@ impl Entity {
         let state = &mut *self.state.lock();
         state.open.counter = None;
         state.open.changes.records.retain(|name, record| {
-            let is_key = name.starts_with(&[KEY_PREFIX])
+            let is_key = RecordKind::Key.matches(name)
                 && record.as_ref().is_some_and(|record| record.due.is_none());
             if is_key {
                 state.keys.remove(name);

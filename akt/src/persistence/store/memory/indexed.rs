@@ -85,7 +85,7 @@ impl IndexedStore for MemoryStore {
                 let mut due: Vec<_> = data.records(entity).filter(is_due).collect();
                 due.sort_unstable_by_key(|stored| (stored.record.due, stored.ordinal));
                 let (untimed, timed) =
-                    due.split_at(due.partition_point(|stored| stored.record.due == Some(0)));
+                    due.split_at(due.partition_point(|stored| stored.record.is_immediate()));
                 for group in [untimed, timed] {
                     let records = group.iter().map(|stored| stored.record.clone());
                     found.extend(limit.take(records, |record| record.data.len()));
