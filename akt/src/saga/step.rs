@@ -9,8 +9,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::arguments::{CallArguments, RecordedArguments};
 use super::child::Request;
-use super::foreign::{ForeignCall, KeyedRequest};
 use super::journal::Entry;
+use super::keyed::{KeyedAction, KeyedRequest};
 use super::obstacle::{Difference, Obstacle};
 use super::signal::Buffered;
 use super::{FinalError, StepError, StepPolicy};
@@ -93,7 +93,8 @@ pub(super) enum Action {
     Send(EntityId, Box<StoredCall>),
     /// Steps that are all sends.
     Parallel(Vec<Step>),
-    Foreign(Box<ForeignCall>),
+    /// A transaction, or a call to a durable grain in another datacenter.
+    Keyed(Box<KeyedAction>),
     Task(Task),
     Sleep(Duration),
     Receive {
@@ -198,7 +199,7 @@ impl Step {
             is_fallible: false,
             action: match target.durable_kind() {
                 Some(name) => Action::Send(EntityId::new(name, key), Box::new(call)),
-                None if target.is_foreign_durable() => Action::Foreign(Box::new(ForeignCall {
+                None if target.is_foreign_durable() => Action::Keyed(Box::new(KeyedAction {
                     grains: Grains::of(system),
                     request: KeyedRequest::Call { kind, key, call },
                 })),
@@ -243,13 +244,13 @@ impl Step {
 
     /// `id` is a hash of the transaction's grains and handlers.
     pub(super) fn transaction(system: &ActorSystem, id: u64, label: String, begin: Begin) -> Self {
-        let call = ForeignCall {
+        let call = KeyedAction {
             grains: Grains::of(system),
             request: KeyedRequest::Transaction(begin),
         };
         Self {
             id,
-            ..Self::plain(label, Action::Foreign(Box::new(call)))
+            ..Self::plain(label, Action::Keyed(Box::new(call)))
         }
     }
 
@@ -307,7 +308,7 @@ impl Step {
     pub(super) fn needs_extended_journal(&self) -> bool {
         let is_known = matches!(
             self.action,
-            Action::Send(..) | Action::Foreign(_) | Action::Task(_) | Action::Sleep(_)
+            Action::Send(..) | Action::Keyed(_) | Action::Task(_) | Action::Sleep(_)
         );
         self.is_fallible || !is_known
     }

@@ -16,8 +16,8 @@ use crate::persistence::journal::millis;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::saga::child::Request;
-use crate::saga::foreign::ForeignCall;
 use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};
+use crate::saga::keyed::KeyedAction;
 use crate::saga::step::{Action, Outcome, Step};
 
 impl Engine<'_> {
@@ -69,8 +69,8 @@ impl Engine<'_> {
                 self.run_task(journal, future, Some(timeout));
                 pending.wait = Wait::Task;
             }
-            Action::Foreign(call) => {
-                pending.keyed = Some(self.call_foreign(journal, *call, earlier));
+            Action::Keyed(call) => {
+                pending.keyed = Some(self.call_keyed(journal, *call, earlier));
                 pending.wait = Wait::Task;
             }
             Action::Sleep(duration) => pending.wait = Wait::Sleep(self.now + millis(duration)),
@@ -148,12 +148,12 @@ impl Engine<'_> {
         self.wait_until(Some(self.now + millis(REMINDER_RETRY)));
     }
 
-    /// Calls a grain in another datacenter, with the key of the `earlier` attempt if that has no
+    /// Sends a call or a transaction, with the key of the `earlier` attempt if that has no
     /// outcome. Otherwise it needs a new key, or a retry would get the stored reply.
-    fn call_foreign(
+    fn call_keyed(
         &mut self,
         journal: &Journal,
-        call: ForeignCall,
+        call: KeyedAction,
         earlier: Option<Pending>,
     ) -> KeyedAttempt {
         let is_resumed = |earlier: &Pending| matches!(earlier.wait, Wait::Lost);

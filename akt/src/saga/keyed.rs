@@ -22,7 +22,7 @@ const BACKOFF: Backoff = Backoff::exponential(Duration::from_millis(100), Durati
 /// How long one ask waits for its reply.
 const ASK_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub(super) struct ForeignCall {
+pub(super) struct KeyedAction {
     pub(super) grains: Option<Grains>,
     pub(super) request: KeyedRequest,
 }
@@ -36,7 +36,7 @@ pub(super) enum KeyedRequest {
     Transaction(Begin),
 }
 
-impl ForeignCall {
+impl KeyedAction {
     /// Sends the call until `give_up`. `may_have_run` says that an earlier activation has sent it.
     pub(super) async fn run(self, key: Bytes, give_up: Instant, mut may_have_run: bool) -> Outcome {
         let mut delays = BACKOFF.delays();
