@@ -12,10 +12,21 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct StoreError {
     kind: StoreErrorKind,
-    /// Refines [`StoreErrorKind::Rejected`].
-    is_too_large: bool,
+    reason: Option<Reason>,
     // One pointer keeps the result of every ask small.
     details: Arc<Details>,
+}
+
+/// A case that akt handles differently from the other errors of its kind.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(
+    not(feature = "persistence"),
+    allow(dead_code, reason = "only stores report all of them")
+)]
+enum Reason {
+    TooLarge,
+    InvalidIdempotencyKey,
+    Locked,
 }
 
 struct Details {
@@ -74,7 +85,7 @@ impl StoreError {
         let details = Arc::new(Details { text, cause });
         Self {
             kind,
-            is_too_large: false,
+            reason: None,
             details,
         }
     }
@@ -83,14 +94,43 @@ impl StoreError {
     #[cfg(any(feature = "persistence", feature = "remote"))]
     pub(crate) fn too_large(detail: impl fmt::Display) -> Self {
         Self {
-            is_too_large: true,
+            reason: Some(Reason::TooLarge),
             ..Self::new(StoreErrorKind::Rejected, detail)
         }
     }
 
     #[cfg(feature = "remote")]
     pub(crate) fn is_too_large(&self) -> bool {
-        self.is_too_large
+        self.reason == Some(Reason::TooLarge)
+    }
+
+    /// Creates the error for an idempotency key of the wrong length. HTTP callers see `detail`.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn invalid_idempotency_key(detail: impl fmt::Display) -> Self {
+        Self {
+            reason: Some(Reason::InvalidIdempotencyKey),
+            ..Self::new(StoreErrorKind::Rejected, detail)
+        }
+    }
+
+    #[cfg(feature = "http")]
+    pub(crate) fn is_invalid_idempotency_key(&self) -> bool {
+        self.reason == Some(Reason::InvalidIdempotencyKey)
+    }
+
+    /// Creates the error of an operation that has stopped waiting for a lock, and can be repeated.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn locked() -> Self {
+        let detail = "another transaction has locked a row that this operation needs";
+        Self {
+            reason: Some(Reason::Locked),
+            ..Self::new(StoreErrorKind::Unavailable, detail)
+        }
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(crate) fn is_locked(&self) -> bool {
+        self.kind == StoreErrorKind::Unavailable && self.reason == Some(Reason::Locked)
     }
 
     /// Sets the error's [`source`](Error::source).
@@ -106,7 +146,10 @@ impl StoreError {
     ) -> Self {
         let source = AssertUnwindSafe(source);
         let cause = Arc::new(Cause { source, sqlstate });
-        Self::from_parts(self.kind, Arc::clone(self.detail()), Some(cause))
+        Self {
+            reason: self.reason,
+            ..Self::from_parts(self.kind, Arc::clone(self.detail()), Some(cause))
+        }
     }
 
     /// Returns this error with another text, and the same source.
@@ -117,7 +160,7 @@ impl StoreError {
     pub(crate) fn with_detail(&self, detail: impl fmt::Display) -> Self {
         let cause = self.details.cause.clone();
         Self {
-            is_too_large: self.is_too_large,
+            reason: self.reason,
             ..Self::from_parts(self.kind, detail.to_string().into(), cause)
         }
     }
@@ -229,5 +272,18 @@ impl Eq for StoreError {}
 impl Error for StoreError {
     fn source(&self) -> Option<&(dyn Error + 'static)> {
         Some(&*self.details.cause.as_ref()?.source.0)
+    }
+}
+
+#[cfg(test)]
+#[cfg(feature = "persistence")]
+mod tests {
+    use super::StoreError;
+
+    #[test]
+    fn lock_timeout_is_recognized_without_its_text() {
+        let error = StoreError::locked().with_source("the driver's error");
+        assert!(error.with_detail("another text").is_locked());
+        assert!(!StoreError::new(error.kind(), error.detail()).is_locked());
     }
 }

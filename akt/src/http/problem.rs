@@ -137,6 +137,7 @@ impl Problem {
     }
 
     /// Reports what the type's own reader has refused. It names the fields as ``"`a`: `b`: why"``.
+    /// `DecodeError::Version` has only that text, and a new field would break its users.
     pub(super) fn unreadable(mut reason: &str) -> Self {
         let mut path = Vec::new();
         while let Some((name, rest)) = reason
@@ -274,7 +275,7 @@ impl Problem {
             AskFault::NotSent(SendFault::TooLarge { .. }) => Class::TOO_LARGE,
             AskFault::NotSent(SendFault::GrainKey(_)) => return Self::invalid_key(),
             AskFault::NotSent(SendFault::Store(error)) | AskFault::Store(error)
-                if is_invalid_idempotency_key(error.detail()) =>
+                if error.is_invalid_idempotency_key() =>
             {
                 return Self::invalid("", error.detail());
             }
@@ -313,23 +314,19 @@ impl Problem {
     }
 }
 
-/// Recognizes a key of the wrong length by its message, because other errors have the same kind.
-pub(super) fn is_invalid_idempotency_key(detail: impl fmt::Display) -> bool {
-    detail
-        .to_string()
-        .starts_with("an idempotency key must have")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::actor::StoreError;
-    use crate::persistence::format::check_name;
+    use crate::grain::TransactionError;
+    use crate::persistence::format::check_idempotency_key;
 
     #[test]
     fn idempotency_key_of_the_wrong_length_is_invalid_input() {
         for key in [String::new(), "k".repeat(1 << 16)] {
-            let error = check_name("an idempotency key", key.as_bytes()).unwrap_err();
+            let error = check_idempotency_key(key.as_bytes()).unwrap_err();
+            let unsupported = TransactionError::<String>::Unsupported(error.detail().clone());
+            assert_eq!(Problem::from(unsupported).status(), StatusCode::BAD_REQUEST);
             let problem = Problem::from_fault(SendFault::Store(error).into());
             assert_eq!(problem.status(), StatusCode::BAD_REQUEST);
         }

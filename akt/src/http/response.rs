@@ -7,10 +7,11 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse, Response};
 
 use super::operation::encode;
-use super::problem::{Class, Problem, is_invalid_idempotency_key};
+use super::problem::{Class, Problem};
 use crate::actor::{AskError, AskFault, SendFault, StoreError, TellError};
 use crate::grain::index::IndexError;
 use crate::grain::{CallError, TransactionError};
+use crate::persistence::format::INVALID_KEY_LENGTH;
 use crate::wire::json::{Shape, Shapes};
 use crate::wire::{AlignedBuffer, Schema, WireType};
 
@@ -143,7 +144,8 @@ impl<E: HandlerError> From<TransactionError<E>> for Problem {
             TransactionError::Aborted { fault, .. } => Self::from_abort(fault),
             TransactionError::OutcomeUnknown(_) => Class::OUTCOME_UNKNOWN.into(),
             TransactionError::KeyReused => Class::KEY_REUSED.into(),
-            TransactionError::Unsupported(reason) if is_invalid_idempotency_key(&reason) => {
+            // Programs match on this variant for an invalid key, and it holds only a text.
+            TransactionError::Unsupported(reason) if reason.starts_with(INVALID_KEY_LENGTH) => {
                 Self::invalid("", reason)
             }
             TransactionError::Unsupported(reason) => Self::internal(reason),

@@ -6,7 +6,7 @@
 
 use bytes::Bytes;
 
-use super::format::{check_name, note, read_note};
+use super::format::{check_idempotency_key, note, read_note};
 use crate::wire::inspect::{Composite, Field};
 
 /// Starts the idempotency keys of HTTP requests. No others have aliases.
@@ -32,6 +32,6 @@ pub(super) fn read(key: &[u8], arguments: &[u8]) -> Option<Bytes> {
         return None;
     }
     let alias: String = read_note(&Composite::parse(arguments)?, NOTE)?;
-    check_name("an idempotency key", alias.as_bytes()).ok()?;
+    check_idempotency_key(alias.as_bytes()).ok()?;
     Some(alias.into())
 }

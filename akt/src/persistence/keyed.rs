@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::format::{Envelope, check_name};
+use super::format::{Envelope, check_idempotency_key};
 use super::key_alias;
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::target::{Activations, OptionsSource};
@@ -124,7 +124,7 @@ impl<P: WireProtocol> Keyed<P> {
             Ok(envelope) => return Ok(P::from_inbound(envelope)),
             Err(message) => message,
         };
-        let fault = match check_name("an idempotency key", &self.key) {
+        let fault = match check_idempotency_key(&self.key) {
             Err(error) => Some(SendFault::Store(error)),
             Ok(()) => (!<P::Remoting as Remoting>::REMOTE).then_some(SendFault::NotRemote),
         };

@@ -14,7 +14,7 @@ use crate::actor::{AskFault, Ticket};
 use crate::base::limits::REMOTE_ASK_TIMEOUT;
 use crate::base::time;
 use crate::grain::durable::encoded::encoded_reply;
-use crate::persistence::format::{self, check_name};
+use crate::persistence::format::{self, check_idempotency_key};
 use crate::system::ActorSystem;
 
 impl ActorSystem {
@@ -102,7 +102,7 @@ impl<T, E> Transaction<T, E> {
             return Err(TransactionError::Unsupported(reason.into()));
         }
         if let Some(key) = &self.key {
-            let checked = check_name("an idempotency key", key);
+            let checked = check_idempotency_key(key);
             checked.map_err(|error| TransactionError::Unsupported(error.detail().clone()))?;
             encoded.identify();
         }

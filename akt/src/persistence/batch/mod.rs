@@ -26,32 +26,21 @@ use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant, Pulse};
 use crate::dispatch::task;
 
-const LOCKED: &str = "another transaction has locked a row that this operation needs";
-
 tokio::task_local! {
     /// Set while a batch runs. Unlike a parameter, it passes through stores that wrap others.
     static IN_BATCH: ();
 }
 
-/// Returns `true` if the caller retries an operation that fails with [`locked`].
+/// Returns `true` if the caller retries an operation that fails with [`StoreError::locked`].
 #[cfg(feature = "postgres")]
 pub(super) fn is_in_batch() -> bool {
     IN_BATCH.try_with(|()| ()).is_ok()
 }
 
-/// Makes `operation` fail with [`locked`] as it would in a batch, instead of waiting on.
+/// Makes `operation` fail with [`StoreError::locked`] as it would in a batch, instead of waiting on.
 #[cfg(feature = "postgres")]
 pub(super) fn without_lock_retries<F: Future>(operation: F) -> impl Future<Output = F::Output> {
     IN_BATCH.scope((), operation)
-}
-
-/// The error of an operation that has stopped waiting for a lock, and can be repeated.
-pub(super) fn locked() -> StoreError {
-    unavailable(LOCKED)
-}
-
-fn is_locked(error: &StoreError) -> bool {
-    error.kind() == StoreErrorKind::Unavailable && &**error.detail() == LOCKED
 }
 
 type Run<I, O> = fn(&dyn Store, Vec<I>) -> StoreFuture<'_, Vec<O>>;
@@ -227,7 +216,7 @@ impl<I, O> Aside<I, O> {
             }
             for request in expired {
                 self.advance(&request.entity);
-                drop(request.caller.send(Err(locked())));
+                drop(request.caller.send(Err(StoreError::locked())));
             }
         }
         self.batches.retain(|batch| !batch.is_empty());
@@ -341,7 +330,7 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
         let inputs: Vec<_> = batch.iter().map(|request| request.input.clone()).collect();
         let operation = async { (self.run)(&*self.store, inputs).await };
         let result = bounded(IN_BATCH.scope((), operation)).await;
-        if result.as_ref().is_err_and(is_locked) {
+        if result.as_ref().is_err_and(StoreError::is_locked) {
             self.pulse.beat();
             return Err(batch);
         }

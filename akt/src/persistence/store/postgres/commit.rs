@@ -122,7 +122,7 @@ pub(super) async fn commit(
     locked.recheck(pool, writes).await?;
     let began = time::now();
     match execute(pool, writes, groups, Some(SLICE_LOCK_TIMEOUT)).await {
-        Err(error) if error == batch::locked() && time::now() >= began + SLICE_LOCK_TIMEOUT => {
+        Err(error) if error.is_locked() && time::now() >= began + SLICE_LOCK_TIMEOUT => {
             locked.check(pool, writes).await?;
             // Another commit is slow. Splitting this batch would only add to the server's load.
             execute(pool, writes, groups, None).await

@@ -336,7 +336,7 @@ impl Pool {
             // After either of these errors, the server has rolled the statement back.
             if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) {
                 if batch::is_in_batch() || time::now() >= deadline {
-                    break Err(caused_by(batch::locked(), error));
+                    break Err(caused_by(StoreError::locked(), error));
                 }
             } else if error.code() != Some(&SqlState::T_R_DEADLOCK_DETECTED) {
                 // This closes the connection too, in case its server is no longer the primary.

@@ -11,7 +11,6 @@ use parking_lot::Mutex;
 
 use super::pool::Pool;
 use crate::actor::StoreError;
-use crate::persistence::batch;
 use crate::persistence::store::Write;
 
 /// Selects the given rows that are locked, unless the holder is running a commit statement, or
@@ -73,7 +72,7 @@ impl LockedSlices {
         if rows.is_empty() {
             Ok(())
         } else {
-            Err(batch::locked())
+            Err(StoreError::locked())
         }
     }
 }
