@@ -12,6 +12,7 @@ mod function;
 mod retry;
 mod throttle;
 mod topic;
+mod transient;
 
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);

@@ -568,6 +568,28 @@ pub enum SpawnError {
     Stopping,
 }
 
+impl SpawnError {
+    /// Returns `true` if a retry may succeed. Of the errors of a start hook, only a transient
+    /// `StoreError` counts.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::TimedOut(_) | Self::Thread(_) => true,
+            Self::Start(error) => error
+                .inner()
+                .downcast_ref()
+                .is_some_and(StoreError::is_transient),
+            Self::NameTaken(_)
+            | Self::NameInvalid(_)
+            | Self::WireNameTaken(_)
+            | Self::Ended(_)
+            | Self::Missing(_)
+            | Self::NoSuchDispatcher(_)
+            | Self::Stopping => false,
+        }
+    }
+}
+
 impl fmt::Display for SpawnError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

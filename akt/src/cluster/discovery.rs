@@ -97,6 +97,12 @@ impl DiscoveryError {
     pub fn unavailable(cause: impl Into<Cause>) -> Self {
         Self::Unavailable(cause.into())
     }
+
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Unavailable(_))
+    }
 }
 
 /// A fixed list of `host:port`, resolved again every second. Names that do not resolve are skipped.

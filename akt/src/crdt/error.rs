@@ -77,6 +77,21 @@ pub enum CrdtError {
     ShutDown,
 }
 
+impl CrdtError {
+    /// Returns `true` if a retry may succeed. A write that did not reach its consistency level stays
+    /// applied, so repeat it only if it is idempotent.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(
+            self,
+            Self::NotReached { .. }
+                | Self::DatacenterNotReached(_)
+                | Self::NoReplica
+                | Self::Overloaded
+        )
+    }
+}
+
 /// An error from starting a replicator.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

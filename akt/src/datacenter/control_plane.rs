@@ -80,6 +80,14 @@ pub enum ControlPlaneError {
     Unavailable(String),
 }
 
+impl ControlPlaneError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Unavailable(_))
+    }
+}
+
 /// For control planes that share a client with a discovery provider.
 impl From<DiscoveryError> for ControlPlaneError {
     fn from(error: DiscoveryError) -> Self {

@@ -54,6 +54,26 @@ pub enum NodeError {
     Signals(#[source] io::Error),
 }
 
+impl NodeError {
+    /// Returns `true` if starting again with the same settings may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            #[cfg(feature = "opentelemetry")]
+            Self::Otlp(_) => false,
+            Self::Remote(error) => error.is_transient(),
+            Self::Join(error) => error.is_transient(),
+            Self::Store(error) => error.is_transient(),
+            #[cfg(feature = "persistence")]
+            Self::Projection(error) => error.is_transient(),
+            Self::Connect(error) => error.is_transient(),
+            #[cfg(feature = "admin")]
+            Self::Admin(_) => false,
+            Self::Setting { .. } | Self::System(_) | Self::Grains(_) | Self::Signals(_) => false,
+        }
+    }
+}
+
 pub(super) fn invalid(name: &'static str, reason: impl ToString) -> NodeError {
     let reason = reason.to_string();
     NodeError::Setting { name, reason }

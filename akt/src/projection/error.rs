@@ -54,3 +54,22 @@ pub enum ProjectionError {
     #[error(transparent)]
     Store(#[from] StoreError),
 }
+
+impl ProjectionError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::Store(error) => error.is_transient(),
+            Self::InvalidName(_)
+            | Self::Duplicate(_)
+            | Self::KindMismatch { .. }
+            | Self::NotFound(_)
+            | Self::InUse(_)
+            | Self::NothingToSkip(_)
+            | Self::HistoryDeleted { .. }
+            | Self::Halted(_)
+            | Self::ShuttingDown => false,
+        }
+    }
+}

@@ -49,6 +49,14 @@ pub enum PublishError {
     Rejected(BoxError),
 }
 
+impl PublishError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Unavailable(_))
+    }
+}
+
 /// A serialized event or state change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]

@@ -17,3 +17,11 @@ pub enum PubSubError {
     #[error("pub/sub has shut down")]
     ShutDown,
 }
+
+impl PubSubError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Timeout(_))
+    }
+}

@@ -68,6 +68,14 @@ pub enum RemoteError {
     Resolve(#[from] ResolveError),
 }
 
+impl RemoteError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Resolve(_))
+    }
+}
+
 /// An error returned when a remote lookup fails.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]

@@ -59,6 +59,14 @@ pub enum SignalError {
     NotFound,
 }
 
+impl SignalError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Full)
+    }
+}
+
 /// A signal that the function has not received yet, or the placeholder of a [`Page`] of them.
 #[message(part, name = "akt.saga.Signal")]
 #[derive(Debug, Clone)]

@@ -88,6 +88,22 @@ pub enum SagaError<E> {
     NotFound,
 }
 
+impl<E> SagaError<E> {
+    /// Returns `true` if the result could not be read, and asking for it again may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::Ask(error) => error.is_transient(),
+            Self::Failed(_)
+            | Self::TimedOut
+            | Self::Canceled
+            | Self::Abandoned
+            | Self::Suspended(_)
+            | Self::NotFound => false,
+        }
+    }
+}
+
 /// Decodes the result of a saga that has ended or is suspended.
 pub(super) fn result_of<S: Saga>(state: State) -> Result<S::Output, SagaError<S::Error>> {
     let invalid = |reason: String| SagaError::Ask(AskFault::Decode(reason.into()));

@@ -53,6 +53,14 @@ pub enum PipeError {
     Interrupted,
 }
 
+impl PipeError {
+    /// Returns `true` if a retry may succeed. The future may have run in part.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Timeout | Self::TooMany | Self::Interrupted)
+    }
+}
+
 /// Takes the place of a pipe's result.
 #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
 pub(crate) struct Interrupted;

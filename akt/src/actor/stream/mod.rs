@@ -179,6 +179,14 @@ pub enum StreamError {
     Transfer(Arc<str>),
 }
 
+impl StreamError {
+    /// Returns `true` if requesting the stream again may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Unfinished | Self::Disconnected(_))
+    }
+}
+
 /// The stream's reader was dropped. Holds the unsent value.
 #[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the stream's reader was dropped; stop sending")]
@@ -200,6 +208,14 @@ pub enum TrySendError<T> {
     /// The reader was dropped.
     #[error("the stream's reader was dropped; stop sending")]
     Closed(T),
+}
+
+impl<T> TrySendError<T> {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::NoCredit(_))
+    }
 }
 
 impl<T> fmt::Debug for TrySendError<T> {

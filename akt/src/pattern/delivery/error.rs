@@ -174,3 +174,14 @@ pub enum DeliveryStartError {
     #[error("the system has shut down; start the delivery on a running system")]
     SystemStopped,
 }
+
+impl DeliveryStartError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::Queue(error) => error.is_transient(),
+            Self::NameInvalid(_) | Self::SystemStopped => false,
+        }
+    }
+}

@@ -126,3 +126,14 @@ pub enum RouterError {
     #[error("the router has stopped; create a new one")]
     Stopped,
 }
+
+impl RouterError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::Spawn(error) => error.is_transient(),
+            Self::TooMany(_) | Self::Stopped => false,
+        }
+    }
+}

@@ -56,6 +56,21 @@ pub enum BackupError {
     Unsupported(String),
 }
 
+impl BackupError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::Store(error) => error.is_transient(),
+            Self::File { .. }
+            | Self::NoStore
+            | Self::NotEmpty(_)
+            | Self::Damaged(_)
+            | Self::Unsupported(_) => false,
+        }
+    }
+}
+
 /// What has been read so far, or in all.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]

@@ -80,6 +80,19 @@ pub enum DataError {
     Invalid(String),
 }
 
+impl DataError {
+    /// Returns `true` if a retry may succeed. After [`Changed`](Self::Changed), read the entity
+    /// again first.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::Changed => true,
+            Self::Store(error) => error.is_transient(),
+            Self::Key(_) | Self::NotHosted(_) | Self::NotFound(_) | Self::Invalid(_) => false,
+        }
+    }
+}
+
 /// A stream that reads the store a page at a time, and ends after an error. It is no snapshot.
 pub type DataStream<T> = BoxStream<'static, Result<T, DataError>>;
 

@@ -63,6 +63,25 @@ pub enum OperationError {
     Failed(AskFault),
 }
 
+impl OperationError {
+    /// Returns `true` if a retry may succeed. The failed attempt may still take effect.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::NoNode | Self::NoDatacenter | Self::NoQuorum => true,
+            Self::Failed(error) => error.is_transient(),
+            Self::UnknownKind(_)
+            | Self::NoSuchActor
+            | Self::NameTaken(_)
+            | Self::Arguments(_)
+            | Self::Spawn(_)
+            | Self::Full
+            | Self::Unauthorized
+            | Self::Unsupported => false,
+        }
+    }
+}
+
 impl From<AskFault> for OperationError {
     fn from(fault: AskFault) -> Self {
         match fault {
