@@ -12,6 +12,7 @@
 //! | `modules.rs` | No file is outside the module tree |
 //! | `leftovers.rs` | No unfinished work, ignored tests or sleeping tests |
 //! | `bindings.rs` | No statement binds unrelated values as a tuple |
+//! | `constants.rs` | The number of public constants does not grow |
 //! | `paths.rs` | No machine-specific paths or registries |
 //! | `codes.rs` | Every `AKT` code has a compile-fail test and an explanation |
 //! | `contracts.rs` | Contract lock files are complete |
@@ -21,6 +22,7 @@
 
 mod bindings;
 mod codes;
+mod constants;
 mod contracts;
 mod cycles;
 mod docs;
