@@ -249,6 +249,13 @@ impl GrainsBuilder {
             self.kinds_of_other_roles.push(Arc::new(kind));
             return self;
         }
+        if let Some(dispatcher) = &kind.options.dispatcher
+            && !self.cluster.system().has_dispatcher(dispatcher)
+        {
+            let reason =
+                "its dispatcher does not exist; add it with `ActorSystemBuilder::dispatcher`";
+            self.invalid = Some(GrainsError::InvalidKind { name, reason });
+        }
         self.hosting.kinds.push(id);
         self.hosting.by_slice.extend(kind.is_by_slice.then_some(id));
         self.hosting.groups.extend(group.map(|field| Grouping {

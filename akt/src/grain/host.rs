@@ -227,7 +227,8 @@ impl Host {
             entry.is_claimed.store(false, Ordering::Relaxed);
             entry.is_passivating.store(false, Ordering::Relaxed);
             entry.stays_deleted.store(false, Ordering::Relaxed);
-            match (kind.spawn)(self.router.system(), grain, Arc::clone(entry), grant) {
+            let system = self.router.system();
+            match (kind.spawn)(system, grain, Arc::clone(entry), grant, &kind.options) {
                 Ok(actor) => Ok(Live { actor }),
                 Err(SpawnError::Stopping) => Err(SendFault::Stopped),
                 Err(error) => Err(SendFault::GrainNotStarted(error.to_string().into())),

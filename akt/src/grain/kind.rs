@@ -1,4 +1,4 @@
-//! Registration options of a grain kind: its factory, limits and state migration.
+//! Registration options of a grain kind: its factory, supervision, limits and state migration.
 
 use std::any::Any;
 use std::fmt;
@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use crate::actor::cell::services::AnyFactory;
 use crate::actor::grant::Grant;
+use crate::actor::spawn::options::{Options, Placed};
 use crate::actor::{AnyRef, SpawnError, TypedRef, WireName, WireNameTaken};
 use crate::base::limits;
 use crate::grain::client::Home;
@@ -15,13 +16,20 @@ use crate::grain::keep_alive::KeptKeys;
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
 use crate::grain::vtable::KindVTable;
 use crate::remote::Remote;
+use crate::supervision::{Directive, ErasedFailure, Failure, Restart};
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, CodecError, EncodeError, KeyBytes, KeyError, KeyField, Wire};
 
 /// Creates a grain from its key.
 type Factory = dyn Fn(&dyn Any) -> Box<dyn Any> + Send + Sync;
-type Spawn =
-    fn(&ActorSystem, Box<dyn Any>, Arc<Entry>, Option<Arc<Grant>>) -> Result<AnyRef, SpawnError>;
+type Spawn = fn(
+    &ActorSystem,
+    Box<dyn Any>,
+    Arc<Entry>,
+    Option<Arc<Grant>>,
+    &SpawnOptions,
+) -> Result<AnyRef, SpawnError>;
+type Decider = dyn Fn(&ErasedFailure) -> Directive + Send + Sync;
 type Save = dyn Fn(&mut dyn Any, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
 type Restore = dyn Fn(&mut dyn Any, &[u8]) -> Result<(), CodecError> + Send + Sync;
 
@@ -41,6 +49,7 @@ pub(crate) struct Registration {
     pub(super) factory: Box<Factory>,
     /// Starts an activation from the result of `factory`.
     pub(super) spawn: Spawn,
+    pub(super) options: SpawnOptions,
     /// Returns the factory with which an activation restarts.
     pub(super) restart_factory: fn(Arc<Self>, Arc<Entry>) -> AnyFactory,
     pub(super) announce: fn(&Remote),
@@ -81,6 +90,32 @@ type DeletionRecords = fn(&[u8]) -> Vec<crate::persistence::store::Record>;
 pub(super) struct Migration {
     pub(super) save: Box<Save>,
     pub(super) restore: Box<Restore>,
+}
+
+/// The system's defaults that a kind overrides for its activations.
+#[derive(Default)]
+pub(super) struct SpawnOptions {
+    pub(super) dispatcher: Option<Arc<str>>,
+    restart: Option<Restart>,
+    decider: Option<Arc<Decider>>,
+}
+
+impl SpawnOptions {
+    /// Returns `None` for the defaults, which need no allocation.
+    fn for_activation(&self) -> Option<Box<Options>> {
+        if self.dispatcher.is_none() && self.restart.is_none() && self.decider.is_none() {
+            return None;
+        }
+        let mut options = Box::new(Options {
+            placed: self.dispatcher.clone().map_or(Placed::Around, Placed::On),
+            restart: self.restart.clone(),
+            ..Options::default()
+        });
+        if let Some(decider) = self.decider.clone() {
+            options.decide = Some(Box::new(move |failure| decider(failure)));
+        }
+        Some(options)
+    }
 }
 
 impl Registration {
@@ -139,8 +174,10 @@ fn spawn<G: Grain>(
     grain: Box<dyn Any>,
     entry: Arc<Entry>,
     grant: Option<Arc<Grant>>,
+    options: &SpawnOptions,
 ) -> Result<AnyRef, SpawnError> {
     let spawn = system.spawn(unbox::<G>(grain)).owner(entry).grant(grant);
+    let spawn = spawn.with_options(options.for_activation());
     match spawn.start()?.as_actor_ref().local() {
         Some(actor) => Ok(actor),
         None => unreachable!("invariant: a spawned actor is local"),
@@ -184,6 +221,7 @@ impl<G: Grain> GrainKind<G> {
                 None => wrong_kind(),
             }),
             spawn: spawn::<G>,
+            options: SpawnOptions::default(),
             restart_factory: restart_factory::<G>,
             announce: Remote::serve::<G::Protocol>,
             declare: ActorSystem::declare::<G>,
@@ -221,6 +259,34 @@ impl<G: Grain> GrainKind<G> {
     /// Hosts the kind only if this node has `role`, so that all nodes can run the same code.
     pub fn role(mut self, role: impl Into<String>) -> Self {
         self.erased.role = Some(role.into());
+        self
+    }
+
+    /// Runs the grains and their children on a named dispatcher. A host fails to start unless it has
+    /// [added](crate::system::ActorSystemBuilder::dispatcher) that dispatcher.
+    pub fn dispatcher(mut self, name: impl Into<Arc<str>>) -> Self {
+        self.erased.options.dispatcher = Some(name.into());
+        self
+    }
+
+    /// Sets the restart limit and backoff of each activation, overriding the system's.
+    ///
+    /// If the policy stops a grain, its next activation starts with a new count.
+    pub fn restart(mut self, restart: Restart) -> Self {
+        self.erased.options.restart = Some(restart);
+        self
+    }
+
+    /// Sets the decider for the grains' failures, overriding the system's. See
+    /// [`Spawn::decide`](crate::actor::Spawn::decide).
+    ///
+    /// [`Directive::Stop`] ends only the activation, so the next call starts another.
+    pub fn decide(
+        mut self,
+        decide: impl Fn(&Failure<G::Fault>) -> Directive + Send + Sync + 'static,
+    ) -> Self {
+        let decider = move |failure: &ErasedFailure| decide(&failure.typed());
+        self.erased.options.decider = Some(Arc::new(decider));
         self
     }
 

@@ -154,6 +154,11 @@ impl Dispatchers {
         Ok(())
     }
 
+    #[cfg(feature = "cluster")]
+    pub(super) fn contains(&self, name: &str) -> bool {
+        self.named.lock().contains_key(name)
+    }
+
     /// Returns the `Home` for actors on the dispatcher `name`.
     pub(super) fn home(&self, name: &str, services: Arc<dyn Services>) -> Option<Arc<Home>> {
         let mut named = self.named.lock();

@@ -199,6 +199,11 @@ impl ActorSystem {
         &self.core.dispatcher
     }
 
+    #[cfg(feature = "cluster")]
+    pub(crate) fn has_dispatcher(&self, name: &str) -> bool {
+        self.core.dispatchers.contains(name)
+    }
+
     /// Records a dead letter.
     pub(crate) fn note_dead_letter(&self, letter: DeadLetter) {
         self.core.dead_letter(letter);

@@ -236,6 +236,13 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self
     }
 
+    /// Replaces the options with those of a grain kind.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn with_options(mut self, options: Option<Box<Options>>) -> Self {
+        self.options = options;
+        self
+    }
+
     /// Spawns the actor without waiting for its start hook. Messages are queued until the hook
     /// completes. If it fails, asks fail with `Stopped`.
     ///
