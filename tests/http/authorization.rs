@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use akt::actor::{CallInfo, Caller, MessageContext, SendFault};
 use akt::datacenter::{DatacenterConfig, InMemory};
+use akt::grain::{GrainKind, IsActiveError};
 use akt::prelude::*;
 use akt::remote::{ActorKind, Permissions, RemoteBuilder, Spawnable};
 use akt::testkit::TestKit;
 use akt::{Client, Node};
 use akt_tests::nodes::PATIENCE;
+use akt_tests::support::eventually;
 use serde_json::json;
 
 use crate::http::client::{problem, reply};
@@ -223,6 +225,51 @@ struct File;
 impl File {
     #[handler]
     pub fn read(&self) {}
+}
+
+#[tokio::test]
+async fn is_active_finds_a_grain_on_any_host_and_activates_nothing() {
+    // A stateless worker runs on its caller's node, whichever node owns its key.
+    let files = || bare().grain_kind(GrainKind::<File>::default().stateless(2));
+    let first = member(files(), None).start().await.unwrap();
+    let second = member(files(), Some(&first)).start().await.unwrap();
+    let frontend = member(bare(), Some(&first)).start().await.unwrap();
+    let client = client("web", &frontend).await;
+    let key = ("ada".to_owned(), "a".to_owned());
+    assert_eq!(frontend.is_active::<File>(&key).await, Ok(false));
+    assert_eq!(client.is_active::<File>(&key).await, Ok(false));
+    assert_eq!(first.grains().count() + second.grains().count(), 0);
+
+    let file = second.grain::<File>(key.clone());
+    file.read().await.unwrap();
+    for node in [&first, &second, &frontend] {
+        assert_eq!(node.is_active::<File>(&key).await, Ok(true));
+    }
+    assert_eq!(client.is_active::<File>(&key).await, Ok(true));
+    file.stop();
+    let has_stopped = async || client.is_active::<File>(&key).await == Ok(false);
+    eventually("the grain has stopped", has_stopped).await;
+
+    let no_host = Err(IsActiveError::Ask(SendFault::NoSuchGrainKind.into()));
+    assert_eq!(client.is_active::<Vault>(&key.0).await, no_host);
+}
+
+#[tokio::test]
+async fn is_active_needs_a_policy_if_the_kind_has_a_hook() {
+    let refused = Err(IsActiveError::Ask(SendFault::Unauthorized.into()));
+    let ada = "ada".to_owned();
+    let bob = "bob".to_owned();
+    let node = member(host(), None).start().await.unwrap();
+    let web = client("web", &node).await;
+    assert_eq!(web.is_active::<Vault>(&ada).await, refused);
+    assert_eq!(node.is_active::<Vault>(&ada).await, Ok(false));
+
+    let policy = |call: &CallInfo| call.method() == "akt/is_active" && call.key() == "ada";
+    let node = member(host(), None).remote(|remote| remote.authorize_call(policy));
+    let node = node.start().await.unwrap();
+    let web = client("web", &node).await;
+    assert_eq!(web.is_active::<Vault>(&ada).await, Ok(false));
+    assert_eq!(web.is_active::<Vault>(&bob).await, refused);
 }
 
 #[tokio::test]

@@ -21,15 +21,21 @@ impl Host {
                 Some(subscribed) => subscribed.into(),
                 None => (self.vtable.method_name)(method)?.into(),
             };
-            let text = (self.vtable.decode_key)(key).ok()?.to_string();
-            // `("a/b", "c")` has the text of `("a", "b/c")`, and must not get its permissions.
-            let parsed = (self.vtable.parse_key)(&text);
-            let parsed = parsed.and_then(|parsed| parsed.encode().ok());
-            let is_ambiguous = parsed.is_some_and(|parsed| parsed.as_slice() != key);
-            (!is_ambiguous).then(|| CallInfo::new(caller, self.name.text, text, method))
+            let text = self.policy_key(key)?;
+            Some(CallInfo::new(caller, self.name.text, text, method))
         };
         let remote = self.router.remote();
         remote.is_none_or(|remote| remote.permits(call, describe))
+    }
+
+    /// Returns the text of a key for a policy, or `None` if the key is invalid or its text ambiguous.
+    pub(super) fn policy_key(&self, key: &[u8]) -> Option<String> {
+        let text = (self.vtable.decode_key)(key).ok()?.to_string();
+        // `("a/b", "c")` has the text of `("a", "b/c")`, and must not get its permissions.
+        let parsed = (self.vtable.parse_key)(&text);
+        let parsed = parsed.and_then(|parsed| parsed.encode().ok());
+        let is_ambiguous = parsed.is_some_and(|parsed| parsed.as_slice() != key);
+        (!is_ambiguous).then_some(text)
     }
 
     /// Accepts a serialized call, or returns it if the mailbox reports backpressure.

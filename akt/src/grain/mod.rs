@@ -23,6 +23,7 @@
 //! not ordered.
 
 mod activation;
+mod activity;
 mod admission;
 mod backlog;
 pub(crate) mod client;
@@ -64,6 +65,8 @@ mod task;
 pub(crate) mod transaction;
 mod vtable;
 
+pub use activity::IsActiveError;
+pub(crate) use activity::is_active;
 #[cfg(feature = "persistence")]
 pub use durable::{ReminderSetup, StoredGrains};
 pub use eviction::MemoryThreshold;

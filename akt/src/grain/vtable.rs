@@ -24,7 +24,6 @@ pub(super) struct KindVTable {
     pub(super) type_id: TypeId,
     pub(super) name: fn() -> WireName,
     pub(super) is_durable: bool,
-    #[cfg(feature = "persistence")]
     pub(super) has_call_hook: bool,
     pub(super) idle_timeout: Duration,
     pub(super) method_name: fn(MethodId) -> Option<&'static str>,
@@ -39,7 +38,6 @@ impl KindVTable {
                 type_id: TypeId::of::<G>(),
                 name: kind_of::<G>,
                 is_durable: G::DURABILITY.is_some(),
-                #[cfg(feature = "persistence")]
                 has_call_hook: G::HAS_CALL,
                 idle_timeout: G::IDLE_TIMEOUT,
                 method_name: method_name::<G::Protocol>,

@@ -12,7 +12,7 @@ use crate::actor::RemoteFacet;
 use crate::grain::client::Members;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
-use crate::grain::{Grain, GrainExt};
+use crate::grain::{Grain, GrainExt, IsActiveError, is_active};
 use crate::node::builder::ShutdownOnDrop;
 use crate::node::error::{NodeError, invalid};
 use crate::remote::{
@@ -148,6 +148,15 @@ impl Client {
     /// remoting timeout, possibly behind later calls.
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
+    }
+
+    /// Returns `true` if the grain is active on any node, without activating it.
+    ///
+    /// # Errors
+    /// Fails like [`Grains::is_active`](crate::grain::Grains::is_active), or if the hosts'
+    /// [policy](RemoteBuilder::authorize_call) does not allow the method `akt/is_active`.
+    pub async fn is_active<G: Grain>(&self, key: &G::Key) -> Result<bool, IsActiveError> {
+        is_active::<G>(self.system(), key).await
     }
 
     /// Combines calls to durable grains into a [`Transaction`]. Await it for their replies.

@@ -37,7 +37,7 @@ use crate::actor::RemoteFacet;
 use crate::cluster::Cluster;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
-use crate::grain::{ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains};
+use crate::grain::{ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains, IsActiveError};
 use crate::remote::{OperationError, Remote, Spawnable};
 use crate::system::{ActorSystem, ShutdownReport};
 
@@ -78,6 +78,14 @@ impl Node {
     /// Returns a reference to a grain. See [`GrainExt::grain`].
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
+    }
+
+    /// Returns `true` if the grain is active on any node, without activating it.
+    ///
+    /// # Errors
+    /// See [`Grains::is_active`].
+    pub async fn is_active<G: Grain>(&self, key: &G::Key) -> Result<bool, IsActiveError> {
+        self.grains.is_active::<G>(key).await
     }
 
     /// Combines calls to durable grains into a [`Transaction`]. Await it for their replies.

@@ -47,7 +47,7 @@ pub(crate) use self::core::InboundGrain;
 pub use authorize::{PeerCertificate, Permissions};
 pub use call::context::{Headers, Propagator, W3cPropagator};
 pub(crate) use call::control::ControlError;
-#[cfg(all(feature = "cluster", feature = "persistence"))]
+#[cfg(feature = "cluster")]
 pub(crate) use call::error_code::{decode_fault, encode_fault};
 pub(crate) use call::failover::Reroute;
 pub(crate) use call::outbound::Target;

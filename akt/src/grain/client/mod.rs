@@ -13,6 +13,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
+use crate::actor::Caller;
+use crate::actor::call::caller::Credentials;
 use crate::base::time;
 use crate::cluster::Hosts;
 use crate::grain::handoff::{Coordinator, ViewEpoch, flush_forwarded};
@@ -69,6 +71,20 @@ impl Request for Leaving {
     const NAME: &'static str = "akt.client.leaving";
     const REQUIRES: Permissions = Permissions::CALL;
     type Response = ();
+}
+
+/// Returns the credentials of a peer that is no member. Only a delegate is believed about its user.
+pub(super) fn verified(
+    peer: &Caller,
+    permissions: Permissions,
+    named: Option<Credentials>,
+) -> Credentials {
+    let mut origin = peer.credentials().cloned().unwrap_or_default();
+    if let Some(named) = named.filter(|_| permissions.contains(Permissions::DELEGATE)) {
+        origin.user = named.user;
+        origin.claims = named.claims;
+    }
+    origin
 }
 
 /// Waits until no client has grain calls on their way to this draining node.

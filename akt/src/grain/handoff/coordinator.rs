@@ -192,7 +192,6 @@ impl Coordinator {
     }
 
     /// Returns the participants that announce a kind or a marker, including those that are draining.
-    #[cfg(feature = "persistence")]
     pub(in crate::grain) fn announcers(&self, kind: KindId) -> Vec<NodeId> {
         let state = self.state.lock();
         let mut nodes = state.roster.participants();

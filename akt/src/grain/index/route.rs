@@ -8,11 +8,10 @@ use futures_util::future::BoxFuture;
 
 use super::proto::{IndexRequest, Operation, PAGE_ENTRIES, Reply, Row, Selection, marker};
 use super::{HostedIndex, IndexError, IndexStatus};
-use crate::actor::call::caller::Credentials;
 use crate::actor::{AskFault, Caller, MessageContext, SendFault};
 use crate::base::backoff::Backoff;
 use crate::base::time;
-use crate::grain::client::Gateway;
+use crate::grain::client::{Gateway, verified};
 use crate::grain::route::no_service;
 use crate::grain::service::Service;
 use crate::persistence::data::Page;
@@ -219,16 +218,6 @@ async fn run_or_forward(service: &Service, mut request: IndexRequest) -> Result<
         Operation::Status => Box::pin(index.status(coordinator)).await.map(Reply::Status),
     };
     reply.map_err(|error| AskFault::Store(error.unwritten()))
-}
-
-/// Returns the credentials of a peer that is no member. Only a delegate is believed about its user.
-fn verified(peer: &Caller, permissions: Permissions, named: Option<Credentials>) -> Credentials {
-    let mut origin = peer.credentials().cloned().unwrap_or_default();
-    if let Some(named) = named.filter(|_| permissions.contains(Permissions::DELEGATE)) {
-        origin.user = named.user;
-        origin.claims = named.claims;
-    }
-    origin
 }
 
 pub(super) fn serve(remote: &Remote, service: Weak<Service>) {

@@ -187,13 +187,13 @@ fn with_text(text: &mut Arc<str>, why: &Arc<str>, code: u32) -> u32 {
 }
 
 /// Encodes an error that is sent inside a reply.
-#[cfg(all(feature = "cluster", feature = "persistence"))]
+#[cfg(feature = "cluster")]
 pub(crate) fn encode_fault(fault: &AskFault) -> bytes::Bytes {
     fault_frame(Header::new(Kind::Fault), fault).into()
 }
 
 /// The inverse of [`encode_fault`].
-#[cfg(all(feature = "cluster", feature = "persistence"))]
+#[cfg(feature = "cluster")]
 pub(crate) fn decode_fault(mut encoded: bytes::Bytes) -> AskFault {
     match Frame::split(&mut encoded) {
         Some(frame) => fault_of(&frame),

@@ -61,8 +61,13 @@ impl Core {
 }
 
 impl Remote {
+    #[cfg(feature = "cluster")]
+    pub(crate) fn has_call_policy(&self) -> bool {
+        self.core.hooks.authorize_call.is_some()
+    }
+
     /// Applies the policy to a request from outside the cluster that reaches no actor.
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "cluster")]
     pub(crate) fn permits_request(&self, call: &CallInfo, without_policy: bool) -> bool {
         // This stays `false` if user code panics.
         let mut is_permitted = false;
