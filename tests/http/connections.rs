@@ -1,9 +1,12 @@
 //! Early refusals, and the limits on files and memory, with each kind of server.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use akt::admin::Admin;
 use akt_tests::support::threads;
+use axum::Extension;
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::post;
@@ -78,4 +81,33 @@ fn memory_limit_counts_parsed_json_and_is_released() {
         let joined = reply(server.post(&path, json!({ "text": text })));
         assert!(joined.as_str().unwrap().starts_with(&text));
     }
+}
+
+/// Counts its clones. Applying a layer clones the layer's value.
+struct CloneCounter(Arc<AtomicUsize>);
+
+impl Clone for CloneCounter {
+    fn clone(&self) -> Self {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Self(Arc::clone(&self.0))
+    }
+}
+
+#[test]
+fn serve_applies_layers_once() {
+    let clones = Arc::new(AtomicUsize::new(0));
+    let routes = |path: &str| -> Router {
+        Router::new()
+            .route(path, post(async || StatusCode::GONE))
+            .route_layer(Extension(CloneCounter(Arc::clone(&clones))))
+    };
+    let prebuilt: Router = routes("/prebuilt").with_state(());
+    let server = Server::single(|_| routes("/plain").merge(prebuilt));
+    let clones_for = |path: &str| {
+        assert_eq!(server.begin("POST", path, &[], "").response().status, 410);
+        clones.swap(0, Ordering::Relaxed)
+    };
+    // The first count includes the server's start.
+    clones_for("/plain");
+    assert_eq!(clones_for("/plain"), clones_for("/prebuilt"));
 }

@@ -67,6 +67,8 @@ pub async fn serve(
         tracing::info!(%address, "serving HTTP at http://{}", browsable(address));
     }
 
+    // Without this, axum builds a handler's service and all of its layers for each request.
+    let app: Router = app.with_state(());
     let mut connections = accept_until_shutdown(system, &listener, &app).await;
     // Closing the listener would reset the connections in its backlog, which may have sent requests.
     if let Ok(listener) = listener.into_std() {
