@@ -1,12 +1,18 @@
 //! Admission control, on virtual time with a slow fake store.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use akt::Client;
 use akt::actor::{MessageContext, SendFault};
+use akt::http::Api;
 use akt::persistence::StoreSource;
 use akt::saga::{Saga, SagaCtx};
+use akt_tests::support::eventually;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -31,7 +37,7 @@ struct Counter {
 
 #[handlers]
 impl Counter {
-    #[handler]
+    #[handler(http)]
     pub fn add(&mut self) -> u64 {
         self.handled.fetch_add(1, Ordering::Relaxed);
         self.count += 1;
@@ -44,7 +50,7 @@ impl Counter {
         self.add()
     }
 
-    #[handler]
+    #[handler(http)]
     pub fn get(&self) -> u64 {
         self.count
     }
@@ -527,4 +533,58 @@ async fn waiting_grains_move_to_a_new_node_and_remote_calls_expire() {
     }
     let counts = (KEYS + 1..KEYS + 100).map(|key| second.grain::<Counter>(key).get().into_future());
     assert!(join_all(counts).await.iter().all(|count| *count == Ok(0)));
+}
+
+/// Posts a body that is not JSON, and returns `true` if it is refused for overload instead.
+async fn is_refused_unparsed(server: SocketAddr, path: &str) -> bool {
+    let mut stream = TcpStream::connect(server).await.unwrap();
+    let headers = "Content-Type: application/json\r\nContent-Length: 1";
+    let request = format!("POST /Counter/{path} HTTP/1.0\r\n{headers}\r\n\r\n?");
+    stream.write_all(request.as_bytes()).await.unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.unwrap();
+    response.contains("urn:akt:overloaded")
+}
+
+#[tokio::test]
+async fn refusals_precede_decoding_and_spare_reads() {
+    let timeout = TIMEOUT / 4;
+    let store = MemoryStore::new();
+    let identity = Identity::development("overload").unwrap();
+    let node = builder(store.clone()).listen("127.0.0.1:0");
+    let node = with_counters(node.identity(identity.clone()), &Arc::default());
+    let node = node.start().await.unwrap();
+    let client = Client::builder(node.system().name()).contacts([node.cluster().local_node().addr]);
+    let client = client.remote(|remote| remote.bind("127.0.0.1:0"));
+    let client = client.identity(identity).start().await.unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let server = listener.local_addr().unwrap();
+    let api = Api::new(node.system()).grain::<Counter>().timeout(timeout);
+    let mut serving = JoinSet::new();
+    let own = node.clone();
+    let app = api.public();
+    serving.spawn(async move { own.serve(listener, app).await });
+    for key in 0..2 {
+        node.grain::<Counter>(key).get().await.unwrap();
+    }
+    assert!(!is_refused_unparsed(server, "9000/add").await);
+
+    // The new grains take all permits, so the active grain 0 then waits to write.
+    store.inject(Fault::Slow(Duration::from_secs(60)));
+    for key in (2..2200).chain([0]) {
+        node.grain::<Counter>(key).add().tell().unwrap();
+    }
+    for path in ["9000/add", "1/add"] {
+        eventually(path, async || is_refused_unparsed(server, path).await).await;
+    }
+    assert!(!is_refused_unparsed(server, "1/get").await);
+    // Grain 0 takes no message while it waits, so a call that reached its mailbox would time out.
+    for key in [9000, 0] {
+        let result = client.grain::<Counter>(key).add().timeout(timeout).await;
+        assert_eq!(result, Err(AskError::NotSent(SendFault::Overloaded)));
+    }
+    assert_eq!(
+        client.grain::<Counter>(1).get().timeout(timeout).await,
+        Ok(0)
+    );
 }

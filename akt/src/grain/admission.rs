@@ -218,7 +218,7 @@ impl Host {
     }
 
     /// Returns `true`, and counts the refusal, if a new call to an active grain would wait too long.
-    fn refuses(&self, entry: &Entry, budget: TimeBudget, may_write: bool) -> bool {
+    pub(super) fn refuses(&self, entry: &Entry, budget: TimeBudget, may_write: bool) -> bool {
         let delay = entry.admission.mailbox_delay.load(Ordering::Relaxed);
         // The delay is not updated once the mailbox is empty.
         let is_backlogged = would_wait_too_long(budget, Duration::from_millis(delay.into()))
@@ -287,7 +287,7 @@ impl Host {
         remaining
     }
 
-    fn count_refused(&self, calls: usize) {
+    pub(super) fn count_refused(&self, calls: usize) {
         if calls > 0 {
             let system = self.router.system();
             system.count(Measure::CALL_REFUSED, self.name.text, calls);

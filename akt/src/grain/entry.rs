@@ -178,6 +178,13 @@ impl Owner for Entry {
         self.admission.set_mailbox_delay(delay);
     }
 
+    #[cfg(feature = "persistence")]
+    fn note_writer(&self, method: &str) {
+        if let Some(host) = self.host.upgrade() {
+            host.writers.insert(method);
+        }
+    }
+
     fn subscribe(&self, call: InboundCall, permits: Permits<'_>) {
         super::live::subscribe(self, call, permits);
     }

@@ -29,6 +29,7 @@ use crate::grain::handoff::{ViewEpoch, resolve};
 use crate::grain::keep_alive::KeptKeys;
 use crate::grain::kind::Registration;
 use crate::grain::live::Registry;
+use crate::grain::refusal::Writers;
 use crate::grain::router::Router;
 use crate::grain::slot::{Activation, Aftermath};
 use crate::grain::subscription::Subscriptions;
@@ -52,6 +53,7 @@ pub(super) struct Host {
     pub(super) kind: Option<Arc<Registration>>,
     /// Set for a durable kind that this node hosts.
     pub(super) admission: Option<Arc<Admission>>,
+    pub(super) writers: Writers,
     entries: DashMap<KeyBytes, Arc<Entry>>,
     insertions: AtomicU64,
     pub(super) subscriptions: Subscriptions,
@@ -126,6 +128,7 @@ impl Host {
         let is_durable = kind.is_some() && vtable.is_durable;
         Self {
             admission: is_durable.then(|| router.system().admission()),
+            writers: Writers::new(vtable),
             router,
             vtable,
             name: (vtable.name)(),

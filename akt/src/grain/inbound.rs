@@ -48,6 +48,10 @@ impl Host {
             self.refuse_call(key, SendFault::Unauthorized, call);
             return None;
         }
+        if self.refuses_call(key, &call) {
+            self.refuse_call(key, SendFault::Overloaded, call);
+            return None;
+        }
         let decoded = (!self.workers.is_empty()).then(|| self.vtable.canonical_key(key));
         let host = decoded.flatten().map_or(&self, |key| self.select(&key));
         loop {

@@ -50,6 +50,7 @@ mod pace;
 mod proto;
 mod readiness;
 mod reference;
+mod refusal;
 mod route;
 mod route_cache;
 mod router;
@@ -77,6 +78,8 @@ pub(crate) use kind::Registration;
 pub use named::{ClusterSpawn, Placement};
 pub use readiness::NotReady;
 pub use reference::GrainReference;
+#[cfg(feature = "http")]
+pub(crate) use refusal::EarlyRefusal;
 pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};
 #[cfg(feature = "persistence")]

@@ -53,6 +53,7 @@ pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
         error: None,
         keys: KeyUse::Ignored,
         timeout: None,
+        early_refusal: None,
         invoke: Box::new(|invocation| open::<G>(&invocation)),
     }
 }

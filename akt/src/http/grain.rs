@@ -17,7 +17,7 @@ use crate::actor::remoting::loopback::Loopback;
 use crate::actor::remoting::transport::READ_EVENTS;
 use crate::actor::{AskFault, Outbound, PendingReply, Protocol, ReplySink, TypedRef, WireProtocol};
 use crate::base::time;
-use crate::grain::{Grain, GrainExt};
+use crate::grain::{EarlyRefusal, Grain, GrainExt};
 use crate::persistence::format::{Envelope, named_call};
 use crate::persistence::key_alias;
 use crate::wire::json::{Field, Fields};
@@ -45,6 +45,8 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
             KeyUse::Refused
         },
         timeout: timeout.map(|(_, millis)| Duration::from_millis((*millis).into())),
+        early_refusal: (is_durable && !handler.is_stream)
+            .then(|| EarlyRefusal::new::<G>(method.id)),
         invoke: Box::new(move |invocation| {
             let timeout = invocation.timeout;
             wait(send::<G>(method, read, &invocation), timeout).boxed()

@@ -13,6 +13,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::problem::Problem;
 use super::socket::{Broadcast, Locate, View};
 use crate::actor::MessageContext;
+use crate::grain::EarlyRefusal;
 use crate::system::ActorSystem;
 use crate::wire::json::{Fields, Integer, Shape};
 use crate::wire::{AlignedBuffer, GrainKey, KeyBytes, Wire};
@@ -90,6 +91,8 @@ pub(super) struct Operation {
     pub(super) keys: KeyUse,
     /// Replaces the API's timeout.
     pub(super) timeout: Option<Duration>,
+    /// Set for a durable grain's handler, unless it returns a stream.
+    pub(super) early_refusal: Option<EarlyRefusal>,
     pub(super) invoke: Invoke,
 }
 

@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 use std::fmt;
+use std::sync::LazyLock;
 
+use axum::body::Body;
 use axum::http::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -198,6 +200,17 @@ impl Problem {
         )
     }
 
+    fn into_body(self) -> Body {
+        // An overloaded node sends this more often than any reply.
+        static OVERLOADED: LazyLock<String> =
+            LazyLock::new(|| Problem::from(Class::OVERLOADED).into_json());
+
+        if self.0.class == Class::OVERLOADED && self.0.detail.is_none() {
+            return OVERLOADED.as_str().into();
+        }
+        self.into_json().into()
+    }
+
     pub(super) fn into_json(self) -> String {
         let Details {
             class,
@@ -228,7 +241,7 @@ impl IntoResponse for Problem {
             StatusCode::SERVICE_UNAVAILABLE => Some((RETRY_AFTER, "1")),
             _ => self.0.allow.map(|allow| (ALLOW, allow)),
         };
-        let mut response = Response::new(self.into_json().into());
+        let mut response = Response::new(self.into_body());
         *response.status_mut() = status;
         let headers = [(CONTENT_TYPE, PROBLEM_JSON), (CACHE_CONTROL, "no-store")];
         for (name, value) in headers.into_iter().chain(extra) {

@@ -176,6 +176,17 @@ impl Service {
         })
     }
 
+    /// Returns `true` if admission control refuses the call, whatever its arguments are.
+    fn is_overloaded(&self, target: &Target<'_>, parts: &Parts) -> bool {
+        let Some(refusal) = &target.operation.early_refusal else {
+            return false;
+        };
+        let timeout = target.operation.timeout.unwrap_or(self.api.timeout);
+        let is_keyed =
+            parts.method == Method::POST && parts.headers.contains_key("idempotency-key");
+        refusal.applies(&self.api.system, &target.key, timeout, is_keyed)
+    }
+
     async fn call(self: &Arc<Self>, kind: &str, request: Request) -> Result<Response, Problem> {
         let (parts, body) = request.into_parts();
         let kind = self.api.kinds.get(kind).ok_or(Class::NOT_FOUND)?;
@@ -186,6 +197,9 @@ impl Service {
             result => result?,
         };
         let target = self.authorize(kind, &parts, caller)?;
+        if self.is_overloaded(&target, &parts) {
+            return Err(Class::OVERLOADED.into());
+        }
         let operation = target.operation;
         let is_rechecked =
             self.api.has_websocket && matches!(operation.output, Output::Stream { .. });

@@ -55,6 +55,7 @@ impl Api {
             error: None,
             keys: KeyUse::Ignored,
             timeout: None,
+            early_refusal: None,
             invoke: Box::new(|invocation| start::<S>(invocation).boxed()),
         };
         let status = Operation {
@@ -65,6 +66,7 @@ impl Api {
             error: None,
             keys: KeyUse::Ignored,
             timeout: None,
+            early_refusal: None,
             invoke: Box::new(|invocation| status::<S>(invocation).boxed()),
         };
         let lookup = self.saga_lookup.clone();
@@ -76,6 +78,7 @@ impl Api {
             error: Some(self.shape(WireType::of::<S::Error>())),
             keys: KeyUse::Ignored,
             timeout: None,
+            early_refusal: None,
             invoke: Box::new(move |invocation| {
                 result::<S>(lookup.saga(&invocation), invocation).boxed()
             }),
@@ -98,6 +101,7 @@ impl Api {
             error: Some(self.shape(WireType::of::<SignalError>())),
             keys: KeyUse::Stored,
             timeout: None,
+            early_refusal: None,
             invoke: Box::new(move |invocation| {
                 signal::<S, T>(lookup.saga(&invocation), invocation).boxed()
             }),

@@ -192,6 +192,11 @@ impl Admission {
         self.is_saturated.load(Ordering::Relaxed)
     }
 
+    /// Returns `false` while the node keeps up. It takes no lock.
+    pub(crate) fn may_refuse(&self) -> bool {
+        self.is_saturated() || self.is_behind.load(Ordering::Relaxed)
+    }
+
     /// Changes the state, and then starts or wakes the task that serves the lanes if it has work.
     fn update<R>(self: &Arc<Self>, change: impl FnOnce(&mut State) -> R) -> R {
         let mut state = self.state.lock();
@@ -296,7 +301,7 @@ impl Admission {
 
     /// Returns `true` if a new call to an active grain would be refused later, at a higher cost.
     pub(crate) fn refuses(&self, budget: TimeBudget, may_write: bool) -> bool {
-        if !self.is_saturated() && !self.is_behind.load(Ordering::Relaxed) {
+        if !self.may_refuse() {
             return false;
         }
         let now = time::now();

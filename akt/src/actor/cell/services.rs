@@ -94,7 +94,7 @@ pub(crate) trait Owner: Activations {
 
     /// Returns the flag that is set while a deleted grain is active only for its subscribers.
     #[cfg(all(feature = "cluster", feature = "persistence"))]
-    fn stays_deleted(&self) -> &std::sync::atomic::AtomicBool;
+    fn stays_deleted(&self) -> &AtomicBool;
 
     /// Takes the permit with which the activation was admitted.
     #[cfg(feature = "persistence")]
@@ -103,6 +103,10 @@ pub(crate) trait Owner: Activations {
     /// Reports how long a call waited in an overloaded mailbox, or zero if it is not overloaded.
     #[cfg(feature = "persistence")]
     fn set_mailbox_delay(&self, delay: std::time::Duration);
+
+    /// Records that the handler with this name may write, so that its calls can be refused undecoded.
+    #[cfg(feature = "persistence")]
+    fn note_writer(&self, method: &str);
 
     /// Returns the activation's factory and handoff.
     fn parts(self: Arc<Self>) -> Option<(AnyFactory, Box<dyn Handoff>)>;

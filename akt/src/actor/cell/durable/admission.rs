@@ -35,6 +35,9 @@ impl Turn {
             if self.engine().stop.is_some() || self.is_read_only(message) {
                 return false;
             }
+            if let Some(owner) = self.base().owner() {
+                owner.note_writer(message.without_context(|message| message.method()));
+            }
             decision = Arc::clone(&gate).enqueue(budget);
         }
         match decision {
