@@ -150,22 +150,24 @@ pub(crate) async fn start_grains(
 /// Runs a node until the launcher tells it to leave.
 pub(crate) fn main(args: &NodeArgs) -> ExitCode {
     let orders = listen();
-    let run = tokio::runtime::Builder::new_multi_thread()
+    let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
-        .map_err(NodeError::Runtime)
-        .and_then(|runtime| runtime.block_on(run(args, orders)));
-    match run {
+        .unwrap_or_else(|error| fail(NodeError::Runtime(error)));
+    match runtime.block_on(run(args, orders)) {
         Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            say(&match error {
-                NodeError::Silent { number, why } => Report::Silent { number, why },
-                error => Report::Failed(error.to_string()),
-            });
-            // Exit without waiting for the actors.
-            process::exit(1)
-        }
+        // Dropping the runtime first would wait for its threads, which may be blocked.
+        Err(error) => fail(error),
     }
+}
+
+/// Reports an error to the launcher, and exits without waiting for the actors.
+fn fail(error: NodeError) -> ! {
+    say(&match error {
+        NodeError::Silent { number, why } => Report::Silent { number, why },
+        error => Report::Failed(error.to_string()),
+    });
+    process::exit(1)
 }
 
 /// Reads the launcher's commands on a dedicated thread.
@@ -189,8 +191,7 @@ fn listen() -> mpsc::UnboundedReceiver<Order> {
         .name("orders".to_owned())
         .spawn(listen)
     {
-        say(&Report::Failed(NodeError::Runtime(error).to_string()));
-        process::exit(1);
+        fail(NodeError::Runtime(error));
     }
     orders
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 use akt::prelude::*;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use tokio::sync::watch;
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
+use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until, timeout};
 
 use self::collect::Keys;
 use self::grains::Aircraft;
@@ -31,6 +31,7 @@ const WINDOW: usize = 2048;
 const KILLS: u16 = 3;
 /// With `--dashboard`, how long a killed node stays away after it is marked down.
 const DOWNTIME: Duration = Duration::from_secs(10);
+const REJOIN_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -136,7 +137,12 @@ impl Reader<'_> {
         }
         let addr = old.addr;
         node::say(&Report::Restart { number, addr });
-        while find().is_none_or(|node| node == old) && events.recv().await.is_some() {}
+        let rejoined = async {
+            while find().is_none_or(|node| node == old) && events.recv().await.is_some() {}
+        };
+        timeout(REJOIN_TIMEOUT, rejoined)
+            .await
+            .map_err(|_| NodeError::Missing(name.clone()))?;
         self.reach(self.sent.get()).await;
         node::say(&Report::Recovered {
             number,

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// A `bank` process and its address. Dropping it sends `SIGKILL`.
 struct Bank(Child, String);
@@ -74,20 +74,25 @@ fn bank_survives_a_kill() {
     }
 }
 
-#[test]
-fn flights_survives_three_kills() {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_flights"));
+#[tokio::test]
+async fn flights_survives_three_kills() {
+    let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_flights"));
     command.args(["--chaos", "--verify", "--rows", "4000"]);
     if let Ok(url) = std::env::var("AKT_TEST_POSTGRES") {
         command.args(["--store", &url]);
     }
-    let output = command.output().unwrap();
+    // A file keeps the output of a run that hangs. The nodes exit when the launcher is killed.
+    let log = tempfile::NamedTempFile::new().unwrap();
+    command
+        .stdout(log.as_file().try_clone().unwrap())
+        .stderr(log.as_file().try_clone().unwrap())
+        .kill_on_drop(true);
+    let status = tokio::time::timeout(Duration::from_secs(300), command.status()).await;
+    let printed = std::fs::read_to_string(log.path()).unwrap();
     assert!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr)
+        matches!(&status, Ok(Ok(status)) if status.success()),
+        "{status:?}\n{printed}"
     );
-    let printed = String::from_utf8(output.stdout).unwrap();
     assert_eq!(
         ["killed", "recovered", "verified"].map(|word| printed.matches(word).count()),
         [3, 3, 1],
