@@ -102,6 +102,9 @@ pub(crate) enum NodeError {
     /// A call to a durable grain kept failing.
     #[error("a call to a grain failed: {0}")]
     Call(AskError),
+    /// A call to a durable grain did not end.
+    #[error("a grain did not reply within {0:?}")]
+    NoReply(Duration),
     /// A member stopped responding.
     #[error("{} is not responding: {why}", name(*number))]
     Silent {

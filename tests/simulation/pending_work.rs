@@ -57,6 +57,12 @@ impl Worker {
     }
 
     #[handler]
+    pub async fn wait(&mut self, duration: Duration) {
+        tokio::time::sleep(duration).await;
+        self.ticks += 1;
+    }
+
+    #[handler]
     pub fn touch(&mut self) {}
 
     #[handler]
@@ -163,6 +169,53 @@ fn move_lets_a_pipe_finish_within_the_drain_timeout_if_nobody_waits() {
         assert_eq!(results[0], expected);
         assert_eq!(ticks == 7, expected == "Ok(())");
     }
+}
+
+#[test]
+fn busy_grain_moves_as_soon_as_it_has_handled_its_messages() {
+    let mut sim = cluster(2, 20 * SECOND);
+    let key = key_on(&sim, 1, 0);
+    sim.run_on(1, move |node| async move {
+        let worker = node.grain::<Worker>(key);
+        worker.touch().await.unwrap();
+        for _ in 0..2 {
+            worker.wait(SECOND).tell().unwrap();
+        }
+    });
+    let began = sim.elapsed();
+    sim.shutdown(1);
+    let took = sim.elapsed() - began;
+    assert!(took < 10 * SECOND, "{took:?}");
+    let report = sim.run_on(0, move |node| {
+        node.grain::<Worker>(key).report().into_future()
+    });
+    assert_eq!(report.unwrap().0, 2);
+}
+
+#[test]
+fn grain_serves_again_if_its_next_owner_crashes_during_the_move() {
+    const GRAINS: u64 = 40;
+    // The crash is detected well within the drain timeout.
+    let mut sim = cluster(3, 60 * SECOND);
+    sim.shutdown(2);
+    sim.run_on(0, |node| async move {
+        for key in 0..GRAINS {
+            let worker = node.grain::<Worker>(key);
+            worker.work(1, 3600 * SECOND).await.unwrap();
+        }
+    });
+    sim.start(2);
+    sim.run_until("the node has joined", |sim| sim.node(2).is_some());
+    sim.run_for(3 * SECOND);
+    let key = key_on(&sim, 2, 0);
+    assert!(key < GRAINS);
+    sim.crash(2);
+    sim.run_for(20 * SECOND);
+    let report = sim.run_on(0, move |node| {
+        let worker = node.grain::<Worker>(key);
+        worker.report().timeout(2 * SECOND).into_future()
+    });
+    assert_eq!(report.unwrap().1, ["Err(Interrupted)"; 2]);
 }
 
 #[test]

@@ -76,9 +76,8 @@ impl OwnedExtras {
             spawner,
             watchers,
             drain,
-            // It comes with a pipe or a drain.
             #[cfg(feature = "cluster")]
-                departure: _,
+            departure,
             handoff,
             due,
             restart_asked,
@@ -92,6 +91,10 @@ impl OwnedExtras {
             #[cfg(feature = "persistence")]
             session,
         } = self;
+        #[cfg(feature = "cluster")]
+        if departure.is_some() {
+            return false;
+        }
         #[cfg(feature = "persistence")]
         if session.is_some() {
             return false;

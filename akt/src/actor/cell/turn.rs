@@ -431,6 +431,10 @@ impl Turn {
         }
         let engine = self.engine();
         engine.attention = engine.stop.is_some() || engine.side;
+        #[cfg(feature = "cluster")]
+        if self.is_departing() {
+            self.engine().attention = true;
+        }
         Next::Message
     }
 

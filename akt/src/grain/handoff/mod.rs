@@ -47,6 +47,7 @@
 //! In these cases, the store still lets only one activation of a durable grain commit (see
 //! `persistence::entity`). A [`strict`] grain relies on a lease instead of this argument.
 
+mod canceled;
 mod coordinator;
 mod drain;
 mod fence;

@@ -56,6 +56,7 @@ pub(in crate::grain) async fn run_rounds(service: Arc<Service>) {
     let coordinator = service.coordinator();
     loop {
         let view = coordinator.snapshot();
+        super::canceled::limit_drains(coordinator, &view, service.entries());
         coordinator
             .during(view.epoch, run_epoch(&service, &view))
             .await;

@@ -135,8 +135,14 @@ async fn claim(service: &Service, from: NodeId, digest: u64, kind: KindId, key: 
         // The forwarded calls must reach the new owner before it activates the grain.
         coordinator.flush(from, Some((kind, key))).await
     };
-    // In a newer view, this node may own the grain again.
-    coordinator.during(view.epoch, release).await == Some(true)
+    let released = coordinator.during(view.epoch, release).await;
+    if released.is_none() {
+        // In the newer view, this node may own the grain again. That epoch may have looked for such
+        // grains just before this task began the move.
+        let entry = service.entry(kind, key);
+        super::canceled::limit_drains(coordinator, &coordinator.snapshot(), entry.into_iter());
+    }
+    released == Some(true)
 }
 
 fn done_if(done: bool) -> Response {

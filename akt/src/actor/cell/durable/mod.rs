@@ -685,10 +685,7 @@ impl Turn {
         }
         let is_stopping = self.engine().stop.is_some();
         #[cfg(feature = "cluster")]
-        let is_stopping = is_stopping
-            || self
-                .extras_if_any()
-                .is_some_and(|extras| extras.departure.is_some());
+        let is_stopping = is_stopping || self.is_departing();
         let Some(session) = self.session() else {
             return Next::Message;
         };

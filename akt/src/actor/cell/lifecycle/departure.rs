@@ -58,7 +58,14 @@ impl Turn {
             self.stop_asked(StopKind::Drain);
         } else {
             self.extras().departure.get_or_insert(Departure::AfterPipes);
+            self.engine().attention = true;
         }
+    }
+
+    /// While this holds, the actor must check after each message whether it can drain.
+    pub(in crate::actor::cell) fn is_departing(&mut self) -> bool {
+        self.extras_if_any()
+            .is_some_and(|extras| extras.departure.is_some())
     }
 
     pub(in crate::actor::cell) fn begin_interruption(&mut self) {
