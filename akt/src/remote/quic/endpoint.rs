@@ -18,7 +18,6 @@ use crate::base::{limits, time};
 use crate::remote::proto::association::Why;
 use crate::remote::proto::handshake::{Refusal, RefusalReason};
 use crate::remote::quic::abandoned::Unfinished;
-use crate::remote::quic::driver::EndpointRuntime;
 use crate::remote::quic::identity::{Identity, IdentityError};
 use crate::remote::quic::socket::{MAX_UDP_PAYLOAD, Socket, SocketEnd};
 use crate::remote::quic::tcp::{self, Tcp, TcpSocket};
@@ -100,8 +99,8 @@ impl QuicEndpoint {
             let config = endpoint_config(identity, socket.local_addr()?, advertise);
             let server = (!is_client).then(|| server.clone());
             let (socket, end) = Socket::new(socket);
-            let runtime = Arc::new(EndpointRuntime::new(Arc::clone(&runtime)));
-            let endpoint = Endpoint::new_with_abstract_socket(config, server, socket, runtime)?;
+            let endpoint =
+                Endpoint::new_with_abstract_socket(config, server, socket, Arc::clone(&runtime))?;
             Ok(Port { endpoint, tcp, end })
         };
         Ok(Self {
