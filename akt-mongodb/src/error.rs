@@ -33,6 +33,7 @@ pub(crate) fn code(error: &Error) -> Option<i32> {
         ErrorKind::Command(error) => Some(error.code),
         ErrorKind::Write(WriteFailure::WriteError(error)) => Some(error.code),
         ErrorKind::BulkWrite(error) => error.write_errors.values().next().map(|error| error.code),
+        ErrorKind::InsertMany(error) => Some(error.write_errors.as_ref()?.first()?.code),
         _ => None,
     }
 }

@@ -21,7 +21,7 @@
 //! | `head` | `K-h` | `kind`, `slice`, `position` |
 //! | `catalog` | `K-c` | `states`, which maps each hexadecimal index name of the kind to its state |
 //! | `index` | `K-x{index}`, in slice 0 | `kind`, `index`, `state`, `is_ready`, `build`, `cursor`, `writes?` |
-//! | None | `{slice}-g{number}`, `{slice}-u{number}` | `writes`. These exist to cause write conflicts |
+//! | None | `{slice}-g{number}`, `{slice}-u{number}` | `writes?`, `marks?`. These exist to cause write conflicts |
 //!
 //! The other collections are small, and are not sharded:
 //!

@@ -196,13 +196,20 @@ impl ProjectionStore for MongoStore {
                 .collect(),
         );
         Box::pin(async move {
-            let found = self.fetch(query).await?;
+            let mut session = self.causal_session().await?;
+            let read = self.fetch_in(&mut session, query);
+            let found = self.flush_if_slow(read).await?;
             let mut heads = [0; SLICES as usize];
             for document in found {
                 let slice =
                     usize::try_from(layout::number(&document, "slice")?).unwrap_or(usize::MAX);
                 *heads.get_mut(slice).ok_or_else(|| corrupt("slice"))? =
                     layout::number(&document, "position")?;
+            }
+            // A head that went back would look like a restore. See `note_read` for unchanged ones.
+            let previous = self.shared.heads.lock().insert(kind.to_owned(), heads);
+            if previous != Some(heads) {
+                self.note_seen(session.operation_time());
             }
             Ok(heads)
         })

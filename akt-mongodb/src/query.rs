@@ -188,12 +188,20 @@ impl MongoStore {
             let found = self
                 .flush_if_slow(self.fetch_in(&mut session, query))
                 .await?;
-            // Idle shards would take turns writing to catch up with each other's times.
-            if !self.is_sharded {
-                self.note_seen(session.operation_time());
-            }
+            self.note_read(&found, session.operation_time());
             Ok(found)
         })
+    }
+
+    /// Keeps later reads from going back, as those of a newly elected primary can for a moment.
+    ///
+    /// Shards are held only to the events that were read, whose loss would look like a restore.
+    /// Otherwise, idle shards would take turns writing to catch up with each other's times.
+    fn note_read(&self, found: &[Document], time: Option<Timestamp>) {
+        let is_event = |document: &Document| document.get_str("type").ok() == Some(layout::EVENT);
+        if !self.is_sharded || found.iter().any(is_event) {
+            self.note_seen(time);
+        }
     }
 
     /// Reads a snapshot that includes all that this client had read or committed before it began.
@@ -206,7 +214,12 @@ impl MongoStore {
         query.concern = Some(ReadConcern::snapshot());
         // A router takes its snapshot no earlier than the client's cluster time.
         if self.is_sharded {
-            return self.flush_if_slow(self.fetch_in(&mut snapshot.session, query));
+            return Box::pin(async move {
+                let read = self.fetch_in(&mut snapshot.session, query);
+                let found = self.flush_if_slow(read).await?;
+                self.note_read(&found, snapshot.session.snapshot_time());
+                Ok(found)
+            });
         }
         Box::pin(async move {
             let found = self.fetch_in(&mut snapshot.session, query.clone()).await?;

@@ -1,5 +1,6 @@
 //! The store, and its reads of events.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -8,8 +9,8 @@ use akt::base::limits::STORE_BATCH_BYTES;
 use akt::persistence::StoreError;
 use akt::persistence::store::{
     Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
-    ProjectionStore, Record, SLICES, SecondaryIndexStore, SliceRange, Store, StoreFuture, Write,
-    WriteOutcome,
+    Positions, ProjectionStore, Record, SLICES, SecondaryIndexStore, SliceRange, Store,
+    StoreFuture, Write, WriteOutcome,
 };
 use mongodb::bson::{Document, Timestamp, doc};
 use mongodb::options::{DatabaseOptions, ReadConcern};
@@ -43,9 +44,11 @@ pub(crate) struct Shared {
     pub(crate) routes: RouteCache,
     /// A lock for each slice. The server aborts a second writer of a counter instead of queuing it.
     pub(crate) appends: Vec<tokio::sync::Mutex<()>>,
-    /// The time that reads must include: that of this client's latest transaction, or on a replica
-    /// set, of its latest read.
+    /// The time that reads must include: that of this client's latest transaction or read. On a
+    /// sharded cluster, only reads of events and of changed heads count.
     pub(crate) last_seen: Mutex<Option<Timestamp>>,
+    /// The heads that were last read, by kind.
+    pub(crate) heads: Mutex<BTreeMap<String, Positions>>,
     /// Is held while the shards are asked to sync their journals.
     pub(crate) flush: Arc<tokio::sync::Mutex<()>>,
     pub(crate) next_guard: AtomicU64,
@@ -78,6 +81,7 @@ impl MongoStore {
             routes: RouteCache::default(),
             appends: (0..SLICES).map(|_| tokio::sync::Mutex::new(())).collect(),
             last_seen: Mutex::new(None),
+            heads: Mutex::default(),
             flush: Arc::default(),
             next_guard: AtomicU64::new(getrandom::u64().unwrap_or(0)),
             is_claim_contended: AtomicBool::new(false),

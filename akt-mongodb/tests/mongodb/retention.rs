@@ -84,6 +84,19 @@ async fn running_commit_keeps_the_events_of_a_new_projection() {
     assert_eq!(stored(&store).await, at_creation);
 }
 
+/// With a statement for each guard, a busy server never finished within the store's timeout.
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn waiting_for_running_commits_takes_few_statements() {
+    let set = ReplicaSet::single().await;
+    let store = MongoStore::connect(&set.url("akt")).await.unwrap();
+    create_projection(&store, 0).await;
+    let status = set.members[0].run(doc! { "serverStatus": 1 }).await;
+    let counters = status.get_document("opcounters").unwrap();
+    let updates = counters.get_i64("update").unwrap();
+    assert!((1..64).contains(&updates), "{updates} updates");
+}
+
 #[tokio::test]
 #[ignore = "needs .ci/services"]
 async fn long_history_is_hidden_at_once_and_deleted_in_pages() {
