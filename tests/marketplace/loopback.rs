@@ -58,7 +58,9 @@ pub async fn audit_and_stop(world: &World, node: Node) {
     // The projections must continue from their offsets.
     for key in 0..world.plan.keys {
         let shop = node.grain::<Shop>(key);
-        let post = shop.post(Leg::Receipt.of(OpId::MAX, 0));
+        // After a rebuild under faults, the audit takes equal entries for repetitions.
+        let op = OpId::MAX - OpId::try_from(key).unwrap();
+        let post = shop.post(Leg::Receipt.of(op, 0));
         post.timeout(world.patience).await.unwrap();
     }
     audit(node.clone()).await;
