@@ -28,7 +28,7 @@ use std::time::Duration;
 
 use akt::prelude::*;
 use serde::{Deserialize, Serialize};
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 /// The relative increase over the baseline that `--check` allows.
 const MARGIN: f64 = 0.05;
@@ -138,6 +138,25 @@ async fn ask(system: ActorSystem, times: u64) {
     let counter = counter(&system).await;
     for _ in 0..times {
         counter.sum().await.unwrap();
+    }
+}
+
+/// The baseline for `ask`: a task with a channel, and a `oneshot` for each reply.
+#[allow(
+    clippy::disallowed_methods,
+    reason = "the baseline is a plain tokio task"
+)]
+async fn ask_tokio(_: ActorSystem, times: u64) {
+    let (sender, mut requests) = mpsc::unbounded_channel::<oneshot::Sender<u64>>();
+    tokio::spawn(async move {
+        while let Some(reply) = requests.recv().await {
+            reply.send(0).unwrap();
+        }
+    });
+    for _ in 0..times {
+        let (reply, response) = oneshot::channel();
+        sender.send(reply).unwrap();
+        response.await.unwrap();
     }
 }
 
@@ -254,6 +273,7 @@ macro_rules! workloads {
 workloads! {
     "tell" => tell,
     "ask" => ask,
+    "ask, tokio baseline" => ask_tokio,
     "ask, async handler" => ask_async,
     "ask between actors" => ask_between,
     "ask between actors, inline" => ask_between_inline,
