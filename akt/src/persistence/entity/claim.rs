@@ -65,7 +65,7 @@ impl Entity {
     pub(super) async fn write_claim(&self, open: Box<Open>) {
         let step = self.state.lock().steps.current();
         let events = self.state.lock().events.after(open.changes());
-        let counter = open.counter().or(self.state.lock().keys.counter);
+        let counter = open.counter().or(self.state.lock().keys.counter());
         let changes = open.changes().clone();
         let mut pending = self.pending_write(&mut self.state.lock(), changes, events.last, counter);
 
@@ -87,7 +87,7 @@ impl Entity {
 
         let mut state = self.state.lock();
         state.events = events;
-        state.keys.counter = counter;
+        state.keys.continue_from(counter);
         state.steps.end_current();
         // Another task may have sent the step's reply meanwhile.
         let late = std::mem::take(&mut state.open);

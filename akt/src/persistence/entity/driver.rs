@@ -248,7 +248,7 @@ impl Entity {
     fn take_write(&self, state: &mut State) -> Job {
         let changes = state.pipeline.take_pending();
         let last_event = state.events.last;
-        let counter = state.keys.counter;
+        let counter = state.keys.counter();
         Job::Write(self.pending_write(state, changes, last_event, counter))
     }
 

@@ -210,7 +210,7 @@ impl Entity {
         let pending = {
             let mut state = self.state.lock();
             let last_event = state.events.last;
-            let counter = state.keys.counter;
+            let counter = state.keys.counter();
             self.pending_write(&mut state, changes, last_event, counter)
         };
         self.complete_and_write(pending).await?;

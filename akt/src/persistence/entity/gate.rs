@@ -52,7 +52,7 @@ impl Gate for Entity {
         } else if state.transactions.is_unresolved() {
             state.pipeline.set_awaited(true);
             Status::InTransaction
-        } else if state.keys.is_looking_up {
+        } else if state.keys.is_looking_up() {
             Status::Busy
         } else if state.pipeline.contests() != self.contests() {
             Status::Contested
@@ -398,7 +398,7 @@ impl Gate for Entity {
     }
 
     fn take_is_deleted(&self) -> bool {
-        std::mem::take(&mut self.state.lock().inbox.is_deleted)
+        self.state.lock().inbox.take_is_deleted()
     }
 
     fn force_write(&self) {

@@ -63,7 +63,7 @@ impl IdleState {
             && turn.is_idle()
             && tasks.is_empty()
             // A compact entity counts as ready, so the actor would not wait for the lookup.
-            && !keys.is_looking_up;
+            && !keys.is_looking_up();
         let inbox = inbox.counters_if_empty().filter(|_| is_idle)?;
         Some(Self {
             row: *row,

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use super::changes::Changes;
 use super::numbers::Epoch;
 use super::reminders::{CLOCK_SKEW_MILLIS, next_due};
-use super::shared_commit::Offers;
+use super::shared_commit::{Offer, Offers};
 use super::{Entity, State};
 use crate::actor::{InboundCall, StoreError};
 use crate::base::limits::{
@@ -27,16 +27,19 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::format::{Envelope, OnDone, named_call};
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{DueBy, DuePage, EntityId, PageLimit, Record};
+use crate::persistence::store::{DueBy, DuePage, EntityId, PageLimit, Record, Write};
 use crate::persistence::stored_call::{ReplyTo, StoredCall};
 use crate::wire::stable_id;
+
+/// A random number that tells an activation's envelopes from those of earlier ones.
+#[derive(Default, Clone, Copy)]
+pub(super) struct ActivationId(u64);
 
 #[derive(Default)]
 pub(super) struct Inbox {
     /// The load has found neither a state nor a record that could become due.
-    pub(super) is_deleted: bool,
-    /// Tells this activation's envelopes from those of earlier ones.
-    pub(super) activation: u64,
+    is_deleted: bool,
+    activation: ActivationId,
     /// The tokens of the envelopes that have no record yet.
     unassigned: BTreeSet<u64>,
     /// Those of them whose envelopes the actor has yet to take.
@@ -54,7 +57,7 @@ pub(super) struct Inbox {
     is_cut: bool,
     /// The size of the last page, if it was full of small records.
     full_page: Option<usize>,
-    pub(super) offers: Offers,
+    offers: Offers,
 }
 
 struct Queued {
@@ -74,7 +77,7 @@ enum Kept {
 /// What remains of an inbox that has no records and no wakeup.
 #[derive(Clone, Copy)]
 pub(super) struct InboxCounters {
-    activation: u64,
+    activation: ActivationId,
     counter: u64,
 }
 
@@ -89,6 +92,46 @@ impl From<InboxCounters> for Inbox {
 }
 
 impl Inbox {
+    /// Gives a loaded activation its ID, so that it ignores the envelopes of earlier ones.
+    pub(super) fn begin_activation(&mut self, random: u64) {
+        self.activation = ActivationId(random);
+    }
+
+    pub(super) fn activation(&self) -> ActivationId {
+        self.activation
+    }
+
+    /// Notes that the load has found neither a state nor a record that could become due.
+    pub(super) fn note_deleted(&mut self) {
+        self.is_deleted = true;
+    }
+
+    /// Returns `true` once after [`note_deleted`](Self::note_deleted).
+    pub(super) fn take_is_deleted(&mut self) -> bool {
+        std::mem::take(&mut self.is_deleted)
+    }
+
+    /// Notes a response that was sent in the step of its call, so that its write can offer it.
+    pub(super) fn note_response(&mut self, response: &Record) {
+        self.offers.note_response(response);
+    }
+
+    /// Takes the name of that response.
+    pub(super) fn take_own_response(&mut self) -> Option<Bytes> {
+        self.offers.take_own_response()
+    }
+
+    /// Keeps an offer, and requests the read that accepts or declines it.
+    pub(super) fn receive_offer(&mut self, offer: Offer) {
+        self.offers.receive(offer);
+        self.request_read();
+    }
+
+    /// Takes the accepted offer, if `write` handles its response.
+    pub(super) fn take_offer_handled_by(&mut self, write: &Write) -> Option<Box<Offer>> {
+        self.offers.take_handled_by(write)
+    }
+
     pub(super) fn counters_if_empty(&self) -> Option<InboxCounters> {
         let Self {
             activation,
@@ -375,7 +418,7 @@ impl Entity {
         // in the order of their names.
         let first = match state.row.loaded_epoch() {
             // An entity whose row was removed has had such an activation before.
-            Epoch::NO_ROW => state.inbox.activation / 2,
+            Epoch::NO_ROW => state.inbox.activation.0 / 2,
             _ => 0,
         };
         let numbers = [
@@ -455,19 +498,24 @@ impl Entity {
     }
 
     /// Returns the envelope with a token. If it is dropped unopened, a record is read again.
-    pub(super) fn due_envelope(self: &Arc<Self>, activation: u64, token: u64) -> InboundCall {
+    pub(super) fn due_envelope(
+        self: &Arc<Self>,
+        activation: ActivationId,
+        token: u64,
+    ) -> InboundCall {
         let entity = Arc::downgrade(self);
         let forget = OnDone(move || {
             if let Some(entity) = entity.upgrade() {
                 entity.state.lock().inbox.release(token);
             }
         });
+        let ActivationId(activation) = activation;
         Envelope::Due { activation, token }.into_call(Some(Box::new(forget)))
     }
 
     pub(super) fn peek_due(&self, activation: u64, token: u64) -> Option<InboundCall> {
         let inbox = &mut self.state.lock().inbox;
-        if inbox.activation != activation {
+        if inbox.activation.0 != activation {
             return None;
         }
         inbox.assign(token);
@@ -485,7 +533,7 @@ impl Entity {
         decode: &mut dyn FnMut(InboundCall) -> bool,
     ) {
         let mut state = self.state.lock();
-        if state.inbox.activation != activation {
+        if state.inbox.activation.0 != activation {
             // An earlier activation read the record. The next wakeup delivers it again; reading it
             // now would retry a failing store without a pause.
             return;

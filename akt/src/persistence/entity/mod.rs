@@ -144,7 +144,7 @@ impl State {
 
     /// Adds a step's changes to the next write.
     fn end_step(&mut self, step: Open) {
-        self.keys.counter = step.counter().or(self.keys.counter);
+        self.keys.end_step(step.counter());
         debug_assert!(self.steps.can_continue(), "no step ends after a failure");
         self.events = self.events.after(step.changes());
         self.steps.end_current();

@@ -27,7 +27,7 @@ impl State {
         self.row = Row::loaded(stored);
         self.keys = keys;
         self.turn.begin();
-        self.inbox.activation = Rng::fresh().next_u64();
+        self.inbox.begin_activation(Rng::fresh().next_u64());
         self.events.last = EventNumber::new(stored.last_event);
         self.events.snapshot = snapshot_event;
     }
@@ -124,7 +124,9 @@ impl Entity {
             && stored.snapshot.event == stored.last_event
         {
             let waiting = Box::pin(self.waiting_records(1)).await?;
-            self.state.lock().inbox.is_deleted = waiting.is_empty();
+            if waiting.is_empty() {
+                self.state.lock().inbox.note_deleted();
+            }
         }
         if self.options.has_collections {
             Box::pin(self.open_collections(&stored.snapshot, fields)).await?;

@@ -61,7 +61,7 @@ impl Responder {
         entity.write_with_reply(tracker.step, &tracker.claim, |state| {
             let record = entity.response_record(state, to, response);
             if !state.steps.has_ended(tracker.step) {
-                state.inbox.offers.note_response(&record);
+                state.inbox.note_response(&record);
             }
             vec![record]
         });

@@ -132,6 +132,14 @@ impl Offers {
         self.own_response = Some(response.name.clone());
     }
 
+    pub(super) fn take_own_response(&mut self) -> Option<Bytes> {
+        self.own_response.take()
+    }
+
+    pub(super) fn receive(&mut self, offer: Offer) {
+        self.received = Some(Box::new(offer));
+    }
+
     pub(super) fn take_received(&mut self) -> Option<Box<Offer>> {
         self.received.take()
     }
@@ -140,6 +148,11 @@ impl Offers {
     pub(super) fn accept(&mut self, offer: Box<Offer>) -> Option<Record> {
         let can_accept = self.accepted.is_none() && !offer.write.is_closed();
         can_accept.then(|| self.accepted.insert(offer).response.clone())
+    }
+
+    pub(super) fn take_handled_by(&mut self, write: &Write) -> Option<Box<Offer>> {
+        self.accepted
+            .take_if(|offer| write.require.contains(&offer.response.name))
     }
 
     pub(super) fn is_accepted(&self, name: &Bytes) -> bool {
@@ -161,14 +174,10 @@ impl Entity {
             return None;
         }
         let mut state = self.state.lock();
-        let offers = &mut state.inbox.offers;
-        if let Some(offer) = offers
-            .accepted
-            .take_if(|offer| write.require.contains(&offer.response.name))
-        {
+        if let Some(offer) = state.inbox.take_offer_handled_by(write) {
             return Some(Role::Requester(offer));
         }
-        let name = offers.own_response.take()?;
+        let name = state.inbox.take_own_response()?;
         // Other callers must not wait for the saga.
         if !(can_share(write) && state.outputs.is_idle() && self.journal.is_indexed()) {
             return None;
@@ -209,8 +218,7 @@ impl Entity {
     fn receive_offer(self: &Arc<Self>, offer: Offer) {
         let mut state = self.state.lock();
         if state.steps.can_continue() {
-            state.inbox.offers.received = Some(Box::new(offer));
-            state.inbox.request_read();
+            state.inbox.receive_offer(offer);
             self.drive(state);
         }
     }

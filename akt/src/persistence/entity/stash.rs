@@ -88,7 +88,7 @@ impl Entity {
             state.open.set_reply_use(ReplyUse::Stashed);
         }
         let token = state.inbox.stash(record);
-        let activation = state.inbox.activation;
+        let activation = state.inbox.activation();
         drop(state);
         // This runs user destructors and the sink, so the state must be unlocked.
         call.refuse(AskFault::NoReply);

@@ -46,10 +46,7 @@ impl Entity {
     }
 
     pub(in crate::persistence::entity) fn start_lookup(self: Arc<Self>) {
-        let mut state = self.state.lock();
-        let keys = state.keys.take_wanted();
-        state.keys.is_looking_up = true;
-        drop(state);
+        let keys = self.state.lock().keys.begin_lookup();
         let runtime = self.system.runtime().clone();
         task::spawn_on(&runtime, async move {
             self.read_wanted_task().await;
@@ -63,7 +60,7 @@ impl Entity {
                 };
                 state.keys.found(key, known);
             }
-            state.keys.is_looking_up = false;
+            state.keys.end_lookup();
             drop(state);
             self.actor.wake();
         });
@@ -87,11 +84,9 @@ impl Entity {
         let _permit = self.journal.admission.force(None);
         let connection = self.journal.connect().await?;
         // No key is added before the count is known, so the scan misses none.
-        if self.state.lock().keys.counter.is_none() {
+        if self.state.lock().keys.counter().is_none() {
             let count = key_count(indexed(&*connection.store)?, &self.id).await?;
-            let mut state = self.state.lock();
-            state.keys.counted(count);
-            state.keys.may_have_retired = true;
+            self.state.lock().keys.counted_in_store(count);
             if count == 0 && !keys.iter().any(Key::is_of_transaction) {
                 return Ok(HashMap::new());
             }

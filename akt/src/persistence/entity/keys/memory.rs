@@ -23,7 +23,7 @@ const SUMMARY_VERSION: u8 = 1;
 #[derive(Default)]
 pub(in crate::persistence::entity) struct Keys {
     /// As of the last step that ended. `None` until the keys in the store have been counted.
-    pub(in crate::persistence::entity) counter: Option<Counter>,
+    counter: Option<Counter>,
     /// By record name. A key stays here while the store may not have its latest record, so the
     /// store's answer for any other key is current.
     known: HashMap<Bytes, Known>,
@@ -33,10 +33,10 @@ pub(in crate::persistence::entity) struct Keys {
     pinned_alias: Option<Box<Key>>,
     /// The keys for the next lookup.
     wanted: Vec<Key>,
-    pub(in crate::persistence::entity) is_looking_up: bool,
+    is_looking_up: bool,
     handlers: Vec<Arc<Handler>>,
     /// The entity may have been deleted, and so may have [retired](crate::persistence::retired_key) keys.
-    pub(super) may_have_retired: bool,
+    may_have_retired: bool,
 }
 
 /// The keys of an idle entity. Those of one that has handled no keyed call take no allocation.
@@ -188,7 +188,34 @@ impl Keys {
         matches!(self.rest, Rest::Loaded(_))
     }
 
-    pub(super) fn counted(&mut self, count: u64) {
+    /// Returns `None` until the keys in the store have been counted.
+    pub(in crate::persistence::entity) fn counter(&self) -> Option<Counter> {
+        self.counter
+    }
+
+    /// Takes the counter of a step that ends. A step that has added no key has none.
+    pub(in crate::persistence::entity) fn end_step(&mut self, counter: Option<Counter>) {
+        self.counter = counter.or(self.counter);
+    }
+
+    /// Makes the next step continue from the counter of a write that is queued or committed.
+    pub(in crate::persistence::entity) fn continue_from(&mut self, counter: Option<Counter>) {
+        self.counter = counter;
+    }
+
+    /// Goes back to the counter before a step that is taken back.
+    pub(in crate::persistence::entity) fn rewind_to(&mut self, before: Option<Counter>) {
+        // The keys may have been counted only for a later step.
+        self.counter = before.or(self.counter);
+    }
+
+    /// Records how many keys a scan of the store has found. The scan does not see retired keys.
+    pub(super) fn counted_in_store(&mut self, count: u64) {
+        self.counted(count);
+        self.may_have_retired = true;
+    }
+
+    fn counted(&mut self, count: u64) {
         self.counter = Some(Counter {
             count,
             sweep_due: 0,
@@ -258,8 +285,18 @@ impl Keys {
         }
     }
 
-    pub(super) fn take_wanted(&mut self) -> Vec<Key> {
+    /// Returns the keys to look up. The actor waits until [`end_lookup`](Self::end_lookup).
+    pub(super) fn begin_lookup(&mut self) -> Vec<Key> {
+        self.is_looking_up = true;
         std::mem::take(&mut self.wanted)
+    }
+
+    pub(super) fn end_lookup(&mut self) {
+        self.is_looking_up = false;
+    }
+
+    pub(in crate::persistence::entity) fn is_looking_up(&self) -> bool {
+        self.is_looking_up
     }
 
     /// Records the result of a lookup.

@@ -105,7 +105,7 @@ impl Entity {
     }
 
     fn call_under(&self, state: &State, key: &Key) -> Result<Option<Handled>, StoreError> {
-        let count = state.keys.counter.map(|counter| counter.count);
+        let count = state.keys.counter().map(|counter| counter.count);
         match (state.keys.get(key), count) {
             (Some(Known::Failed(error)), _) => Err(self.named(error).unwritten()),
             (Some(Known::Absent), Some(_)) => Ok(None),
@@ -247,7 +247,7 @@ impl Entity {
         let now = self.now();
         let retention = self.retention();
         let state = &mut *self.state.lock();
-        let mut counter = state.keys.counter.unwrap_or_default();
+        let mut counter = state.keys.counter().unwrap_or_default();
         let mut time = now;
         if key.text.starts_with(SAGA_KEY_PREFIX.as_bytes()) {
             // The saga repeats its call for up to one period. The second allows for clock skew, and

@@ -303,8 +303,7 @@ impl State {
         for part in chain.parts.iter_mut().rev() {
             if let Progress::Ended { before, undo } = &mut part.progress {
                 self.events = before.events;
-                // The keys may have been counted only for a later part.
-                self.keys.counter = before.counter.or(self.keys.counter);
+                self.keys.rewind_to(before.counter);
                 chain.undo = Undo::merge(undo.take(), chain.undo.take());
             }
         }
@@ -341,7 +340,7 @@ impl State {
         !self.pipeline.pending().is_empty()
             || self.inbox.is_woken()
             || self.pipeline.is_verifying()
-            || self.keys.is_looking_up
+            || self.keys.is_looking_up()
             || self.turn.is_queued()
             || self.outputs.len() >= DURABLE_PENDING_OUTPUTS
             || !self.transactions.chain.has_capacity()
@@ -359,8 +358,9 @@ impl State {
             );
             let before = Counts {
                 events: std::mem::replace(&mut self.events, after.events),
-                counter: std::mem::replace(&mut self.keys.counter, after.counter),
+                counter: self.keys.counter(),
             };
+            self.keys.continue_from(after.counter);
             let undo = self.transactions.undo.take();
             last.bytes += undo.as_deref().map_or(0, Undo::size);
             last.progress = Progress::Ended { before, undo };

@@ -484,7 +484,7 @@ impl Entity {
         };
         if is_open {
             state.events = prepared.events;
-            state.keys.counter = prepared.counter;
+            state.keys.continue_from(prepared.counter);
             prepared.reminders.apply(&mut state.inbox);
         }
         // A merged write raises the sequence once, which its first part has recorded.

@@ -161,7 +161,7 @@ impl Part {
         let mut pending: PendingWrite = {
             let mut state = entity.state.lock();
             let with_key = std::mem::take(&mut state.open);
-            counter = with_key.counter().or(state.keys.counter);
+            counter = with_key.counter().or(state.keys.counter());
             changes.append(with_key.into_changes());
             entity.pending_write(&mut state, changes, events.last, counter)
         };
@@ -290,7 +290,7 @@ impl Part {
         written.map_err(StoreError::unwritten)?;
         let ended = {
             let mut state = entity.state.lock();
-            state.keys.counter = counter;
+            state.keys.continue_from(counter);
             state.steps.last_ended()
         };
         entity.written(Ok(()), ended);
