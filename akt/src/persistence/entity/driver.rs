@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use super::changes::Changes;
 use super::idle::StateGuard;
 use super::keys::Counter;
-use super::numbers::{Epoch, EventNumber};
+use super::numbers::{Epoch, EventNumber, Sequence};
 use super::open::Open;
 use super::outputs::Decided;
 use super::pipeline::{Demand, Work};
@@ -406,7 +406,7 @@ impl Entity {
             Some(DueRecord { entity, time })
         });
         WriteNotice {
-            row: self.confirmed(write.epoch, write.sequence),
+            row: self.confirmed(Epoch::new(write.epoch), Sequence::new(write.sequence)),
             due: due.collect(),
         }
     }

@@ -76,6 +76,7 @@ use self::changes::Changes;
 use self::idle::StateCell;
 use self::inbox::Inbox;
 use self::keys::Keys;
+use self::numbers::{Epoch, Sequence};
 use self::open::Open;
 use self::outputs::Outputs;
 use self::pipeline::Pipeline;
@@ -234,11 +235,11 @@ impl Entity {
         contests.wrapping_add(self.journal.restore_detector.restores())
     }
 
-    fn confirmed(&self, epoch: u64, sequence: u64) -> Confirmed {
+    fn confirmed(&self, epoch: Epoch, sequence: Sequence) -> Confirmed {
         Confirmed {
             entity: self.id.clone(),
-            epoch,
-            sequence,
+            epoch: epoch.get(),
+            sequence: sequence.get(),
         }
     }
 

@@ -103,7 +103,7 @@ impl Entity {
             .journal
             .take_key_id(&self.id)
             .filter(|_| Epoch::new(stored.epoch) != Epoch::NO_ROW);
-        let row = self.confirmed(stored.epoch, stored.sequence);
+        let row = self.confirmed(Epoch::new(stored.epoch), Sequence::new(stored.sequence));
         self.journal.note_load(&self.system, row, began).await;
         // A long replay must not keep other grains from being admitted.
         if let Some(permit) = admitted_with {
