@@ -75,7 +75,8 @@ impl Ticket {
         .unless_released()
     }
 
-    /// Must precede each message that leaves before the running step commits. See [`Gate::check_wait`].
+    /// Must precede each message that leaves before the running step commits. See
+    /// [`check_wait`](super::TransactionGate::check_wait).
     pub(crate) fn check_wait() -> Result<(), AskFault> {
         Self::current().map_or(Ok(()), |ticket| ticket.gate.check_wait())
     }

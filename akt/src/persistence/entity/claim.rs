@@ -43,7 +43,7 @@ impl State {
 }
 
 impl Entity {
-    /// Implements [`Gate::allow_claims`](crate::actor::durable::Gate::allow_claims).
+    /// Implements [`TransactionGate::allow_claims`](crate::actor::durable::TransactionGate::allow_claims).
     pub(super) fn prepare_for_claim(
         &self,
         fields: &dyn StoredState,

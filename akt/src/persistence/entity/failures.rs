@@ -14,7 +14,7 @@ use bytes::Bytes;
 
 use super::stash::ReplyTracker;
 use super::{Entity, State};
-use crate::actor::durable::Gate;
+use crate::actor::durable::OutputGate;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
 use crate::actor::reply::Handover;

@@ -99,7 +99,7 @@ use super::store::{EntityId, Record};
 use super::{DurableOptions, StoreError, StoreErrorKind};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
-use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::durable::{Gate, OutputGate, StepNumber};
 use crate::actor::meter::Measure;
 use crate::actor::undo::UndoFlag;
 use crate::actor::{ActorPath, AnyRef, AskFault, ReplySink, Ticket};

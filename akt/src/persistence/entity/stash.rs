@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::{Entity, State};
 use crate::actor::durable::output::ClaimOutcome;
-use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::durable::{Gate, OutputGate, StepNumber};
 use crate::actor::reply::Handover;
 use crate::actor::{AskFault, InboundCall};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES};
@@ -70,7 +70,7 @@ impl Drop for ReplyTracker {
 }
 
 impl Entity {
-    /// Implements [`Gate::stash`].
+    /// Implements [`EnvelopeGate::stash`](crate::actor::durable::EnvelopeGate::stash).
     pub(super) fn stash_stored(self: &Arc<Self>, call: InboundCall) -> InboundCall {
         let has_reply = call.sink.is_some();
         if let Some(sink) = &call.sink {

@@ -18,8 +18,8 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 use super::Entity;
-use crate::actor::durable::Gate;
 use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::{Gate, OutputGate};
 use crate::actor::{AskFault, InboundCall, SendFault, StoreError};
 use crate::base::limits::{TASK_CHECK_INTERVAL, TASK_WAITING_CHECK_INTERVAL};
 use crate::base::rng::Rng;

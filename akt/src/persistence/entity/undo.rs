@@ -50,7 +50,7 @@ impl Entity {
         self.state.lock().transactions.save_undo(undo);
     }
 
-    /// Implements [`Gate::undo`](crate::actor::durable::Gate::undo).
+    /// Implements [`TransactionGate::undo`](crate::actor::durable::TransactionGate::undo).
     pub(super) fn undo_step(&self, fields: &mut dyn StoredState, transient: Transient) -> Undone {
         let mut state = self.state.lock();
         state.transactions.begin_undo();
@@ -89,7 +89,7 @@ impl Entity {
         Ok(())
     }
 
-    /// Implements [`Gate::rebuild`](crate::actor::durable::Gate::rebuild).
+    /// Implements [`TransactionGate::rebuild`](crate::actor::durable::TransactionGate::rebuild).
     pub(super) async fn rebuild_fields(
         &self,
         fields: &mut dyn StoredState,

@@ -9,7 +9,7 @@ use super::Key;
 use super::memory::Handled;
 use crate::actor::durable::output::{ClaimOutcome, OpenReply, Verdict};
 use crate::actor::durable::ticket::uncertain;
-use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::durable::{OutputGate, StepNumber};
 use crate::actor::{AskFault, ReplySink};
 use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
 use crate::persistence::entity::Entity;

@@ -31,7 +31,7 @@ use tokio::sync::oneshot;
 
 use super::part::add_mark;
 use super::{Phase, is_error};
-use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::durable::{AdmissionGate, StepNumber};
 use crate::actor::{AskFault, InboundCall, StoreError, StoreErrorKind};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
 use crate::dispatch::task;
@@ -372,7 +372,7 @@ impl State {
 }
 
 impl Entity {
-    /// Implements [`Gate::continue_with`].
+    /// Implements [`TransactionGate::continue_with`](crate::actor::durable::TransactionGate::continue_with).
     pub(in crate::persistence::entity) fn continue_chain(&self, envelope: &InboundCall) -> bool {
         let Some(Envelope::Transaction(call)) = Envelope::decode(envelope) else {
             return false;

@@ -33,7 +33,7 @@ use super::undo::Undo;
 use super::{Entity, State};
 use crate::actor::durable::methods::Canonical;
 use crate::actor::durable::output::{Output, Verdict};
-use crate::actor::durable::{Access, Gate, StepNumber};
+use crate::actor::durable::{Access, Gate, OutputGate, StepNumber};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{
     AskFault, Caller, InboundCall, MessageContext, ReplySink, StoreError, StoreErrorKind,
