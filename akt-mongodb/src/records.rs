@@ -56,13 +56,8 @@ impl MongoStore {
         let records = found.iter().map(layout::record).collect::<Result<_, _>>()?;
         let mut page = RecordPage::new(records, limit);
         // The timed records have their own limit, which matters only if sends have used a part of it.
-        if page.is_cut
-            && page
-                .records
-                .first()
-                .is_some_and(|record| record.due == Some(0))
-        {
-            page.records.retain(|record| record.due == Some(0));
+        if page.is_cut && page.records.first().is_some_and(Record::is_immediate) {
+            page.records.retain(Record::is_immediate);
             for document in self.fetch_at(&mut snapshot, query(1, due.now)).await? {
                 page.records.push(layout::record(&document)?);
             }

@@ -79,8 +79,10 @@ impl Record {
     /// The due time of a record that waits for no clock, such as a new durable send.
     pub(crate) const IMMEDIATE: Option<u64> = Some(0);
 
-    /// Returns `true` if the record is due whatever the time.
-    pub(crate) fn is_immediate(&self) -> bool {
+    /// Returns `true` if the record is due whatever the time, as a new durable send is. Its
+    /// [`due`](Self::due) is then `Some(0)`.
+    #[must_use]
+    pub fn is_immediate(&self) -> bool {
         self.due == Self::IMMEDIATE
     }
 
