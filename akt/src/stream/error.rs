@@ -108,6 +108,28 @@ impl Error {
         }
     }
 
+    /// Returns `true` if running the stream again may succeed: a buffer overflowed, a sink reference
+    /// expired, or a [`StreamError`] is transient.
+    ///
+    /// Returns `false` for a stage's own error. Use [`downcast_ref`](Self::downcast_ref) to inspect it.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self.kind() {
+            ErrorKind::BufferOverflow(_) | ErrorKind::Unclaimed => true,
+            ErrorKind::Streaming(error) => error.is_transient(),
+            ErrorKind::Failed(_)
+            | ErrorKind::Panicked(_)
+            | ErrorKind::Aborted
+            | ErrorKind::Shutdown
+            | ErrorKind::InvalidSize(_)
+            | ErrorKind::ZeroPeriod
+            | ErrorKind::TooManySubstreams(_)
+            | ErrorKind::NoSuchOutput(_)
+            | ErrorKind::OutOfSequence { .. }
+            | ErrorKind::SinkClosed => false,
+        }
+    }
+
     pub(super) fn from_panic(payload: Box<dyn Any + Send>) -> Self {
         let literal = payload.downcast_ref::<&str>().copied();
         let text = literal.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
@@ -122,5 +144,20 @@ pub(super) fn check_size(name: &'static str, size: usize) -> Result<usize, Error
     match size {
         1..=STREAM_SIZE_MAX => Ok(size),
         _ => Err(ErrorKind::InvalidSize(name).into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Error, ErrorKind, StreamError};
+
+    #[test]
+    fn overflow_and_lost_references_are_transient() {
+        assert!(Error::from(ErrorKind::BufferOverflow(1)).is_transient());
+        assert!(Error::from(ErrorKind::Unclaimed).is_transient());
+        assert!(Error::new(StreamError::Unfinished).is_transient());
+        assert!(!Error::new(StreamError::Transfer("too large".into())).is_transient());
+        assert!(!Error::from(ErrorKind::Shutdown).is_transient());
+        assert!(!Error::new("a stage failed").is_transient());
     }
 }

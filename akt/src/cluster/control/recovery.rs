@@ -33,6 +33,17 @@ pub enum RecoveryError {
     Storage(String),
 }
 
+impl RecoveryError {
+    /// Returns `true` if a retry may succeed.
+    #[must_use]
+    pub fn is_transient(&self) -> bool {
+        match self {
+            Self::Unreachable(_) => true,
+            Self::HasQuorum | Self::NotAMember | Self::Storage(_) => false,
+        }
+    }
+}
+
 /// Asks for a member's copy of the log.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Export {}
@@ -167,5 +178,22 @@ impl Leader {
             }
             time::sleep(RETRY * 5).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{NodeId, RecoveryError};
+
+    #[test]
+    fn only_an_unreachable_member_is_transient() {
+        let member = NodeId {
+            addr: ([127, 0, 0, 1], 1).into(),
+            incarnation: 1,
+        };
+        assert!(RecoveryError::Unreachable(member).is_transient());
+        assert!(!RecoveryError::HasQuorum.is_transient());
+        assert!(!RecoveryError::NotAMember.is_transient());
+        assert!(!RecoveryError::Storage("disk full".into()).is_transient());
     }
 }
