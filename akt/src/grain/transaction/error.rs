@@ -69,6 +69,8 @@ impl<E> TransactionError<E> {
     pub(super) fn aborted(index: Option<usize>, fault: AskFault) -> Self {
         match fault {
             AskFault::Refused(reason) => Self::Unsupported(reason),
+            // A released node without transactions refuses the envelope with this text. It sends no
+            // other sign, so only the text tells that from a call with undecodable arguments.
             AskFault::Decode(reason) if &*reason == MALFORMED_ENVELOPE => Self::Unsupported(
                 "a grain's node runs a version of akt without transactions".into(),
             ),
