@@ -86,7 +86,8 @@ fn send<G: Grain>(
     // Decoding here refuses bad input before any activation, with or without a key.
     let decode = |sink| {
         let call = named_call(method.id, invocation.input.clone(), sink);
-        G::Protocol::decode(call).map_err(|rejected| bad_input(method, rejected.into_fault()))
+        G::Protocol::decode(call)
+            .map_err(|rejected| Problem::bad_arguments(method.name, rejected.into_fault()))
     };
     let message = match &invocation.idempotency_key {
         None => decode(sink)?,
@@ -132,15 +133,6 @@ async fn wait(sent: Result<oneshot::Receiver<Outcome>, Problem>, timeout: Durati
         Some(Err(_)) => Err(AskFault::NoReply.into()),
         None => Err(AskFault::Timeout.into()),
     }
-}
-
-fn bad_input(method: &Method, fault: AskFault) -> Problem {
-    let AskFault::Incompatible { method: text, .. } = &fault else {
-        return Problem::invalid("", fault);
-    };
-    let reason = text.strip_prefix(method.name);
-    let reason = reason.and_then(|rest| rest.strip_prefix(" (")?.strip_suffix(')'));
-    Problem::unreadable(reason.unwrap_or(text))
 }
 
 /// The loopback transport passes a stream in the reply by reference, so it needs no remoting.

@@ -138,8 +138,22 @@ impl Problem {
         problem
     }
 
+    /// Reports that the arguments of `method` cannot be decoded. An `Incompatible` fault has the text
+    /// `"method (reason)"`, whose reason is that of [`unreadable`](Self::unreadable).
+    pub(super) fn bad_arguments(method: &str, fault: AskFault) -> Self {
+        let AskFault::Incompatible { method: text, .. } = &fault else {
+            return Self::invalid("", fault);
+        };
+        let reason = text.strip_prefix(method);
+        let reason = reason.and_then(|rest| rest.strip_prefix(" (")?.strip_suffix(')'));
+        Self::unreadable(reason.unwrap_or(text))
+    }
+
     /// Reports what the type's own reader has refused. It names the fields as ``"`a`: `b`: why"``.
-    /// `DecodeError::Version` has only that text, and a new field would break its users.
+    ///
+    /// The path is parsed because it passes through `DecodeError::Version` and
+    /// `AskError::Incompatible`. Both are released with only that text, and a new field would break
+    /// the code that creates or matches them.
     pub(super) fn unreadable(mut reason: &str) -> Self {
         let mut path = Vec::new();
         while let Some((name, rest)) = reason
