@@ -11,7 +11,7 @@ use akt::remote::{ActorKind, Permissions, RemoteBuilder, Spawnable};
 use akt::testkit::TestKit;
 use akt::{Client, Node};
 use akt_tests::nodes::PATIENCE;
-use akt_tests::support::eventually;
+use akt_tests::support::{Warnings, eventually};
 use serde_json::json;
 
 use crate::http::client::{problem, reply};
@@ -270,6 +270,27 @@ async fn is_active_needs_a_policy_if_the_kind_has_a_hook() {
     let web = client("web", &node).await;
     assert_eq!(web.is_active::<Vault>(&ada).await, Ok(false));
     assert_eq!(web.is_active::<Vault>(&bob).await, refused);
+}
+
+#[tokio::test]
+async fn member_without_the_policy_of_the_others_warns_once() {
+    let warnings = Warnings::capture();
+    let mut nodes: Vec<Node> = Vec::new();
+    for (has_policy, expected) in [(true, 0), (true, 0), (false, 1), (true, 0)] {
+        let mut node = member(bare(), nodes.first());
+        if has_policy {
+            node = node.remote(with_policy);
+        }
+        nodes.push(node.start().await.unwrap());
+        // A node checks the members before it publishes them.
+        for node in &nodes {
+            let members = node.cluster().wait_for_members(nodes.len(), PATIENCE);
+            members.await.unwrap();
+        }
+        let logged = warnings.take();
+        let count = logged.matches("sets `authorize_call`").count();
+        assert_eq!(count, expected, "{logged}");
+    }
 }
 
 #[tokio::test]

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures_core::future::BoxFuture;
 
 use crate::base::limits;
+use crate::cluster::call_policy;
 use crate::cluster::control::LeaseLength;
 use crate::cluster::discovery::{Discovery, Provider, Static};
 use crate::cluster::disk::Disk;
@@ -262,6 +263,8 @@ impl ClusterBuilder {
     fn start_boxed(mut self, remote: &Remote) -> BoxFuture<'_, Result<Cluster, JoinError>> {
         Box::pin(async move {
             let disk = self.prepare(remote.cluster_id()).await?;
+            // This follows `prepare`, so that the key does not count against the user's limit.
+            call_policy::announce(remote, &mut self.settings.metadata);
             self.settings.may_be_seed = !remote.is_ephemeral();
             let port = remote.gossip();
             let inbound = port.recv.clone();

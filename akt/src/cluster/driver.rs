@@ -15,6 +15,7 @@ use tracing::{debug, info, warn};
 use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::MemberEvent;
+use crate::cluster::call_policy::PolicyCheck;
 use crate::cluster::contacts::Contacts;
 use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, Notice, Wire};
@@ -68,6 +69,7 @@ pub(super) struct Driver {
     pub(super) tick: Duration,
     pub(super) began: time::Instant,
     pub(super) contacts: Contacts,
+    pub(super) policy_check: PolicyCheck,
 }
 
 /// A graceful leave in progress.
@@ -288,7 +290,9 @@ impl Driver {
             self.contacts.observe(&event);
             events.push(event);
         }
-        self.membership.publish(self.view.members(), events);
+        let members = self.view.members();
+        self.policy_check.observe(&members);
+        self.membership.publish(members, events);
     }
 
     fn heed(&mut self, notice: Notice, goodbye: Option<&mut Goodbye>) {

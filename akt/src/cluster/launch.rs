@@ -9,6 +9,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::base::{is_simulated, limits, time};
+use crate::cluster::call_policy::PolicyCheck;
 use crate::cluster::contacts::{Contacts, Remembered};
 use crate::cluster::discovery::{Discovered, Provider, Registration};
 use crate::cluster::driver::{Command, Driver};
@@ -177,6 +178,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         .size
         .store(contacts.initial_size(), Ordering::Relaxed);
     let mut view = View::new(me, name, detection);
+    let policy_check = PolicyCheck::new(&settings.metadata);
     view.metadata = settings.metadata;
     let driver = Driver {
         agent: Agent::start(agent, wire.clone()).await,
@@ -190,6 +192,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         tick: settings.gossip_interval / 2,
         began: time::now(),
         contacts,
+        policy_check,
     };
     task::spawn(driver.run(join, joined));
     outcome.await.unwrap_or(Err(JoinError::ShutDown))?;

@@ -24,6 +24,7 @@
 //! A node does not count its own pauses toward the heartbeat timeouts of other members.
 
 mod builder;
+mod call_policy;
 mod contacts;
 pub(crate) mod control;
 pub mod discovery;
