@@ -1,5 +1,7 @@
 //! State changes, and the deletion of events that projections have not read.
 
+use akt_tests::support::Warnings;
+
 use crate::projection::fixtures::*;
 
 fn describe(event: Event<u64, Option<Label>>) -> String {
@@ -72,6 +74,26 @@ async fn deleted_events_stay_until_the_slowest_projection_is_removed() {
     projection.force_rebuild().await.unwrap();
     caught_up(&projection).await;
     assert_eq!(seen.of("a"), [1, 2], "a rebuild gets past the gap");
+}
+
+#[tokio::test(start_paused = true)]
+async fn projection_without_a_runner_is_reported_once() {
+    let named = |name: &'static str| Projection::new(name, accounts(), |_, _| async { Ok(()) });
+    let store = MemoryStore::new();
+    for name in ["old", "late"] {
+        start(store.clone(), named(name)).await.0.shutdown().await;
+    }
+    let warnings = Warnings::capture();
+    let (node, _) = start(store, named("p")).await;
+    let paused = named("paused").start(node.cluster()).await.unwrap();
+    paused.pause().await.unwrap();
+    // This one has no runner at the first check, but has one at the second.
+    pass(secs(660)).await;
+    named("late").start(node.cluster()).await.unwrap();
+    pass(secs(800)).await;
+    let logged = warnings.take();
+    assert_eq!(logged.matches("no member runs").count(), 1, "{logged}");
+    assert!(logged.contains(r#"projection="old""#), "{logged}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -109,7 +109,7 @@ impl Projections {
     }
 
     /// Returns the names of a projection's live runners, by ID.
-    fn runners(&self, record: &Record) -> BTreeMap<String, String> {
+    pub(super) fn runners(&self, record: &Record) -> BTreeMap<String, String> {
         // A node without a network has the same ID after a restart.
         let is_local = Service::of(self.cluster.system()).runs(&record.name);
         let members = self.cluster.members();

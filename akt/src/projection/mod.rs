@@ -25,6 +25,7 @@ mod page;
 mod publish;
 mod query;
 mod record;
+mod renamed;
 mod rewind;
 mod runner;
 mod seek;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::{BoxFuture, join, join_all};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -17,7 +17,7 @@ use super::page::{SlicePosition, position};
 use super::record::{Control, Record};
 use super::runner::Runner;
 use super::stall::Backlog;
-use super::{ProjectionError, ProjectionHandle, Projections, import};
+use super::{ProjectionError, ProjectionHandle, Projections, import, renamed};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{
     PROJECTION_BATCH, PROJECTION_NAME_BYTES, PROJECTION_PURGE_INTERVAL, PROJECTION_STOP_TIMEOUT,
@@ -268,11 +268,12 @@ impl Registered {
         let progress = Arc::default();
         let runner = Runner::new(self, heads, signal, Arc::clone(&progress));
         let runner = runner.run().boxed();
+        let renames = renamed::check(cluster.clone(), Arc::clone(&store), kind).boxed();
         let task = task::spawn_on(system.runtime(), async move {
             tokio::select! {
                 biased;
                 () = runner => {}
-                () = keep_purging(&*store, kind) => {}
+                _ = join(keep_purging(&*store, kind), renames) => {}
             }
         });
         let entry = Running {
