@@ -1,9 +1,11 @@
-//! Reports of datacenters that disagree on a grain's home.
+//! Reports of datacenters that disagree on a grain's home, and of homes that have changed.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use akt::admin::Admin;
 use akt::grain::GrainKind;
+use akt::persistence::MemoryStore;
+use akt::prelude::*;
 use akt_tests::support::Warnings;
 
 use crate::admin::http::send;
@@ -52,4 +54,40 @@ async fn host_without_a_home_function_is_logged() {
     let (eu, _us) = pair(builder("eu", &plane), us).await;
     eu.grain::<Account>(2).add().await.unwrap();
     until("the warning", || warnings.take().contains(REPORT)).await;
+}
+
+#[grain(key = u64, name = "Wallet", durable)]
+#[derive(Default)]
+struct Wallet {
+    balance: u64,
+}
+
+#[handlers]
+impl Wallet {
+    #[handler]
+    pub fn add(&mut self) {
+        self.balance += 1;
+    }
+}
+
+#[tokio::test]
+async fn changed_home_is_logged_unless_it_shares_the_store() {
+    let warnings = Warnings::capture();
+    let store = MemoryStore::new();
+    let node = |local: &'static str, homes: [&'static str; 3]| {
+        let kind = GrainKind::<Wallet>::default().home(move |key| homes[*key as usize]);
+        let node = bare(config(local, &plane()).trust(["eu", "us"]));
+        node.store(store.clone()).grain_kind(kind)
+    };
+    let _us = start(node("us", ["us"; 3])).await;
+    let eu = start(node("eu", ["eu"; 3])).await;
+    for key in 0..3 {
+        eu.grain::<Wallet>(key).add().await.unwrap();
+    }
+    eu.shutdown().await;
+
+    // The first grain stays, and the second moves to a datacenter that shares the store.
+    let _eu = start(node("eu", ["eu", "us", "asia"])).await;
+    let is_logged = || warnings.take().contains(r#"homes={"asia"}"#);
+    until("the warning", is_logged).await;
 }

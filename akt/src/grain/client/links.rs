@@ -80,6 +80,11 @@ impl Links {
         known.unwrap_or_else(|| Members::new(&self.remote, Some(datacenter.into())))
     }
 
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn has_home(&self, kind: KindId) -> bool {
+        self.homes.contains_key(&kind)
+    }
+
     /// Returns the home of a grain if its kind has one and it is another datacenter.
     pub(in crate::grain) fn foreign_home(&self, kind: KindId, key: &[u8]) -> Option<String> {
         self.home(kind, key).filter(|name| **name != *self.local)

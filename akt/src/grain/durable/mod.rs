@@ -10,6 +10,7 @@ mod erase;
 mod failed;
 mod health;
 pub(crate) mod hosts;
+mod rehomed;
 mod renamed;
 mod scanner;
 mod schema;
@@ -115,6 +116,10 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     tasks.push(task::spawn_on(system.runtime(), schemas));
     let renames = renamed::check(Arc::clone(service));
     tasks.push(task::spawn_on(system.runtime(), renames));
+    if let Some(links) = &service.coordinator().hosting.links {
+        let homes = rehomed::check(Arc::clone(service), Arc::clone(links));
+        tasks.push(task::spawn_on(system.runtime(), homes));
+    }
     system.insert_extension(Arc::clone(&durable));
     Journal::of(system).start_expiry(system);
     tasks.extend([

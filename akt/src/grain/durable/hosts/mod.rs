@@ -12,7 +12,7 @@
 mod list;
 mod monitor;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ use crate::base::rng::Rng;
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, TaskHandle};
-use crate::persistence::journal::{Journal, unavailable};
+use crate::persistence::journal::{Journal, bounded, unavailable};
 use crate::remote::Remote;
 use crate::system::{ActorSystem, Phase};
 use crate::wire::KindId;
@@ -115,6 +115,17 @@ pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_
     };
     // The grains have stopped by then, so none writes after the record is gone.
     drop(system.on_shutdown_of_part(Phase::CLOSE, "store hosts", leave));
+}
+
+/// Returns the datacenters that have a listed host. One whose nodes have all shut down has none.
+pub(super) async fn datacenters(system: &ActorSystem) -> Result<BTreeSet<String>, StoreError> {
+    let journal = Journal::of(system);
+    let connection = journal.connect().await?;
+    let records = bounded(list::read(&*connection.unencrypted)).await?;
+    let hosts = records
+        .iter()
+        .map(|record| HostRecord::decode(&record.data));
+    Ok(hosts.filter_map(|host| host.datacenter).collect())
 }
 
 /// Gives this node time to list itself. With [`ExclusiveStore`], fails if there is a conflict.
