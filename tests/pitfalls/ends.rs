@@ -7,7 +7,8 @@ use std::sync::{Arc, Mutex};
 use akt::actor::{AnyRef, DeadLetter, DeadLetterReason};
 use akt::prelude::*;
 use akt::system::{Subscribe, Subscription};
-use akt_tests::support::{Seeded, in_virtual_time, on_every_runtime, soon, task, until};
+use akt_tests::support::{Seeded, Warnings, in_virtual_time, on_every_runtime, soon, task, until};
+use futures_util::FutureExt;
 
 /// Iterations per race. Sanitizers are slower and need fewer to detect one.
 const ROUNDS: u64 = if cfg!(akt_sanitize) { 30 } else { 200 };
@@ -462,4 +463,25 @@ fn watching_terminated_actor_notifies_immediately() {
         let told = soon(watcher.told()).await.unwrap();
         assert_eq!(told, expected, "each end once, when it has ended");
     });
+}
+
+#[test]
+fn dropping_the_runtime_during_a_shutdown_warns() {
+    let warnings = Warnings::capture();
+    for waits in [true, false] {
+        let mut builder = tokio::runtime::Builder::new_current_thread();
+        let runtime = builder.enable_all().build().unwrap();
+        runtime.block_on(async {
+            let system = ActorSystem::new("ends").unwrap();
+            // One poll begins the shutdown, whose task cannot run until this one yields.
+            assert!(system.shutdown().now_or_never().is_none());
+            if waits {
+                system.terminated().await;
+            }
+        });
+        drop(runtime);
+        let logged = warnings.take();
+        let count = logged.matches("before the shutdown had finished").count();
+        assert_eq!(count, usize::from(!waits), "{logged}");
+    }
 }

@@ -156,6 +156,10 @@ impl Finish {
 impl Drop for Finish {
     fn drop(&mut self) {
         if self.0.shutdown.report.borrow().is_none() {
+            tracing::warn!(
+                "the tokio runtime stopped before the shutdown had finished; await `terminated()` \
+                 or `shutdown()` before `main` returns"
+            );
             self.with(ShutdownReport::default());
         }
     }
