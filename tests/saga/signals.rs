@@ -2,6 +2,7 @@
 
 use akt::base::limits::{SAGA_EARLY_SIGNAL_TTL, SAGA_SIGNALS, SAGA_STEPS};
 use akt::saga::SignalError;
+use akt_tests::support::Warnings;
 
 use crate::saga::fixtures::*;
 
@@ -95,6 +96,28 @@ async fn signals_of_a_saga_that_never_starts_expire() {
     saga.start(Script).await.unwrap();
     saga.signal(Approval(2)).await.unwrap();
     assert_eq!(soon(saga.result()).await, Ok(2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_signal_to_a_deleted_saga_warns_once() {
+    let warnings = Warnings::capture();
+    let count = || warnings.take().matches("was used before").count();
+    let node = World::default().node(0, APPROVED).await;
+    for id in ["a", "b"] {
+        let saga = node.saga::<Script>(id);
+        saga.signal(Approval(1)).await.unwrap();
+        saga.signal(Approval(2)).await.unwrap();
+        saga.start(Script).await.unwrap();
+        assert_eq!(soon(saga.result()).await, Ok(1));
+        saga.delete().await.unwrap();
+        let refused = saga.existing().signal(Approval(3)).await;
+        assert_eq!(refused, Err(AskError::Handler(SignalError::NotFound)));
+    }
+    assert_eq!(count(), 0);
+    for id in ["a", "b"] {
+        node.saga::<Script>(id).signal(Approval(3)).await.unwrap();
+    }
+    assert_eq!(count(), 1);
 }
 
 #[tokio::test(start_paused = true)]

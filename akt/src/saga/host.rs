@@ -17,7 +17,7 @@ use super::function::Function;
 use super::journal::{Entry, Journal, Remains, State};
 use super::payload::Payload;
 use super::replay::Kind;
-use super::report::{announce, report_reused_id, report_unread};
+use super::report::{announce, report_late_signal, report_reused_id, report_unread};
 use super::signal::{Buffered, Capacity};
 use super::signal_pages::{self, Page};
 use super::status::Command;
@@ -125,26 +125,11 @@ impl<S: Saga> Host<S> {
         value: Payload,
         ctx: &mut Ctx<Self>,
     ) -> Result<(), SignalError> {
-        let Some(value) = stored(value, ctx) else {
-            return Ok(());
-        };
-        let entity = ctx.entity();
-        let now = entity.now();
-        let sent = entity.stored_call_time();
-        let capacity = match sent {
-            None => Capacity::Direct(S::SIGNAL_CAPACITY),
-            Some(_) if signal_pages::is_supported(&ctx.system()) => Capacity::Paged,
-            Some(_) => Capacity::Durable,
-        };
-        let signal = Buffered::new(name, value, sent.unwrap_or(now).min(now));
-        let buffered = self.state.buffer(signal, capacity, now);
-        match (buffered, capacity) {
-            (Err(SignalError::Full), Capacity::Direct(_)) => entity.discard_key(),
-            // Failing the step postpones the send, whereas an error would end it.
-            (Err(full @ SignalError::Full), _) => entity.put(Err(rejected(full))),
-            _ => self.update(ctx, |_, _| {}),
+        // An early signal creates a journal, so the signals that follow it do not get here.
+        if matches!(self.state, State::NotStarted) && ctx.entity().has_commits() {
+            report_late_signal(&ctx.system(), S::NAME, ctx.key::<String>());
         }
-        buffered
+        self.accept_signal(name, value, ctx)
     }
 
     #[handler]
@@ -155,7 +140,7 @@ impl<S: Saga> Host<S> {
         ctx: &mut Ctx<Self>,
     ) -> Result<(), SignalError> {
         if self.is_started() || is_start_waiting(&ctx.entity()).await {
-            return self.signal(name, value, ctx);
+            return self.accept_signal(name, value, ctx);
         }
         ctx.entity().discard_key();
         self.update(ctx, |_, _| {});
@@ -323,6 +308,34 @@ impl<S: Saga> Host<S> {
 
     fn is_started(&self) -> bool {
         self.state.status() != SagaStatus::NotStarted
+    }
+
+    fn accept_signal(
+        &mut self,
+        name: String,
+        value: Payload,
+        ctx: &mut Ctx<Self>,
+    ) -> Result<(), SignalError> {
+        let Some(value) = stored(value, ctx) else {
+            return Ok(());
+        };
+        let entity = ctx.entity();
+        let now = entity.now();
+        let sent = entity.stored_call_time();
+        let capacity = match sent {
+            None => Capacity::Direct(S::SIGNAL_CAPACITY),
+            Some(_) if signal_pages::is_supported(&ctx.system()) => Capacity::Paged,
+            Some(_) => Capacity::Durable,
+        };
+        let signal = Buffered::new(name, value, sent.unwrap_or(now).min(now));
+        let buffered = self.state.buffer(signal, capacity, now);
+        match (buffered, capacity) {
+            (Err(SignalError::Full), Capacity::Direct(_)) => entity.discard_key(),
+            // Failing the step postpones the send, whereas an error would end it.
+            (Err(full @ SignalError::Full), _) => entity.put(Err(rejected(full))),
+            _ => self.update(ctx, |_, _| {}),
+        }
+        buffered
     }
 
     /// The next saga with this ID must not get the stored replies of the last.

@@ -101,3 +101,21 @@ pub(super) fn report_reused_id(system: &ActorSystem, kind: &'static str, id: &st
         );
     }
 }
+
+/// The kinds for which a system has reported a late signal.
+#[derive(Default)]
+struct LateSignalKinds(Mutex<BTreeSet<&'static str>>);
+
+/// Warns, once for each kind, that a signal for a deleted saga may reach the next one.
+pub(super) fn report_late_signal(system: &ActorSystem, kind: &'static str, id: &str) {
+    let reported = system.extension_or(LateSignalKinds::default);
+    let is_first = reported.0.lock().insert(kind);
+    if is_first {
+        tracing::warn!(
+            saga = %kind,
+            ?id,
+            "keeping a signal for the next saga with this ID, which was used before; use \
+             `existing()` to refuse late signals"
+        );
+    }
+}

@@ -235,6 +235,12 @@ impl Entity {
         contests.wrapping_add(self.journal.restore_detector.restores())
     }
 
+    /// Returns `true` if the row has a committed write, even if its state was deleted since.
+    #[cfg(feature = "saga")]
+    pub(crate) fn has_commits(&self) -> bool {
+        self.state.lock().row.sequence() != Sequence::UNWRITTEN
+    }
+
     fn confirmed(&self, epoch: Epoch, sequence: Sequence) -> Confirmed {
         Confirmed {
             entity: self.id.clone(),
