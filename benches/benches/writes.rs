@@ -42,7 +42,8 @@ const WORKLOADS: [&str; 9] = [
 static SENT: AtomicU64 = AtomicU64::new(0);
 static RECEIVED: AtomicU64 = AtomicU64::new(0);
 
-#[grain(key = u64, durable)]
+// The `durable` benchmark stores kinds with the default names in the same database.
+#[grain(key = u64, name = "writes.Register", durable)]
 #[derive(Default)]
 struct Register(Vec<u8>);
 
@@ -68,7 +69,7 @@ impl Register {
     }
 }
 
-#[grain(key = u64, durable(events = Vec<u8>))]
+#[grain(key = u64, name = "writes.Journaled", durable(events = Vec<u8>))]
 #[derive(Default)]
 struct Journaled(Vec<u8>);
 
