@@ -108,7 +108,7 @@ pub trait NotForeign {
 
 impl<T: ?Sized> NotForeign for ForeignProbe<T> {}
 
-/// Selects the wire type: [`Adapted`] if the type contains a foreign type, and otherwise the type
+/// Selects the wire type: `Adapted` if the type contains a foreign type, and otherwise the type
 /// itself.
 ///
 /// The impls have no bounds, because the handlers of a local actor may use any type.
