@@ -14,6 +14,8 @@ const TRANSACTION_TOO_LARGE: i32 = 388;
 const DOCUMENT_TOO_LARGE: i32 = 10334;
 const UPDATED_DOCUMENT_TOO_LARGE: i32 = 17419;
 
+pub(crate) const ONE_SHARD: &str = "the URL names one shard, which has only a part of the data; list the cluster's routers instead";
+
 pub(crate) fn invalid(detail: impl Display) -> StoreError {
     StoreError::new(StoreErrorKind::Config, detail)
 }
@@ -64,7 +66,8 @@ fn refusal(error: &Error) -> Option<StoreErrorKind> {
         ErrorKind::Authentication { .. }
         | ErrorKind::InvalidArgument { .. }
         | ErrorKind::InvalidTlsConfig { .. }
-        | ErrorKind::IncompatibleServer { .. } => Some(StoreErrorKind::Config),
+        | ErrorKind::IncompatibleServer { .. }
+        | ErrorKind::Shutdown => Some(StoreErrorKind::Config),
         _ => match code(error)? {
             UNAUTHORIZED | AUTHENTICATION_FAILED | INVALID_NAMESPACE => {
                 Some(StoreErrorKind::Config)
@@ -78,6 +81,10 @@ fn refusal(error: &Error) -> Option<StoreErrorKind> {
 }
 
 fn convert(kind: StoreErrorKind, error: Error) -> StoreError {
+    // Only `ShardWatch` shuts a client down.
+    if matches!(*error.kind, ErrorKind::Shutdown) {
+        return StoreError::new(kind, ONE_SHARD).with_source(error);
+    }
     // The error's own text includes the server's whole reply.
     StoreError::new(kind, &error.kind).with_source(error)
 }

@@ -28,6 +28,7 @@ mod records;
 mod routing;
 mod secondary;
 mod setup;
+mod shard_watch;
 mod store;
 mod transaction;
 mod unique;

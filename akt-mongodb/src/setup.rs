@@ -1,5 +1,6 @@
 //! Checks the URL and the server, and creates and shards the collections.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use akt::persistence::StoreError;
@@ -12,8 +13,9 @@ use mongodb::options::{
 use mongodb::{Client, Database};
 use tokio::time::{Instant, sleep_until};
 
-use crate::error::{UNAUTHORIZED, code, corrupt, invalid, read_error, unavailable};
+use crate::error::{ONE_SHARD, UNAUTHORIZED, code, corrupt, invalid, read_error, unavailable};
 use crate::layout;
+use crate::shard_watch::ShardWatch;
 
 /// Identifies akt's sessions to the server.
 pub(crate) const DRIVER_NAME: &str = "akt";
@@ -34,6 +36,8 @@ pub(crate) struct Deployment {
     pub(crate) client: Client,
     pub(crate) database: Database,
     pub(crate) is_sharded: bool,
+    /// Whoever keeps the client must also keep this. A router needs none.
+    pub(crate) shard_watch: Option<Arc<ShardWatch>>,
 }
 
 impl Deployment {
@@ -61,15 +65,16 @@ impl Deployment {
             .await
             .map_err(read_error)?;
         check_server(&hello)?;
-        if !is_router(&hello) && is_shard(&client).await? {
-            return Err(invalid(
-                "the URL names one shard, which has only a part of the data; list the cluster's routers instead",
-            ));
+        let is_sharded = is_router(&hello);
+        if !is_sharded && is_shard(&client).await? {
+            return Err(invalid(ONE_SHARD));
         }
+        let shard_watch = (!is_sharded).then(|| Arc::new(ShardWatch::start(client.clone())));
         Ok(Self {
             client,
             database,
-            is_sharded: is_router(&hello),
+            is_sharded,
+            shard_watch,
         })
     }
 
@@ -172,7 +177,7 @@ fn is_router(hello: &Document) -> bool {
 }
 
 /// Returns `false` if the server refuses to tell, as it does for a user without `clusterMonitor`.
-async fn is_shard(client: &Client) -> Result<bool, StoreError> {
+pub(crate) async fn is_shard(client: &Client) -> Result<bool, StoreError> {
     let admin = client.database("admin");
     match admin.run_command(doc! { "shardingState": 1 }).await {
         Ok(state) => Ok(layout::flag(&state, "enabled")),

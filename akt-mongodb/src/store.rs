@@ -22,6 +22,7 @@ use crate::layout::{self, int};
 use crate::query::Query;
 use crate::routing::RouteCache;
 use crate::setup::{self, Deployment};
+use crate::shard_watch::ShardWatch;
 
 /// Each of these batches runs one transaction for each shard.
 const CONCURRENT_COMMITS: usize = 4;
@@ -54,6 +55,7 @@ pub(crate) struct Shared {
     pub(crate) next_guard: AtomicU64,
     /// Whether another host took records from the last claim over all slices.
     pub(crate) is_claim_contended: AtomicBool,
+    _shard_watch: Option<Arc<ShardWatch>>,
 }
 
 impl MongoStore {
@@ -85,6 +87,7 @@ impl MongoStore {
             flush: Arc::default(),
             next_guard: AtomicU64::new(getrandom::u64().unwrap_or(0)),
             is_claim_contended: AtomicBool::new(false),
+            _shard_watch: deployment.shard_watch,
         };
         let mut options = DatabaseOptions::default();
         options.read_concern = Some(ReadConcern::majority());

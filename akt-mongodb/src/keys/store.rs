@@ -1,6 +1,7 @@
 //! The key store.
 
 use std::fmt;
+use std::sync::Arc;
 
 use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
@@ -16,6 +17,7 @@ use crate::error::{read_error, write_error};
 use crate::layout::{self, int};
 use crate::query::QUERY_IDS;
 use crate::setup::Deployment;
+use crate::shard_watch::ShardWatch;
 
 /// A key store in a MongoDB database. Clones share their connections.
 ///
@@ -25,6 +27,7 @@ use crate::setup::Deployment;
 pub struct MongoKeyStore {
     client: Client,
     keys: Collection<Document>,
+    _shard_watch: Option<Arc<ShardWatch>>,
 }
 
 impl MongoKeyStore {
@@ -40,6 +43,7 @@ impl MongoKeyStore {
         Ok(Self {
             keys: deployment.database.collection(super::KEYS),
             client: deployment.client,
+            _shard_watch: deployment.shard_watch,
         })
     }
 

@@ -1,10 +1,13 @@
 //! The store's contract, through a router.
 
 use akt::persistence::StoreErrorKind;
-use akt_mongodb::MongoStore;
+use akt::persistence::encryption::KeyStore;
+use akt::persistence::store::{EntityId, Store};
+use akt_mongodb::{MongoKeyStore, MongoStore};
 
-use crate::support::check_conformance;
-use crate::support::servers::ShardedCluster;
+use crate::support::account::Account;
+use crate::support::servers::{ReplicaSet, ShardedCluster};
+use crate::support::{bank, check_conformance, retry};
 
 #[tokio::test]
 #[ignore = "slow; run by .ci/full"]
@@ -21,4 +24,43 @@ async fn url_of_a_shard_is_refused() {
     let error = MongoStore::connect(&url).await.unwrap_err();
     assert_eq!(error.kind(), StoreErrorKind::Config, "{error}");
     assert!(error.to_string().contains("routers"), "{error}");
+}
+
+#[tokio::test]
+#[ignore = "slow; run by .ci/full"]
+async fn url_of_a_replica_set_fails_once_it_is_one_of_two_shards() {
+    let mut cluster = ShardedCluster::start(&[]).await;
+    let first = ReplicaSet::shard(0, 1).await;
+    let store = MongoStore::connect(&first.url("akt")).await.unwrap();
+    let keys = MongoKeyStore::connect(&first.url("keys")).await.unwrap();
+    let old = bank().store(store.clone()).start().await.unwrap();
+    old.grain::<Account>(1).post(5).await.unwrap();
+
+    // During the rolling restart, nodes with either URL work.
+    cluster.add(first).await;
+    let routed = MongoStore::connect(&cluster.router.url("akt")).await;
+    let second = ReplicaSet::shard(1, 1).await;
+    old.grain::<Account>(1).post(7).await.unwrap();
+
+    cluster.add(second).await;
+    let entity = EntityId::new("kind", "key");
+    retry("both stores to fail", async || {
+        let events = store.events(&entity, 0, 1).await.map(drop);
+        let key = keys.load(vec![entity.clone()]).await.map(drop);
+        let are_refused = [&events, &key].iter().all(|result| {
+            result.as_ref().is_err_and(|error| {
+                error.kind() == StoreErrorKind::Config && error.to_string().contains("routers")
+            })
+        });
+        are_refused.then_some(()).ok_or((events, key))
+    })
+    .await;
+    old.grain::<Account>(1).post(100).await.unwrap_err();
+    old.grain::<Account>(2).balance().await.unwrap_err();
+    old.shutdown().await;
+
+    let new = bank().store(routed.unwrap()).start().await.unwrap();
+    let balance = new.grain::<Account>(1).balance().await.unwrap();
+    assert_eq!(balance.amount, 12);
+    new.shutdown().await;
 }
