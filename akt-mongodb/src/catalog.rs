@@ -1,29 +1,18 @@
 //! Tells writers about the secondary indexes of their kind.
 //!
 //! Each slice has a copy of the indexes' states, so that a commit reads them on its own shard. One
-//! transaction changes all copies.
-//!
-//! A commit may have taken its snapshot before such a change. So it also writes one of many *guard*
-//! documents, and [`MongoStore::wait_for_writers`] writes all of them. If the commit writes its guard
-//! first, that call waits for it. Otherwise, the commit conflicts, and is repeated with the new states.
+//! transaction changes all copies, and the [guards](crate::guards) stop commits with older snapshots.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::Ordering;
+use std::collections::BTreeMap;
 
 use akt::persistence::StoreError;
 use akt::persistence::store::{EntityId, IndexId, IndexState, SLICES};
-use mongodb::bson::{Document, doc};
+use mongodb::bson::doc;
 use mongodb::options::WriteModel;
 
-use crate::error::{DUPLICATE_KEY, code, corrupt, unavailable, write_error};
-use crate::query::{Documents, Query};
+use crate::error::corrupt;
+use crate::query::Documents;
 use crate::{MongoStore, layout};
-
-/// Enough that two running commits seldom share a guard. It is part of the stored format.
-const GUARDS_PER_SLICE: u64 = 32;
-
-/// A guard remembers this many waits. One that more have overtaken writes the guard again.
-const KEPT_MARKS: i32 = 32;
 
 pub(crate) fn state_name(state: IndexState) -> &'static str {
     match state {
@@ -94,59 +83,5 @@ impl MongoStore {
             changes.push(self.update_model(filter, doc! { "$unset": fields.clone() }));
         }
         changes
-    }
-
-    pub(crate) fn guard_model(&self, slice: u16) -> WriteModel {
-        let number = self.shared.next_guard.fetch_add(1, Ordering::Relaxed);
-        self.lock_model(layout::guard_id(slice, number % GUARDS_PER_SLICE))
-    }
-
-    /// Returns once no write can commit with a snapshot from before this call.
-    pub(crate) async fn wait_for_writers(&self) -> Result<(), StoreError> {
-        let mark = getrandom::u64().map_err(unavailable)?.cast_signed();
-        let mut unmarked = BTreeSet::new();
-        for slice in 0..SLICES {
-            unmarked.extend((0..GUARDS_PER_SLICE).map(|number| layout::guard_id(slice, number)));
-        }
-        loop {
-            for guard in self.mark_guards(&unmarked, mark).await? {
-                unmarked.remove(layout::text(&guard, "_id")?);
-            }
-            if unmarked.is_empty() {
-                return Ok(());
-            }
-            self.create_guards(&unmarked).await?;
-        }
-    }
-
-    /// Writes the guards, and returns those that have `mark`. A write of many documents skips those
-    /// that do not exist, and may skip those that move to another shard.
-    ///
-    /// It must be one statement. One for each guard can outlast the store's timeout on a busy server.
-    /// It would also enter the history of retryable writes, which a range move copies entry by entry.
-    async fn mark_guards(
-        &self,
-        ids: &BTreeSet<String>,
-        mark: i64,
-    ) -> Result<Vec<Document>, StoreError> {
-        let mut filter = doc! { "_id": { "$in": Vec::from_iter(ids) } };
-        let update = doc! { "$push": { "marks": { "$each": [mark], "$slice": -KEPT_MARKS } } };
-        // As a transaction, this would always conflict with some commit.
-        let write = self.data.update_many(filter.clone(), update).into_future();
-        self.unblock(write).await.map_err(write_error)?;
-
-        filter.insert("marks", mark);
-        let marked = Query::new(layout::BY_ID, filter).fields(doc! { "_id": 1 });
-        self.fetch(marked).await
-    }
-
-    /// Inserts those of the guards that do not exist.
-    async fn create_guards(&self, ids: &BTreeSet<String>) -> Result<(), StoreError> {
-        let guards = ids.iter().map(|id| doc! { "_id": id });
-        let write = self.data.insert_many(guards).ordered(false).into_future();
-        match self.unblock(write).await {
-            Err(error) if code(&error) != Some(DUPLICATE_KEY) => Err(write_error(error)),
-            _ => Ok(()),
-        }
     }
 }

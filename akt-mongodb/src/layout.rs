@@ -28,7 +28,7 @@
 //! | Collection | `_id` | Other fields |
 //! |---|---|---|
 //! | [`META`] | [`META_ID`] | `version`, `id`, `is_sharded`, and `is_importing?`, which makes `connect` fail |
-//! | [`PROJECTIONS`] | The name | `kind`, `version`, `data`, and `offsets` with one number for each slice |
+//! | [`PROJECTIONS`] | The name | `kind`, `version`, `data`, `offsets` with one number for each slice, and `start?`, an object ID that changes with each rewind |
 
 use akt::persistence::StoreError;
 use akt::persistence::store::{Activation, EntityId, Event, IndexId, Record, Snapshot};

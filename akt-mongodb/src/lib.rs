@@ -19,6 +19,7 @@ mod claim;
 mod commit;
 mod deletion;
 mod error;
+mod guards;
 mod inspect;
 mod keys;
 mod layout;

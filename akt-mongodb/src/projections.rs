@@ -1,24 +1,35 @@
 //! The offsets of projections, and the retention of the events that they have not read.
 //!
 //! A transaction that deletes events reads the offsets after taking its snapshot, and writes a
-//! [guard](crate::catalog). So once [`MongoStore::wait_for_writers`] has returned, no deletion can
+//! [guard](crate::guards). So once [`MongoStore::wait_for_writers`] has returned, no deletion can
 //! commit that has missed an earlier creation or rewind.
 
+use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
+use akt::persistence::StoreErrorKind::OutcomeUnknown;
 use akt::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value,
 };
 use futures_util::TryStreamExt;
+use mongodb::bson::oid::ObjectId;
 use mongodb::bson::{Document, doc};
 use mongodb::error::Error;
-use mongodb::options::Hint;
+use mongodb::options::{Hint, ReadConcern};
 use mongodb::{ClientSession, Collection};
 
 use crate::MongoStore;
 use crate::error::{DUPLICATE_KEY, code, corrupt, invalid, read_error, write_error};
+use crate::guards::Round;
 use crate::layout::{self, binary, int};
 use crate::query::{Documents, Query, run_concurrently};
+
+/// The creations and rewinds of a kind's projections, and the first round that followed them.
+pub(crate) struct Starts {
+    /// The name and the `start` of each projection.
+    projections: Vec<Document>,
+    round: Round,
+}
 
 fn no_sql() -> StoreError {
     invalid("the MongoDB store has no SQL")
@@ -86,6 +97,34 @@ impl MongoStore {
         Ok(lowest)
     }
 
+    /// Returns once no deletion can commit that has missed an earlier creation or rewind for `kind`.
+    async fn wait_for_deletions(&self, kind: &str) -> Result<(), StoreError> {
+        let collection = self.projection_collection();
+        // An outdated result would select a round from before the last change.
+        let find = collection
+            .find(doc! { "kind": kind })
+            .read_concern(ReadConcern::linearizable())
+            .max_time(STORE_TIMEOUT)
+            .projection(doc! { "start": 1 })
+            .sort(doc! { "_id": 1 });
+        let cursor = find.await.map_err(read_error)?;
+        let projections = cursor.try_collect().await.map_err(read_error)?;
+        self.wait_for_round(self.round_after(kind, projections))
+            .await
+    }
+
+    fn round_after(&self, kind: &str, projections: Vec<Document>) -> Round {
+        let mut known = self.shared.starts.lock();
+        if let Some(starts) = known.get(kind)
+            && starts.projections == projections
+        {
+            return starts.round;
+        }
+        let round = self.shared.rounds.next();
+        known.insert(kind.to_owned(), Starts { projections, round });
+        round
+    }
+
     async fn purge_in(
         &self,
         session: &mut ClientSession,
@@ -120,6 +159,7 @@ impl MongoStore {
         let mut fields = Document::new();
         match write.change {
             ProjectionChange::Create { data, offsets } => {
+                expected.insert("start", ObjectId::new());
                 expected.insert("data", binary(&data));
                 expected.insert("offsets", offsets.map(int).to_vec());
                 return match collection.insert_one(expected).await {
@@ -134,6 +174,7 @@ impl MongoStore {
                 fields.insert("version", int(write.version + 1));
                 fields.insert("data", binary(&data));
                 if rewinds {
+                    fields.insert("start", ObjectId::new());
                     fields.insert("offsets", vec![0_i64; usize::from(SLICES)]);
                 }
             }
@@ -230,9 +271,12 @@ impl ProjectionStore for MongoStore {
                 write.change,
                 ProjectionChange::Create { .. } | ProjectionChange::Update { rewinds: true, .. }
             );
+            let kind = write.kind.clone();
             let is_changed = self.change_projection(write).await.map_err(write_error)?;
             if is_changed && lowers_offsets {
-                self.wait_for_writers().await?;
+                let waited = Box::pin(self.wait_for_deletions(&kind)).await;
+                // The change is stored, whatever has failed since.
+                waited.map_err(|error| StoreError::new(OutcomeUnknown, error))?;
             }
             Ok(if is_changed {
                 SaveOutcome::Committed
@@ -274,7 +318,7 @@ impl ProjectionStore for MongoStore {
         Box::pin(async move {
             // Another node may have saved the offsets, and not have finished waiting.
             if from.is_empty() {
-                self.wait_for_writers().await?;
+                Box::pin(self.wait_for_deletions(kind)).await?;
             }
             let mut session = self.causal_session().await?;
             let rows = self.fetch(query).await?;

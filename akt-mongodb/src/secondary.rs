@@ -1,7 +1,7 @@
 //! Secondary indexes. A value is stored beside its entity, so a scan asks all shards.
 //!
 //! A build counts only once it is *ready*: when no write that has missed its start can commit. Until
-//! then, the index is reported as stale. See [`catalog`](crate::catalog).
+//! then, the index is reported as stale. See [`catalog`](crate::catalog) and [`guards`](crate::guards).
 
 use std::sync::Arc;
 
@@ -17,6 +17,7 @@ use mongodb::options::WriteModel;
 
 use crate::MongoStore;
 use crate::catalog::{parse_state, state_name};
+use crate::guards::run_to_completion;
 use crate::layout::{self, binary, hex};
 use crate::query::{Documents, Query};
 use crate::unique::{Holders, UniqueValue};
@@ -162,6 +163,62 @@ impl MongoStore {
         }
     }
 
+    /// Stores `build` unless another is not ready yet. Returns the build that must be made ready, if any.
+    async fn start_build(&self, index: &IndexId, build: u64) -> Result<Option<u64>, StoreError> {
+        let mut transaction = self.transaction().await?;
+        loop {
+            let result = self
+                .start_in(transaction.begin().await?, index, build)
+                .await;
+            if let Some(unready) = transaction.finish(result).await? {
+                return Ok(unready);
+            }
+        }
+    }
+
+    async fn start_in(
+        &self,
+        session: &mut ClientSession,
+        index: &IndexId,
+        build: u64,
+    ) -> Result<Option<u64>, StoreError> {
+        let id = layout::index_id(index);
+        let stored = self.fetch_in(session, Query::ids(vec![id.clone()])).await?;
+        let mut is_ready = false;
+        if let Some(stored) = stored.first()
+            && parse_state(layout::text(stored, "state")?) == IndexState::Building
+        {
+            // If retries replaced each other's builds, none would become ready on a slow server.
+            if !layout::flag(stored, "is_ready") {
+                return layout::number(stored, "build").map(Some);
+            }
+            // Every running commit already knows that the index is being built.
+            is_ready = true;
+        }
+        let mut changes = self.set_state(index, IndexState::Building);
+        changes.push(self.put_model(doc! {
+            "_id": id,
+            "type": layout::INDEX,
+            "kind": &*index.kind,
+            "index": &*index.name,
+            "state": state_name(IndexState::Building),
+            "is_ready": is_ready,
+            "build": build.cast_signed(),
+            "cursor": binary(&[]),
+        }));
+        self.apply_in(session, changes).await?;
+        Ok((!is_ready).then_some(build))
+    }
+
+    /// Marks a stored build as ready, unless another replaces it first.
+    async fn make_ready(self, index: IndexId, build: u64) -> Result<(), StoreError> {
+        self.wait_for_writers().await?;
+        let filter = doc! { "_id": layout::index_id(&index), "build": build.cast_signed() };
+        let ready = self.update_model(filter, doc! { "$set": { "is_ready": true } });
+        // As a transaction, this also makes the build's reads follow the writes that it waited for.
+        self.change_index(&index, vec![ready]).await
+    }
+
     async fn fill_in(
         &self,
         session: &mut ClientSession,
@@ -281,23 +338,17 @@ impl SecondaryIndexStore for MongoStore {
 
     fn begin_build(&self, index: IndexId, build: u64) -> StoreFuture<'_, ()> {
         Box::pin(async move {
-            let mut changes = self.set_state(&index, IndexState::Building);
-            changes.push(self.put_model(doc! {
-                "_id": layout::index_id(&index),
-                "type": layout::INDEX,
-                "kind": &*index.kind,
-                "index": &*index.name,
-                "state": state_name(IndexState::Building),
-                "is_ready": false,
-                "build": build.cast_signed(),
-                "cursor": binary(&[]),
-            }));
-            self.change_index(&index, changes).await?;
-            self.wait_for_writers().await?;
-            let filter = doc! { "_id": layout::index_id(&index), "build": build.cast_signed() };
-            let ready = self.update_model(filter, doc! { "$set": { "is_ready": true } });
-            // As a transaction, this also makes the build's reads follow the writes that it waited for.
-            self.change_index(&index, vec![ready]).await
+            self.advance_time(some_values(&index, 1)).await?;
+            loop {
+                let Some(unready) = self.start_build(&index, build).await? else {
+                    return Ok(());
+                };
+                let ready = self.clone().make_ready(index.clone(), unready);
+                run_to_completion(Box::pin(ready)).await?;
+                if unready == build {
+                    return Ok(());
+                }
+            }
         })
     }
 

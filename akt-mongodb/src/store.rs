@@ -18,7 +18,9 @@ use mongodb::{Client, Collection, Database};
 use parking_lot::Mutex;
 
 use crate::error::read_error;
+use crate::guards::Rounds;
 use crate::layout::{self, int};
+use crate::projections::Starts;
 use crate::query::Query;
 use crate::routing::RouteCache;
 use crate::setup::{self, Deployment};
@@ -53,6 +55,9 @@ pub(crate) struct Shared {
     /// Is held while the shards are asked to sync their journals.
     pub(crate) flush: Arc<tokio::sync::Mutex<()>>,
     pub(crate) next_guard: AtomicU64,
+    pub(crate) rounds: Rounds,
+    /// By kind.
+    pub(crate) starts: Mutex<BTreeMap<String, Starts>>,
     /// Whether another host took records from the last claim over all slices.
     pub(crate) is_claim_contended: AtomicBool,
     _shard_watch: Option<Arc<ShardWatch>>,
@@ -86,6 +91,8 @@ impl MongoStore {
             heads: Mutex::default(),
             flush: Arc::default(),
             next_guard: AtomicU64::new(getrandom::u64().unwrap_or(0)),
+            rounds: Rounds::default(),
+            starts: Mutex::default(),
             is_claim_contended: AtomicBool::new(false),
             _shard_watch: deployment.shard_watch,
         };

@@ -15,6 +15,7 @@
 mod contract;
 mod expiry;
 mod formats;
+mod guards;
 mod refusals;
 mod retention;
 mod sample;
