@@ -98,6 +98,7 @@ fn bad_input_names_its_field_and_activates_nothing() {
         ("ratio", json!(1e39), "sample.ratio"),
         ("at", json!("1969-12-31T00:00:00Z"), "sample.at"),
         ("wait", json!("1.s"), "sample.wait"),
+        ("wait", json!("18446744073709551616s"), "sample.wait"),
         ("host", json!("localhost"), "sample.host"),
         ("octets", json!([1]), "sample.octets"),
         ("by_number", json!({ "128": "Red" }), "sample.by_number.128"),

@@ -73,6 +73,27 @@ fn schemathesis_finds_no_violation() {
 
 #[test]
 #[ignore = "needs .ci/services"]
+fn pattern_of_a_duration_states_its_range() {
+    const CHECK: &str = "
+import json, re, sys
+wait = json.load(open('openapi.json'))['components']['schemas'][sys.argv[1]]['properties']['wait']
+for text in ['0s', '1.5s', f'{2**64 - 1}.999999999s']:
+    assert re.search(wait['pattern'], text), text
+assert not re.search(wait['pattern'], f'{2**64}s')
+";
+    let server = server();
+    let directory = tempfile::tempdir().unwrap();
+    let document = server.begin("GET", "/openapi.json", &["Authorization: Bearer ada"], "");
+    std::fs::write(
+        directory.path().join("openapi.json"),
+        document.response().body,
+    )
+    .unwrap();
+    run(directory.path(), "python", &["-c", CHECK, "SampleInput"]);
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
 fn generated_client_makes_calls() {
     let server = server();
     let directory = tempfile::tempdir().unwrap();

@@ -234,7 +234,11 @@ fn scalar(shape: &Shape, direction: Direction) -> Value {
             let from_1970 = "^(19[7-9]|[2-9][0-9]{2})[0-9]-";
             json!({ "type": "string", "format": "date-time", "pattern": from_1970 })
         }
-        Shape::Duration => json!({ "type": "string", "pattern": r"^[0-9]{1,20}(\.[0-9]{1,9})?s$" }),
+        Shape::Duration => {
+            let seconds = one_to(u64::MAX.into());
+            let pattern = format!(r"^(0|{seconds})(\.[0-9]{{1,9}})?s$");
+            json!({ "type": "string", "pattern": pattern })
+        }
         Shape::Bytes => json!({ "type": "string", "format": "byte", "contentEncoding": "base64" }),
         _ => json!({}),
     }
