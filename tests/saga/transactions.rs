@@ -47,6 +47,29 @@ async fn transaction_runs_once_although_its_outcome_is_lost() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn transaction_is_not_retried_after_a_failover_has_lost_its_saga() {
+    let world = World::default();
+    let node = world.node(0, PAY_3).await;
+    node.grain::<Account>(1).deposit(10).await.unwrap();
+    let standby = world.store.backup();
+    let saga = node.saga::<Script>("a");
+    // The primary fails after the commit of the start, and before the transaction's.
+    world.store.inject(Fault::Slow(secs(1) / 10));
+    saga.start(Script).await.unwrap();
+    world.store.inject(Fault::Down);
+    pass(2).await;
+    world.store.restore(&standby);
+    world.store.heal();
+    pass(30).await;
+    assert_eq!(balances(&node).await, (10, 0));
+
+    assert_eq!(saga.start(Script).await, Ok(true));
+    saga.signal(Approval(1)).await.unwrap();
+    assert_eq!(saga.result().await, Ok(7));
+    assert_eq!(balances(&node).await, (7, 3));
+}
+
+#[tokio::test(start_paused = true)]
 async fn saga_gets_the_handlers_error() {
     let world = World::default();
     let (node, saga) = world.run(PAY_3).await;

@@ -34,6 +34,25 @@ pub(super) struct Confirmed {
     pub(super) sequence: u64,
 }
 
+/// A write on which work outside its activation depends.
+#[cfg(feature = "saga")]
+pub(crate) struct CommittedRow {
+    journal: std::sync::Arc<Journal>,
+    row: Confirmed,
+}
+
+#[cfg(feature = "saga")]
+impl CommittedRow {
+    pub(super) fn new(journal: std::sync::Arc<Journal>, row: Confirmed) -> Self {
+        Self { journal, row }
+    }
+
+    /// Returns `true` if a restore has taken the write back.
+    pub(crate) async fn is_lost(&self) -> Result<bool, StoreError> {
+        Box::pin(self.journal.has_lost(&self.row)).await
+    }
+}
+
 #[derive(Default)]
 pub(super) struct RestoreDetector {
     samples: Mutex<Samples>,

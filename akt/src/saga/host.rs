@@ -5,6 +5,7 @@
 //! every saga that waits for a time or a task has a reminder to reactivate it after a crash.
 
 use std::marker::PhantomData;
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use akt_macros::{grain, handlers, message};
@@ -382,6 +383,7 @@ impl<S: Saga> Host<S> {
             system: &system,
             id: ctx.key::<String>(),
             entity: &entity.id,
+            activation: Arc::downgrade(&entity),
             now: entity.now(),
             delivered_to: 0,
             task_token: self.task_token,

@@ -3,6 +3,7 @@
 //! Neither can be a durable send, which needs one recipient and a shared store. So this repeats an ask with one idempotency key until its
 //! outcome is certain, which the recipient supports by keeping a saga's keys for longer than others.
 
+use std::sync::Weak;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +14,7 @@ use crate::base::backoff::Backoff;
 use crate::base::time::{self, Instant};
 use crate::grain::Grains;
 use crate::grain::transaction::Begin;
+use crate::persistence::entity::Entity;
 use crate::persistence::format::Envelope;
 use crate::persistence::stored_call::StoredCall;
 use crate::wire::KindId;
@@ -21,6 +23,8 @@ const BACKOFF: Backoff = Backoff::exponential(Duration::from_millis(100), Durati
 
 /// How long one ask waits for its reply.
 const ASK_TIMEOUT: Duration = Duration::from_secs(30);
+
+const LOST: &str = "the store went back in time, and has lost the attempt";
 
 pub(super) struct KeyedAction {
     pub(super) grains: Option<Grains>,
@@ -38,7 +42,17 @@ pub(super) enum KeyedRequest {
 
 impl KeyedAction {
     /// Sends the call until `give_up`. `may_have_run` says that an earlier activation has sent it.
-    pub(super) async fn run(self, key: Bytes, give_up: Instant, mut may_have_run: bool) -> Outcome {
+    pub(super) async fn run(
+        self,
+        saga: Weak<Entity>,
+        key: Bytes,
+        give_up: Instant,
+        mut may_have_run: bool,
+    ) -> Outcome {
+        // A task starts after the write that records its attempt, so this row includes that write.
+        let Some(attempt) = saga.upgrade().map(|saga| saga.committed_row()) else {
+            return Err(AttemptError::Unknown(AskFault::Stopped.to_string()));
+        };
         let mut delays = BACKOFF.delays();
         let mut fault = AskFault::Timeout;
         // Checked before each ask, because the recipient may have forgotten the key by then.
@@ -63,7 +77,16 @@ impl KeyedAction {
                 _ if !fault.is_transient() => break,
                 _ => may_have_run |= !is_aborted && !fault.not_delivered(),
             }
-            time::sleep(delays.advance()).await;
+            // A failover both fails asks and loses writes. If it has lost this attempt, the saga may
+            // run again with another key, so a retry could take effect twice.
+            while time::now() < give_up {
+                time::sleep(delays.advance()).await;
+                match attempt.is_lost().await {
+                    Ok(true) => return Err(AttemptError::Unknown(LOST.to_owned())),
+                    Ok(false) => break,
+                    Err(_) => {}
+                }
+            }
         }
         Err(if may_have_run {
             AttemptError::Unknown(fault.to_string())

@@ -241,6 +241,14 @@ impl Entity {
         self.state.lock().row.sequence() != Sequence::UNWRITTEN
     }
 
+    /// Returns the row as of the last committed write.
+    #[cfg(feature = "saga")]
+    pub(crate) fn committed_row(&self) -> super::restore::CommittedRow {
+        let write = self.state.lock().row.empty_write(self.id.clone());
+        let row = self.confirmed(Epoch::new(write.epoch), Sequence::new(write.sequence));
+        super::restore::CommittedRow::new(Arc::clone(&self.journal), row)
+    }
+
     fn confirmed(&self, epoch: Epoch, sequence: Sequence) -> Confirmed {
         Confirmed {
             entity: self.id.clone(),

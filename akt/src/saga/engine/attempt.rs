@@ -1,5 +1,6 @@
 //! Begins the attempts at a step.
 
+use std::sync::Weak;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -176,7 +177,8 @@ impl Engine<'_> {
         let key = format!("{SAGA_KEY_PREFIX}{hash:032x}");
         let used = Duration::from_millis(self.now.saturating_sub(attempt.began));
         let give_up = time::later(time::now(), period.saturating_sub(used));
-        let future = call.run(key.into(), give_up, earlier.is_some());
+        let saga = Weak::clone(&self.activation);
+        let future = call.run(saga, key.into(), give_up, earlier.is_some());
         self.run_task(journal, Box::pin(future), None);
         attempt
     }

@@ -17,6 +17,7 @@ mod attempt;
 mod family;
 mod outcome;
 
+use std::sync::Weak;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -35,6 +36,7 @@ use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::limits::SAGA_EARLY_SIGNAL_TTL;
 use crate::base::rng::Rng;
+use crate::persistence::entity::Entity;
 use crate::persistence::journal::millis;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
@@ -53,6 +55,8 @@ pub(super) struct Engine<'a> {
     pub(super) system: &'a ActorSystem,
     pub(super) id: &'a str,
     pub(super) entity: &'a EntityId,
+    /// Only passed on to tasks.
+    pub(super) activation: Weak<Entity>,
     pub(super) now: u64,
     /// Every durable send from before this time has been handled. Only a reminder shows that, because
     /// it is ordered among them, so this is 0 for any other message.
