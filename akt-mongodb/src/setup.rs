@@ -36,7 +36,7 @@ pub(crate) struct Deployment {
     pub(crate) client: Client,
     pub(crate) database: Database,
     pub(crate) is_sharded: bool,
-    /// Whoever keeps the client must also keep this. A router needs none.
+    /// Must live as long as `client`. It is `None` for a connection to routers.
     pub(crate) shard_watch: Option<Arc<ShardWatch>>,
 }
 
