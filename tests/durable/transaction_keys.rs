@@ -6,6 +6,7 @@ use akt::persistence::StoreSource;
 use akt::persistence::encryption::{
     Encryption, KeyStore, MasterKey, MemoryKeyStore, SqliteKeyStore,
 };
+use akt::persistence::store::{EntityId, Record};
 use serde::{Deserialize, Serialize};
 
 use crate::durable::aborts::pair;
@@ -171,6 +172,36 @@ async fn key_outlasts_expiry_and_is_deleted_later() {
         pay_both(&node, 0, 1).await,
         Ok(vec!["paid 1".to_owned(); 2])
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn expiry_completes_the_erasure_of_a_purged_grain_that_held_a_key() {
+    let store = MemoryStore::new();
+    let kind = GrainKind::<Purse>::default().expire_after(secs(8));
+    let encryption = Encryption::new(MasterKey::new([1; 32]), MemoryKeyStore::new());
+    let node = builder(store.clone()).grain_kind(kind);
+    let node = node.encryption(encryption).start().await.unwrap();
+    assert_eq!(pay_both(&node, 0, 30).await, paid_once());
+    let holder = node.stored::<Purse>().entity(&0).unwrap();
+    holder.purge().await.unwrap();
+    let backup = store.backup();
+    node.erase::<Purse>(0).await.unwrap();
+    let erased = first_purses_records(&store).await;
+    store.restore(&backup);
+    assert_ne!(first_purses_records(&store).await, erased);
+
+    pass(60).await;
+    assert_eq!(first_purses_records(&store).await, erased);
+    // The key is still in force.
+    assert!(pay_both(&node, 0, 30).await.is_err());
+    assert_eq!(node.grain::<Purse>(1).paid().await, Ok(0));
+}
+
+async fn first_purses_records(store: &MemoryStore) -> Vec<Record> {
+    let rows = store.inspectable().unwrap().list("Purse", &[], 1).await;
+    let purse = EntityId::new("Purse", rows.unwrap().remove(0).key);
+    let records = store.indexed().unwrap().scan(&purse, &[], &[u8::MAX], 9);
+    records.await.unwrap()
 }
 
 #[tokio::test(start_paused = true)]

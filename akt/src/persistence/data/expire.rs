@@ -172,6 +172,11 @@ impl StoredKind {
         let markers = markers.collect();
         let records = self.indexed().await?;
         let mut markers = read(records.find(markers)).await?;
+        // A marker reads as empty if an erasure destroyed its key, and was then interrupted or undone
+        // by a restore. It would never expire.
+        let partly_erased: Vec<_> = markers
+            .extract_if(.., |marker| marker.data.is_empty())
+            .collect();
         markers.retain(|marker| {
             format::decode(&marker.data).is_ok_and(|until: u64| until <= self.now())
         });
@@ -193,6 +198,10 @@ impl StoredKind {
         stream::iter(entities)
             .for_each_concurrent(CONCURRENT_PURGES, stop)
             .await;
+        // A load completes the erasure, which deletes the marker.
+        for marker in partly_erased {
+            self.entity(marker.entity.key).fence().await?;
+        }
         Ok(())
     }
 
