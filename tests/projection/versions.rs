@@ -1,6 +1,7 @@
 //! Rebuilds while two versions of an application run.
 
 use akt::testkit::sim::Simulation;
+use akt_tests::support::Warnings;
 
 use crate::projection::fixtures::*;
 
@@ -131,4 +132,24 @@ fn old_version_rebuilds_only_while_no_new_node_has_the_projection() {
     sim.run_on(0, rebuild);
     assert_eq!(old.of("a"), [1, 1]);
     assert_eq!(new.of("a"), [1]);
+}
+
+#[test]
+fn rebuild_warns_only_in_a_cluster_without_versions() {
+    for (nodes, version, count) in [(1, None, 0), (2, Some("1"), 0), (2, None, 1)] {
+        let warnings = Warnings::capture();
+        let mut sim = Simulation::new(1, nodes, move |_, node| {
+            let projection = Seen::default().projection();
+            let node = node.grain::<Account>().projection(projection);
+            match version {
+                Some(version) => node.app_version(version),
+                None => node,
+            }
+        });
+        sim.start_all();
+        sim.run_for(secs(3));
+        sim.run_on(0, rebuild);
+        let log = warnings.take();
+        assert_eq!(log.matches("`app_version`").count(), count, "{log}");
+    }
 }

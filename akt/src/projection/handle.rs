@@ -285,6 +285,7 @@ impl ProjectionHandle {
         let kind = self.load(&*store).await?.kind;
         let offsets = seek::offsets_at(&*store, &kind, time).await;
         let offsets = offsets.map_err(StoreError::unwritten)?;
+        self.warn_if_unversioned();
         // One write cannot both replace the data and set offsets, so the projection stays paused
         // in between. It starts over if another command intervenes.
         loop {
@@ -306,6 +307,17 @@ impl ProjectionHandle {
                     .send_replace(());
                 return Ok(());
             }
+        }
+    }
+
+    /// Without versions, a rebuild cannot tell whether the members run the same code.
+    fn warn_if_unversioned(&self) {
+        let members = self.all.cluster.members();
+        if members.len() > 1 && members.iter().all(|member| member.app_version().is_none()) {
+            tracing::warn!(
+                projection = ?self.name,
+                "no member sets `app_version`, so a rebuild during a rolling upgrade may run old code"
+            );
         }
     }
 
@@ -361,6 +373,9 @@ impl ProjectionHandle {
     /// Stores a command's effect, without waiting for the runners.
     pub(crate) async fn send(&self, command: Command) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
+        if matches!(command, Command::Rebuild | Command::ForceRebuild) {
+            self.warn_if_unversioned();
+        }
         if command == Command::Rebuild {
             self.check_history(&*store).await?;
         }
