@@ -160,6 +160,9 @@ fn check_operation(world: &World, operation: &Operation, ledgers: &Ledgers) -> C
         "nothing takes effect twice",
         &own,
     )?;
+    if !legs.is_sorted_by(|a, b| a < b) {
+        world.facts().has_repeated_transaction = true;
+    }
 
     let keys = world.facts().charges.get(&op).cloned();
     let keys = BTreeSet::from_iter(keys.unwrap_or_default());

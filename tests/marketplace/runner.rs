@@ -50,11 +50,13 @@ fn simulate(plan: &Plan) -> Report {
     for panic in PANICS.take() {
         world.report(violation("nothing panics", panic));
     }
-    let facts = std::mem::take(&mut *world.facts());
-    Report {
-        facts,
-        log: warnings.take(),
+    let log = warnings.take();
+    let must_report = world.facts().has_repeated_transaction;
+    if must_report && !log.contains("a restore has lost a saga step") {
+        world.report(violation("a repeated transaction is logged", plan.seed));
     }
+    let facts = std::mem::take(&mut *world.facts());
+    Report { facts, log }
 }
 
 /// Prints the history of the smallest plan that breaks the same rule.

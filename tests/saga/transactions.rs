@@ -1,6 +1,7 @@
 //! Transactions as steps of a saga.
 
 use akt::grain::CallError;
+use akt_tests::support::Warnings;
 
 use crate::saga::fixtures::*;
 
@@ -67,6 +68,34 @@ async fn transaction_is_not_retried_after_a_failover_has_lost_its_saga() {
     saga.signal(Approval(1)).await.unwrap();
     assert_eq!(saga.result().await, Ok(7));
     assert_eq!(balances(&node).await, (7, 3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn transaction_that_commits_after_a_restore_has_lost_its_saga_is_reported() {
+    for is_restored in [false, true] {
+        let warnings = Warnings::capture();
+        let world = World::default();
+        let node = world.node(0, PAY_3).await;
+        node.grain::<Account>(1).deposit(10).await.unwrap();
+        node.grain::<Account>(2).deposit(1).await.unwrap();
+        let backup = world.store.backup();
+        // The start is committed, and the transaction's commit waits.
+        world.store.inject(Fault::Slow(secs(1) / 10));
+        node.saga::<Script>("order-7").start(Script).await.unwrap();
+        world.store.inject(Fault::Stalled);
+        pass(2).await;
+        if is_restored {
+            world.store.restore(&backup);
+        }
+        world.store.heal();
+        pass(2).await;
+
+        assert_eq!(balances(&node).await, (7, 4));
+        let log = warnings.take();
+        let is_report = |line: &str| line.contains("lost a saga step") && line.contains("order-7");
+        assert_eq!(log.lines().any(is_report), is_restored, "{log}");
+        node.shutdown().await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

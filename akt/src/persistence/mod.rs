@@ -49,7 +49,7 @@ pub(crate) mod record_kind;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 mod rename;
 pub(crate) mod renamed_keys;
-mod restore;
+pub(crate) mod restore;
 mod retired_key;
 mod sharing;
 mod source;

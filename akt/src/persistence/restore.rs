@@ -36,6 +36,7 @@ pub(super) struct Confirmed {
 
 /// A write on which work outside its activation depends.
 #[cfg(feature = "saga")]
+#[derive(Clone)]
 pub(crate) struct CommittedRow {
     journal: std::sync::Arc<Journal>,
     row: Confirmed,

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::lost_attempt::{AttemptGuard, SagaName};
 use super::step::{AttemptError, Outcome};
 use crate::actor::{AskFault, SendFault};
 use crate::base::backoff::Backoff;
@@ -17,6 +18,7 @@ use crate::grain::transaction::Begin;
 use crate::persistence::entity::Entity;
 use crate::persistence::format::Envelope;
 use crate::persistence::stored_call::StoredCall;
+use crate::system::ActorSystem;
 use crate::wire::KindId;
 
 const BACKOFF: Backoff = Backoff::exponential(Duration::from_millis(100), Duration::from_secs(5));
@@ -40,23 +42,38 @@ pub(super) enum KeyedRequest {
     Transaction(Begin),
 }
 
+/// The saga that makes the call.
+pub(super) struct Caller {
+    pub(super) system: ActorSystem,
+    pub(super) name: SagaName,
+    pub(super) activation: Weak<Entity>,
+}
+
 impl KeyedAction {
     /// Sends the call until `give_up`. `may_have_run` says that an earlier activation has sent it.
     pub(super) async fn run(
         self,
-        saga: Weak<Entity>,
+        caller: Caller,
         key: Bytes,
         give_up: Instant,
-        mut may_have_run: bool,
+        may_have_run: bool,
     ) -> Outcome {
         // A task starts after the write that records its attempt, so this row includes that write.
-        let Some(attempt) = saga.upgrade().map(|saga| saga.committed_row()) else {
+        let Some(row) = caller.activation.upgrade().map(|saga| saga.committed_row()) else {
             return Err(AttemptError::Unknown(AskFault::Stopped.to_string()));
+        };
+        let mut attempt = AttemptGuard {
+            system: caller.system,
+            saga: caller.name,
+            row,
+            may_have_run,
         };
         let mut delays = BACKOFF.delays();
         let mut fault = AskFault::Timeout;
         // Checked before each ask, because the recipient may have forgotten the key by then.
         while time::now() < give_up {
+            // Set before the ask, because this future may be dropped during it.
+            let may_have_run_before = std::mem::replace(&mut attempt.may_have_run, true);
             let asked = time::within(ASK_TIMEOUT, self.ask(key.clone())).await;
             let is_aborted = matches!(asked, Some(Ok(Err(_))));
             fault = match asked {
@@ -74,21 +91,25 @@ impl KeyedAction {
                 AskFault::ReplyNotSent(_) => {
                     return Err(AttemptError::ResultLost(fault.to_string()));
                 }
-                _ if !fault.is_transient() => break,
-                _ => may_have_run |= !is_aborted && !fault.not_delivered(),
+                _ => {}
+            }
+            let is_uncertain = fault.is_transient() && !is_aborted && !fault.not_delivered();
+            attempt.may_have_run = may_have_run_before || is_uncertain;
+            if !fault.is_transient() {
+                break;
             }
             // A failover both fails asks and loses writes. If it has lost this attempt, the saga may
             // run again with another key, so a retry could take effect twice.
             while time::now() < give_up {
                 time::sleep(delays.advance()).await;
-                match attempt.is_lost().await {
+                match attempt.row.is_lost().await {
                     Ok(true) => return Err(AttemptError::Unknown(LOST.to_owned())),
                     Ok(false) => break,
                     Err(_) => {}
                 }
             }
         }
-        Err(if may_have_run {
+        Err(if attempt.may_have_run {
             AttemptError::Unknown(fault.to_string())
         } else {
             AttemptError::Failed(fault.to_string())

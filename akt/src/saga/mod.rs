@@ -21,6 +21,7 @@ mod index;
 mod journal;
 mod keyed;
 mod list;
+mod lost_attempt;
 mod obstacle;
 mod payload;
 mod policy;

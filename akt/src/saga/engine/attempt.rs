@@ -18,7 +18,8 @@ use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::saga::child::Request;
 use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};
-use crate::saga::keyed::KeyedAction;
+use crate::saga::keyed::{Caller, KeyedAction};
+use crate::saga::lost_attempt::SagaName;
 use crate::saga::step::{Action, Outcome, Step};
 
 impl Engine<'_> {
@@ -177,8 +178,15 @@ impl Engine<'_> {
         let key = format!("{SAGA_KEY_PREFIX}{hash:032x}");
         let used = Duration::from_millis(self.now.saturating_sub(attempt.began));
         let give_up = time::later(time::now(), period.saturating_sub(used));
-        let saga = Weak::clone(&self.activation);
-        let future = call.run(saga, key.into(), give_up, earlier.is_some());
+        let caller = Caller {
+            system: self.system.clone(),
+            name: SagaName {
+                kind: self.entity.kind.to_string(),
+                id: self.id.to_owned(),
+            },
+            activation: Weak::clone(&self.activation),
+        };
+        let future = call.run(caller, key.into(), give_up, earlier.is_some());
         self.run_task(journal, Box::pin(future), None);
         attempt
     }
