@@ -92,6 +92,11 @@ impl Core {
                     "replicated key was written separately in another datacenter and cannot be \
                      merged; both copies are kept; move their values to a new key"
                 ),
+                Event::UnseenCreationDeleted(key) => tracing::warn!(
+                    key,
+                    "replicated key was deleted by a node that had not seen its creation; if its \
+                     name was reused, the new value is lost; give each key a unique name"
+                ),
             }
         }
         for node in self.replica.roster.ready.drain(..) {

@@ -69,6 +69,8 @@ pub(crate) enum Event {
     Completed(u64),
     /// Another datacenter has a copy of this key that cannot be merged.
     Diverged(String),
+    /// A tombstone has deleted a key that may be a new one of the same name.
+    UnseenCreationDeleted(String),
 }
 
 pub(crate) struct Replica {
@@ -207,7 +209,14 @@ impl Replica {
     }
 
     pub(super) fn merge(&mut self, name: &str, delta: &State) -> bool {
-        let is_changed = !self.store.is_discarded(&delta.origins) && self.store.merge(name, delta);
+        if self.store.is_discarded(&delta.origins) {
+            return false;
+        }
+        if delta.is_deleted && delta.deletes_unseen_creation(self.store.get(name)) {
+            self.events
+                .push(Event::UnseenCreationDeleted(name.to_owned()));
+        }
+        let is_changed = self.store.merge(name, delta);
         if is_changed && name == DISCARDED {
             self.drop_discarded();
         } else if is_changed {

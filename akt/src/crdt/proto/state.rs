@@ -173,6 +173,16 @@ impl State {
         self.is_deleted && !self.origins.is_empty()
     }
 
+    /// Returns `true` if this is a user's deletion that had not seen every creation of `live`.
+    ///
+    /// Such a creation was either concurrent with the deletion, or reused the name after the
+    /// tombstone was discarded. A replica that has not learned of the discard cannot tell which.
+    pub(super) fn deletes_unseen_creation(&self, live: &Self) -> bool {
+        let is_deletion = self.is_discardable() && self.deleted_at > 0;
+        let is_unseen = |origin| !self.origins.contains(origin);
+        is_deletion && !live.is_deleted && live.origins.iter().any(is_unseen)
+    }
+
     fn add_origins(&mut self, origins: &[Origin]) {
         for origin in origins {
             if let Err(index) = self.origins.binary_search(origin) {

@@ -41,6 +41,7 @@ fn churn_needs_constant_space() {
         assert!(replica.store.get(DISCARDED).context.ranges().len() <= 4);
     }
     assert_eq!(add(&mut sim, 2, "kept"), Err(CrdtError::Deleted));
+    assert!(sim.deleted_unseen.is_empty());
 }
 
 #[test]
@@ -97,7 +98,35 @@ fn old_snapshot_cannot_delete_a_new_key_of_the_same_name() {
             sim.run();
             sim.converge();
             assert_eq!(sim.value(2, &Key::<GCounter>::new("reused")), 2);
+            assert!(sim.deleted_unseen.is_empty());
         }
+    }
+}
+
+#[test]
+fn old_tombstone_that_deletes_a_new_key_is_reported() {
+    for has_old_copy in [false, true] {
+        let mut sim = limited(Rng::seeded(0));
+        add(&mut sim, 0, "reused").unwrap();
+        let outdated = if has_old_copy {
+            sim.replicas[0].store.clone()
+        } else {
+            Store::default()
+        };
+        sim.delete(0, "reused");
+        let tombstone = sim.replicas[0].store.get("reused").clone();
+        sim.churn(0, 20);
+        add(&mut sim, 0, "reused").unwrap();
+        sim.converge();
+        let new_key = sim.replicas[0].store.get("reused").clone();
+
+        // The new key and the old tombstone both arrive before the discarded set.
+        sim.restart(1, outdated);
+        sim.replicas[1].merge("reused", &new_key);
+        sim.replicas[1].merge("reused", &tombstone);
+        sim.converge();
+        assert_eq!(*sim.replicas[0].store.get("reused"), EMPTY);
+        assert_eq!(sim.deleted_unseen, ["reused"]);
     }
 }
 

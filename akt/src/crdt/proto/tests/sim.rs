@@ -20,6 +20,8 @@ pub(super) struct Sim {
     pub(super) ids: Vec<NodeId>,
     pub(super) replicas: Vec<Replica>,
     pub(super) completed: BTreeSet<u64>,
+    /// The key of each [`Event::UnseenCreationDeleted`].
+    pub(super) deleted_unseen: Vec<String>,
     pub(super) network: VecDeque<(NodeId, NodeId, Vec<u8>)>,
     /// Bit `i` is the side of the partition that node `i` is on.
     sides: u64,
@@ -45,6 +47,7 @@ impl Sim {
             rng,
             now: Duration::from_secs(1_800_000_000),
             completed: BTreeSet::new(),
+            deleted_unseen: Vec::new(),
             network: VecDeque::new(),
             sides: 0,
             config,
@@ -127,8 +130,10 @@ impl Sim {
                 }
             }
             for event in replica.events.drain(..) {
-                if let Event::Completed(id) = event {
-                    assert!(self.completed.insert(id));
+                match event {
+                    Event::Completed(id) => assert!(self.completed.insert(id)),
+                    Event::UnseenCreationDeleted(name) => self.deleted_unseen.push(name),
+                    Event::Changed(_) | Event::Diverged(_) => {}
                 }
             }
         }
