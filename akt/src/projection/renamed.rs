@@ -1,10 +1,7 @@
 //! Reports stored projections that no member runs, as a rename leaves them.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-
-use parking_lot::Mutex;
 
 use super::Projections;
 use super::record::Record;
@@ -18,10 +15,6 @@ const START_DELAY: Duration = Duration::from_secs(600);
 
 /// Gives a projection's only runner time to restart.
 const CONFIRMATION_DELAY: Duration = Duration::from_secs(120);
-
-/// The projections that a system has reported. Each of its own projections runs the check.
-#[derive(Default)]
-struct ReportedNames(Mutex<BTreeSet<String>>);
 
 /// Logs at most one warning for each projection of `kind`.
 pub(super) async fn check(cluster: Cluster, store: Arc<dyn Store>, kind: &'static str) {
@@ -40,10 +33,10 @@ pub(super) async fn check(cluster: Cluster, store: Arc<dyn Store>, kind: &'stati
 }
 
 fn report(cluster: &Cluster, records: &[Record]) {
-    let reported = cluster.system().extension_or(ReportedNames::default);
+    let system = cluster.system();
     for record in records {
-        let is_first = reported.0.lock().insert(record.name.clone());
-        if is_first {
+        // Each of the system's own projections runs the check.
+        if system.is_first_warning("abandoned projection", &record.name) {
             tracing::warn!(
                 projection = ?record.name,
                 kind = ?record.kind,

@@ -26,6 +26,7 @@ mod shutdown;
 mod termination;
 #[cfg(test)]
 mod tests;
+mod warnings;
 mod wire_names;
 
 pub(crate) use bounds::Bounds;

@@ -60,7 +60,6 @@ pub(super) struct Topics {
     registries: DashMap<TypeId, Arc<dyn AnyRegistry>>,
     hooked: AtomicBool,
     closed: AtomicBool,
-    has_warned_of_remote: AtomicBool,
 }
 
 trait AnyRegistry: Any + Send + Sync {
@@ -81,8 +80,7 @@ impl<M: Send + 'static> AnyRegistry for Registry<M> {
 impl Topics {
     /// Warns once for each system.
     fn warn_of_remote<M: Send + 'static>(system: &ActorSystem, subscriber: &Recipient<M>) {
-        let topics = system.extension_or(Self::default);
-        if !topics.has_warned_of_remote.swap(true, Ordering::Relaxed) {
+        if system.is_first_warning("remote subscriber", "") {
             tracing::warn!(
                 subscriber = ?subscriber.path(),
                 "an actor of another node stays subscribed after it stops; unsubscribe it, or \

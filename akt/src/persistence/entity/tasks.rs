@@ -10,12 +10,11 @@
 //! The result replaces the record with an ordinary reminder of the same name. That reminder takes
 //! effect exactly once, and canceling or replacing the task still removes it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
 
 use super::Entity;
 use crate::actor::durable::output::{Output, Verdict};
@@ -71,10 +70,6 @@ impl Tasks {
     }
 }
 
-/// The kinds whose start hook a system has reported. It holds at most the registered kinds.
-#[derive(Default)]
-struct ReportedStartHooks(Mutex<BTreeSet<Arc<str>>>);
-
 /// An outdated attempt ends at this reply. After a fault, an attempt continues.
 fn refuse_report(mut envelope: InboundCall, is_outdated: bool) {
     if !is_outdated {
@@ -125,12 +120,7 @@ impl Entity {
                 .record_names()
                 .any(|name| name_in(name).is_some() && changes.record(name).is_some());
         drop(state);
-        if !is_repeated {
-            return;
-        }
-        let reported = self.system.extension_or(ReportedStartHooks::default);
-        let is_first = reported.0.lock().insert(Arc::clone(&self.id.kind));
-        if is_first {
+        if is_repeated && self.system.is_first_warning("repeated task", &self.id.kind) {
             tracing::warn!(
                 entity = ?self.path(),
                 "a start hook starts a task without changing the state, so each activation replaces \

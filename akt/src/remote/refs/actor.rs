@@ -9,7 +9,6 @@ use std::io::Write;
 use std::marker::PhantomData;
 use std::net::SocketAddr;
 use std::str;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
 use futures_util::future::BoxFuture;
@@ -165,10 +164,6 @@ impl<R: ContractRef> MessageCodec<R> for NarrowReference {
     }
 }
 
-/// Whether a system has reported a stored reference to an actor.
-#[derive(Default)]
-struct StoredActorWarning(AtomicBool);
-
 /// Warns once for each system. The address of a grain or of a cluster-wide name stays valid.
 fn warn_of_stored_actor(encoded: &[u8]) {
     let Some(Address::Actor { path, .. }) = encoded_address(encoded) else {
@@ -177,8 +172,7 @@ fn warn_of_stored_actor(encoded: &[u8]) {
     let Some(system) = ActorSystem::of_turn() else {
         return;
     };
-    let warning = system.extension_or(StoredActorWarning::default);
-    if !warning.0.swap(true, Ordering::Relaxed) {
+    if system.is_first_warning("stored actor reference", "") {
         tracing::warn!(
             referenced = ?path,
             "a stored reference to an actor is invalid once that actor or its node stops; store a \
@@ -193,7 +187,7 @@ fn encoded_address(encoded: &[u8]) -> Option<Address> {
     address.parse().ok()
 }
 
-fn is_named(kind: KindId, key: &[u8]) -> bool {
+pub(super) fn is_named(kind: KindId, key: &[u8]) -> bool {
     kind == NAMED || (kind == QUALIFIED && matches!(unqualify(key), Some((_, NAMED, _))))
 }
 

@@ -117,17 +117,7 @@ impl StepGate for Entity {
 
     #[cfg(feature = "cluster")]
     fn warn_of_changing_view(&self) {
-        use std::collections::BTreeSet;
-
-        use parking_lot::Mutex;
-
-        /// The kinds that a system has reported. It holds at most the registered kinds.
-        #[derive(Default)]
-        struct ReportedViews(Mutex<BTreeSet<Arc<str>>>);
-
-        let reported = self.system.extension_or(ReportedViews::default);
-        let is_first = reported.0.lock().insert(Arc::clone(&self.id.kind));
-        if is_first {
+        if self.system.is_first_warning("changing view", &self.id.kind) {
             tracing::warn!(
                 entity = ?self.path(),
                 "a watched handler emits an event or deletes the state, so each read of its view \
