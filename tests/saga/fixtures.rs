@@ -27,6 +27,8 @@ pub enum Change {
     Ordered(String, Transfer),
 }
 
+type Outcome<T> = Result<T, String>;
+
 /// The window of one key shows that sagas do not depend on it.
 #[grain(key = u64, name = "Account", durable(events = Change, snapshot_every = 3, idempotency_window = 1))]
 #[derive(Default)]
@@ -47,6 +49,12 @@ impl Account {
         }
         ctx.emit(Change::Deposited(amount));
         Ok(self.balance + amount)
+    }
+
+    /// Like `deposit`, but the macro does not see the `Result`.
+    #[handler]
+    pub fn refund(&self, amount: u64, ctx: &mut Ctx<Self>) -> Outcome<u64> {
+        self.deposit(amount, ctx)
     }
 
     #[handler]

@@ -13,6 +13,7 @@ mod operations;
 mod processes;
 mod races;
 mod recovery;
+mod references;
 #[cfg(unix)]
 mod releases;
 mod replays;

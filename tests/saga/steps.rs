@@ -224,3 +224,58 @@ async fn reused_id_with_a_different_input_warns_once() {
         assert_eq!(count, expected, "{id}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn durable_start_of_an_ended_saga_warns() {
+    const WARNING: &str = "ignoring a durable start of a saga that has ended";
+    let warnings = Warnings::capture();
+    let node = World::default().node(0, NOTHING).await;
+    let account = node.grain::<Account>(1);
+    let saga = node.saga::<Transfer>("a");
+    let start = || account.send_transfer("a".into(), transfer(1, 2, 0));
+    start().await.unwrap();
+    assert_eq!(soon(saga.result()).await, Ok(0));
+    // This caller is told.
+    assert_eq!(saga.start(transfer(1, 2, 0)).await, Ok(false));
+    assert!(!warnings.take().contains(WARNING));
+    start().await.unwrap();
+    pass(1).await;
+    assert!(warnings.take().contains(WARNING));
+}
+
+#[tokio::test(start_paused = true)]
+async fn compensation_fails_with_the_error_of_an_aliased_result() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let account = ctx.grain::<Account>(1);
+            ctx.call(account.freeze(true)).await;
+            ctx.compensate(account.refund(5));
+            Err("no".to_owned())
+        })
+    };
+    let (node, saga) = World::default().run(code).await;
+    pass(10).await;
+    assert_suspended(&saga, "refund failed 3 times").await;
+    node.grain::<Account>(1).freeze(false).await.unwrap();
+    saga.resume().await.unwrap();
+    let result = soon(saga.result()).await;
+    assert_eq!(result, Err(SagaError::Failed("no".into())));
+    assert_eq!(balance(&node, 1).await, 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn attempt_that_fails_after_the_deadline_is_logged() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            ctx.set_deadline(secs(5));
+            Ok(ctx.step("charge", |_| std::future::pending()).await)
+        })
+    };
+    let warnings = Warnings::capture();
+    let (_node, saga) = World::default().run(code).await;
+    pass(21).await;
+    assert_eq!(soon(saga.result()).await, Err(SagaError::TimedOut));
+    let log = warnings.take();
+    let is_report = |line: &str| line.contains("saga step failed") && line.contains("charge");
+    assert!(log.lines().any(is_report), "{log}");
+}

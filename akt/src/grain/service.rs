@@ -368,6 +368,11 @@ struct Inbound {
 }
 
 impl InboundGrain for Inbound {
+    fn hosts(&self, kind: KindId) -> bool {
+        let service = self.service.upgrade();
+        service.is_some_and(|service| service.hosts.contains_key(&kind))
+    }
+
     #[cfg(feature = "persistence")]
     fn hosts_durable(&self, kind: KindId) -> bool {
         let host = self

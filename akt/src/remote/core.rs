@@ -47,6 +47,11 @@ const UNKNOWN_METHOD: &str = "<remote>";
 
 /// Handles incoming grain calls.
 pub(crate) trait InboundGrain: Send + Sync + 'static {
+    /// Returns `true` if this node hosts `kind`.
+    fn hosts(&self, _kind: KindId) -> bool {
+        false
+    }
+
     /// Returns `true` if this node hosts `kind`, and it is durable.
     fn hosts_durable(&self, _kind: KindId) -> bool {
         false

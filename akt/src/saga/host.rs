@@ -18,7 +18,9 @@ use super::function::Function;
 use super::journal::{Entry, Journal, Remains, State};
 use super::payload::Payload;
 use super::replay::Kind;
-use super::report::{announce, report_late_signal, report_reused_id, report_unread};
+use super::report::{
+    announce, report_late_signal, report_reused_id, report_start_of_ended, report_unread,
+};
 use super::signal::{Buffered, Capacity};
 use super::signal_pages::{self, Page};
 use super::status::Command;
@@ -110,6 +112,10 @@ impl<S: Saga> Host<S> {
                 && input.into_stored().is_ok_and(|new| new != journal.input)
             {
                 report_reused_id(&ctx.system(), S::NAME, ctx.key::<String>());
+            }
+            // The input is no longer stored, so a repeat looks the same as new work.
+            if self.state.journal().is_none() && ctx.entity().handles_stored_call() {
+                report_start_of_ended(&ctx.system(), S::NAME, ctx.key::<String>());
             }
             return false;
         }

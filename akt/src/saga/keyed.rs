@@ -2,6 +2,10 @@
 //!
 //! Neither can be a durable send, which needs one recipient and a shared store. So this repeats an ask with one idempotency key until its
 //! outcome is certain, which the recipient supports by keeping a saga's keys for longer than others.
+//!
+//! A protocol reference that was stored has only a hash of its kind's name, so its calls take this
+//! path too. A node that does not host the kind cannot even tell whether the grain is durable. It tries
+//! the key first, and calls a grain that refuses the key without one.
 
 use std::sync::Weak;
 use std::time::Duration;
@@ -9,7 +13,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::lost_attempt::{AttemptGuard, SagaName};
-use super::step::{AttemptError, Outcome};
+use super::step::{AttemptError, Outcome, ask_plainly};
 use crate::actor::{AskFault, SendFault};
 use crate::base::backoff::Backoff;
 use crate::base::time::{self, Instant};
@@ -31,6 +35,16 @@ const LOST: &str = "the store went back in time, and has lost the attempt";
 pub(super) struct KeyedAction {
     pub(super) grains: Option<Grains>,
     pub(super) request: KeyedRequest,
+    /// The grain may not be durable.
+    pub(super) is_of_unknown_kind: bool,
+}
+
+/// How long a [`KeyedAction`] may take.
+pub(super) struct TimeLimits {
+    /// When to stop repeating the ask.
+    pub(super) give_up: Instant,
+    /// The step's timeout, which applies only if the grain is not durable.
+    pub(super) without_key: Duration,
 }
 
 pub(super) enum KeyedRequest {
@@ -50,12 +64,12 @@ pub(super) struct Caller {
 }
 
 impl KeyedAction {
-    /// Sends the call until `give_up`. `may_have_run` says that an earlier activation has sent it.
+    /// Sends the call until it has an outcome. `may_have_run` says that an earlier activation has sent it.
     pub(super) async fn run(
         self,
         caller: Caller,
         key: Bytes,
-        give_up: Instant,
+        limits: TimeLimits,
         may_have_run: bool,
     ) -> Outcome {
         // A task starts after the write that records its attempt, so this row includes that write.
@@ -71,7 +85,7 @@ impl KeyedAction {
         let mut delays = BACKOFF.delays();
         let mut fault = AskFault::Timeout;
         // Checked before each ask, because the recipient may have forgotten the key by then.
-        while time::now() < give_up {
+        while time::now() < limits.give_up {
             // Set before the ask, because this future may be dropped during it.
             let may_have_run_before = std::mem::replace(&mut attempt.may_have_run, true);
             let asked = time::within(ASK_TIMEOUT, self.ask(key.clone())).await;
@@ -91,16 +105,31 @@ impl KeyedAction {
                 AskFault::ReplyNotSent(_) => {
                     return Err(AttemptError::ResultLost(fault.to_string()));
                 }
+                AskFault::Refused(_) if self.is_of_unknown_kind => {
+                    match time::within(limits.without_key, self.ask_without_key()).await {
+                        // The grain lacks the handler, and may have had it for an earlier ask.
+                        Some(Err(refusal @ AskFault::Refused(_))) => fault = refusal,
+                        asked => {
+                            // Such a call takes effect at least once, with or without a restore.
+                            attempt.may_have_run = false;
+                            let reply = asked.unwrap_or(Err(AskFault::Timeout));
+                            return reply.map_err(|fault| AttemptError::Failed(fault.to_string()));
+                        }
+                    }
+                }
                 _ => {}
             }
             let is_uncertain = fault.is_transient() && !is_aborted && !fault.not_delivered();
             attempt.may_have_run = may_have_run_before || is_uncertain;
-            if !fault.is_transient() {
+            // If the grain is not durable, the step's policy must limit the retries. That is safe
+            // for any grain until a call may have run.
+            let follows_policy = self.is_of_unknown_kind && !attempt.may_have_run;
+            if !fault.is_transient() || follows_policy {
                 break;
             }
             // A failover both fails asks and loses writes. If it has lost this attempt, the saga may
             // run again with another key, so a retry could take effect twice.
-            while time::now() < give_up {
+            while time::now() < limits.give_up {
                 time::sleep(delays.advance()).await;
                 match attempt.row.is_lost().await {
                     Ok(true) => return Err(AttemptError::Unknown(LOST.to_owned())),
@@ -114,6 +143,13 @@ impl KeyedAction {
         } else {
             AttemptError::Failed(fault.to_string())
         })
+    }
+
+    async fn ask_without_key(&self) -> Result<Bytes, AskFault> {
+        let KeyedRequest::Call { kind, key, call } = &self.request else {
+            unreachable!("invariant: the grains of a transaction are known to be durable");
+        };
+        ask_plainly(self.grains.as_ref(), *kind, key, call).await
     }
 
     /// The inner error is that of a transaction which is known to be aborted.

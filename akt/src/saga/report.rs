@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
-
 use super::journal::State;
 use super::signal::Buffered;
 use super::{SagaStatus, index};
@@ -85,15 +83,9 @@ pub(super) fn report_unread(
     Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
 }
 
-/// The kinds for which a system has reported a reused ID.
-#[derive(Default)]
-struct ReportedKinds(Mutex<BTreeSet<&'static str>>);
-
 /// Warns, once for each kind, that a start with a different input was ignored.
 pub(super) fn report_reused_id(system: &ActorSystem, kind: &'static str, id: &str) {
-    let reported = system.extension_or(ReportedKinds::default);
-    let is_first = reported.0.lock().insert(kind);
-    if is_first {
+    if system.is_first_warning("reused saga ID", kind) {
         tracing::warn!(
             saga = %kind,
             ?id,
@@ -102,15 +94,20 @@ pub(super) fn report_reused_id(system: &ActorSystem, kind: &'static str, id: &st
     }
 }
 
-/// The kinds for which a system has reported a late signal.
-#[derive(Default)]
-struct LateSignalKinds(Mutex<BTreeSet<&'static str>>);
+/// Warns, once for each kind, that a start was ignored although its sender cannot learn that.
+pub(super) fn report_start_of_ended(system: &ActorSystem, kind: &'static str, id: &str) {
+    if system.is_first_warning("durable start of an ended saga", kind) {
+        tracing::warn!(
+            saga = %kind,
+            ?id,
+            "ignoring a durable start of a saga that has ended; use a new ID for new work"
+        );
+    }
+}
 
 /// Warns, once for each kind, that a signal for a deleted saga may reach the next one.
 pub(super) fn report_late_signal(system: &ActorSystem, kind: &'static str, id: &str) {
-    let reported = system.extension_or(LateSignalKinds::default);
-    let is_first = reported.0.lock().insert(kind);
-    if is_first {
+    if system.is_first_warning("late signal", kind) {
         tracing::warn!(
             saga = %kind,
             ?id,

@@ -16,7 +16,7 @@ use super::signal::Buffered;
 use super::{FinalError, StepError, StepPolicy};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
-use crate::actor::{ActorRef, Call, SendFault, StoreError, StoreErrorKind, WireProtocol};
+use crate::actor::{ActorRef, AskFault, Call, SendFault, StoreError, StoreErrorKind, WireProtocol};
 use crate::base::text::Sanitized;
 use crate::grain::Grains;
 use crate::grain::transaction::Begin;
@@ -93,7 +93,7 @@ pub(super) enum Action {
     Send(EntityId, Box<StoredCall>),
     /// Steps that are all sends.
     Parallel(Vec<Step>),
-    /// A transaction, or a call to a durable grain in another datacenter.
+    /// A transaction, or a call to a grain that may be durable but that no durable send can reach.
     Keyed(Box<KeyedAction>),
     Task(Task),
     Sleep(Duration),
@@ -184,6 +184,7 @@ impl Step {
         let methods = P::methods();
         let method = methods.iter().find(|method| method.id == call.method);
         let aliases = method.map_or(&[][..], |method| method.aliases);
+        let is_of_unknown_kind = target.is_of_unknown_kind();
         Self {
             id: id(&call.method),
             aliases: aliases.iter().map(id).collect(),
@@ -199,14 +200,21 @@ impl Step {
             is_fallible: false,
             action: match target.durable_kind() {
                 Some(name) => Action::Send(EntityId::new(name, key), Box::new(call)),
-                None if target.is_foreign_durable() => Action::Keyed(Box::new(KeyedAction {
-                    grains: Grains::of(system),
-                    request: KeyedRequest::Call { kind, key, call },
-                })),
+                None if target.is_foreign_durable() || is_of_unknown_kind => {
+                    Action::Keyed(Box::new(KeyedAction {
+                        grains: Grains::of(system),
+                        request: KeyedRequest::Call { kind, key, call },
+                        is_of_unknown_kind,
+                    }))
+                }
                 None => Action::Task(ask(system, kind, key, call)),
             },
             check: |result| {
                 let result = format::decode::<Result<T, E>>(result)?;
+                // The alias hides the error's type, so it cannot be shown.
+                if Wire::is_aliased_error(&result) {
+                    return Err("the handler returned an error".to_owned());
+                }
                 result.map(drop).map_err(|error| {
                     if may_show_redacted::<Result<T, E>>() {
                         return "…".to_owned();
@@ -247,6 +255,7 @@ impl Step {
         let call = KeyedAction {
             grains: Grains::of(system),
             request: KeyedRequest::Transaction(begin),
+            is_of_unknown_kind: false,
         };
         Self {
             id,
@@ -347,12 +356,20 @@ fn ask(system: &ActorSystem, kind: KindId, key: Vec<u8>, call: StoredCall) -> Ta
     let grains = Grains::of(system);
     Box::new(move |_| {
         Box::pin(async move {
-            let call = named_call(call.method, call.body, None);
-            let reply: Result<Bytes, _> = match grains {
-                Some(grains) => grains.ask_encoded(kind, &key, call).await,
-                None => Err(SendFault::NoGrains.into()),
-            };
+            let reply = ask_plainly(grains.as_ref(), kind, &key, &call).await;
             reply.map_err(|fault| AttemptError::Failed(fault.to_string()))
         })
     })
+}
+
+/// Asks a grain once, without an idempotency key.
+pub(super) async fn ask_plainly(
+    grains: Option<&Grains>,
+    kind: KindId,
+    key: &[u8],
+    call: &StoredCall,
+) -> Result<Bytes, AskFault> {
+    let grains = grains.ok_or(SendFault::NoGrains)?;
+    let call = named_call(call.method, call.body.clone(), None);
+    grains.ask_encoded(kind, key, call).await
 }

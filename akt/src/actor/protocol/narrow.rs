@@ -415,6 +415,10 @@ where
         self.actor.has_admission_control()
     }
 
+    fn is_of_unknown_kind(&self) -> bool {
+        self.actor.is_of_unknown_kind()
+    }
+
     fn durable_kind(&self) -> Option<&'static str> {
         self.actor.durable_kind()
     }

@@ -442,11 +442,17 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
+    /// Returns `true` if the target is a grain, and this node cannot tell whether it is durable.
+    pub(crate) fn is_of_unknown_kind(&self) -> bool {
+        matches!(&self.target, Target::Port(port) if port.is_of_unknown_kind())
+    }
+
     pub(crate) fn has_admission_control(&self) -> bool {
         matches!(&self.target, Target::Port(port) if port.has_admission_control())
     }
 
-    /// Returns `true` if the target is a durable grain of another cluster, and so of another store.
+    /// Returns `true` if the target is a durable grain that this node's store cannot address: it
+    /// belongs to another cluster, or a deserialized protocol reference lacks the name of its kind.
     #[cfg(all(feature = "cluster", feature = "persistence"))]
     pub(crate) fn is_foreign_durable(&self) -> bool {
         self.has_admission_control() && self.durable_kind().is_none()

@@ -121,6 +121,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
+    /// Returns `true` if the target is a grain, and this node cannot tell whether it is durable.
+    #[doc(hidden)]
+    fn is_of_unknown_kind(&self) -> bool {
+        false
+    }
+
     /// Returns `true` if the target is a durable grain, which must know the timeout of an ask.
     #[doc(hidden)]
     fn has_admission_control(&self) -> bool {

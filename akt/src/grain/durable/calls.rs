@@ -27,9 +27,10 @@ fn addressed<P: WireProtocol, T, E>(
         (Some(kind), Some(Address::Grain { key, .. })) => {
             Ok((EntityId::new(kind, key), StoredCall::of(message)?))
         }
-        _ if target.is_foreign_durable() => Err(rejected(format!(
-            "`send_durable` cannot reach {}, whose home is another datacenter with a store of its \
-             own; call it from a saga instead",
+        _ if target.is_foreign_durable() || target.is_of_unknown_kind() => Err(rejected(format!(
+            "`send_durable` cannot reach {}: its home is another datacenter with a store of its \
+             own, or it is a protocol reference that was received or stored; call it from a saga \
+             instead",
             target.path()
         ))),
         _ => Err(rejected(format!(

@@ -153,7 +153,9 @@ impl CallList {
             return Err(unsupported("is not a durable grain with a valid key"));
         };
         if kind == QUALIFIED || (is_foreign && !self.is_client) {
-            return Err(unsupported("is in another datacenter"));
+            return Err(unsupported(
+                "is in another datacenter, or is a protocol reference that was received or stored",
+            ));
         }
         let handler = message.method();
         let mut loopback = Loopback::new(Encoding::Named);

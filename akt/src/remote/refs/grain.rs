@@ -26,7 +26,7 @@ use crate::remote::Remote;
 use crate::remote::core::Core;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::grain_lane;
-use crate::remote::refs::actor::within;
+use crate::remote::refs::actor::{is_named, within};
 use crate::wire::{Encoding, KindId, MethodId};
 
 /// Bytes of a key that are shown when it cannot be read.
@@ -153,6 +153,13 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         let core = self.node.upgrade();
         let grains = core.as_ref().and_then(|core| core.grain_handler());
         grains.is_some_and(|grains| grains.hosts_durable(self.kind))
+    }
+
+    fn is_of_unknown_kind(&self) -> bool {
+        let core = self.node.upgrade();
+        let grains = core.as_ref().and_then(|core| core.grain_handler());
+        let is_hosted = grains.is_some_and(|grains| grains.hosts(self.kind));
+        !is_hosted && !is_named(self.kind, &self.key)
     }
 
     fn path(&self) -> ActorPath {

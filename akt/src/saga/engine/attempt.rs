@@ -18,7 +18,7 @@ use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::saga::child::Request;
 use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};
-use crate::saga::keyed::{Caller, KeyedAction};
+use crate::saga::keyed::{Caller, KeyedAction, TimeLimits};
 use crate::saga::lost_attempt::SagaName;
 use crate::saga::step::{Action, Outcome, Step};
 
@@ -72,7 +72,7 @@ impl Engine<'_> {
                 pending.wait = Wait::Task;
             }
             Action::Keyed(call) => {
-                pending.keyed = Some(self.call_keyed(journal, *call, earlier));
+                pending.keyed = Some(self.call_keyed(journal, *call, earlier, timeout));
                 pending.wait = Wait::Task;
             }
             Action::Sleep(duration) => pending.wait = Wait::Sleep(self.now + millis(duration)),
@@ -157,6 +157,7 @@ impl Engine<'_> {
         journal: &Journal,
         call: KeyedAction,
         earlier: Option<Pending>,
+        timeout: Duration,
     ) -> KeyedAttempt {
         let is_resumed = |earlier: &Pending| matches!(earlier.wait, Wait::Lost);
         let is_resumed = earlier.as_ref().is_some_and(is_resumed);
@@ -177,7 +178,10 @@ impl Engine<'_> {
         let hash = xxh3_128_with_seed(saga.as_bytes(), attempt.token);
         let key = format!("{SAGA_KEY_PREFIX}{hash:032x}");
         let used = Duration::from_millis(self.now.saturating_sub(attempt.began));
-        let give_up = time::later(time::now(), period.saturating_sub(used));
+        let limits = TimeLimits {
+            give_up: time::later(time::now(), period.saturating_sub(used)),
+            without_key: timeout,
+        };
         let caller = Caller {
             system: self.system.clone(),
             name: SagaName {
@@ -186,7 +190,7 @@ impl Engine<'_> {
             },
             activation: Weak::clone(&self.activation),
         };
-        let future = call.run(caller, key.into(), give_up, earlier.is_some());
+        let future = call.run(caller, key.into(), limits, earlier.is_some());
         self.run_task(journal, Box::pin(future), None);
         attempt
     }

@@ -355,7 +355,11 @@ impl Engine<'_> {
             (Some(Wait::Child), _) if goes_on && deadline > Some(self.delivered_to) => {
                 self.wait_until(deadline)
             }
-            _ if interruption.is_some() => {
+            (_, failed) if interruption.is_some() => {
+                // The attempt may have had an effect, and the function never learns of it.
+                if let Some(failed) = failed {
+                    self.log_failure(&step, &failed.reason);
+                }
                 journal.cause = interruption;
                 journal.pending = None;
             }

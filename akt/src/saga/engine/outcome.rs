@@ -116,6 +116,16 @@ impl Engine<'_> {
         });
     }
 
+    pub(super) fn log_failure(&self, step: &Step, reason: &str) {
+        tracing::warn!(
+            saga = self.kind.name,
+            id = ?self.id,
+            step = %Sanitized(&step.label),
+            reason = %Sanitized(&reason),
+            "saga step failed"
+        );
+    }
+
     /// Records a compensation as done, or as failed if its handler returned an error.
     pub(super) fn finish_compensation(
         &mut self,
@@ -152,7 +162,7 @@ impl Engine<'_> {
         } = failed;
         let label = &step.label;
         if !is_final && pending.failures < self.attempts(step) {
-            tracing::warn!(saga = self.kind.name, id = ?self.id, step = %Sanitized(&label), reason = %Sanitized(&reason), "saga step failed");
+            self.log_failure(step, &reason);
             let backoff = step.policy.backoff.unwrap_or(self.kind.backoff);
             let delay = backoff.delay(pending.failures - 1, Rng::fresh().next_u64());
             pending.wait = Wait::Retry(self.now + millis(delay));
