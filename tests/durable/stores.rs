@@ -266,6 +266,34 @@ async fn sqlite_recovers_after_another_writer_held_the_lock() {
     assert_eq!(a.push(3).await, Ok(2));
 }
 
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sqlite_refuses_writes_to_a_replaced_file() {
+    let (folder, path, url) = file();
+    let a = list(&node_at(url, 0).await, "a");
+    a.push(1).await.unwrap();
+    let backup = folder.path().join("backup.db");
+    fs::copy("compat/store-2-r2.sqlite", &backup).unwrap();
+    fs::rename(backup, path).unwrap();
+    let error = a.push(2).await.unwrap_err();
+    assert!(error.to_string().contains("was replaced"), "{error}");
+    assert!(!error.is_transient());
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn sqlite_keeps_writing_a_file_whose_folder_is_renamed() {
+    let folder = tempfile::tempdir().unwrap();
+    let [old, new] = ["old", "new"].map(|name| folder.path().join(name));
+    let url = |folder: &PathBuf| format!("sqlite:{}/a.db", folder.display());
+    let a = list(&node_at(url(&old), 0).await, "a");
+    a.push(1).await.unwrap();
+    fs::rename(&old, &new).unwrap();
+    a.push(2).await.unwrap();
+    let moved = list(&node_at(url(&new), 0).await, "a");
+    assert_eq!(moved.push(3).await, Ok(3));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn invalid_urls_are_rejected_without_quoting_passwords() {
     for url in [

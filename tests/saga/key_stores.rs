@@ -68,6 +68,23 @@ async fn sqlite_conforms_and_refuses_a_newer_schema() {
     assert!(error.to_string().contains("schema version 99"), "{error}");
 }
 
+#[cfg(unix)]
+#[tokio::test]
+async fn sqlite_refuses_keys_for_a_replaced_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let [path, backup] = ["keys.db", "backup.db"].map(|name| folder.path().join(name));
+    let keys = SqliteKeyStore::open(&path).await.unwrap();
+    drop(SqliteKeyStore::open(&backup).await.unwrap());
+    std::fs::rename(backup, path).unwrap();
+    let key = StoredKey {
+        entity: account(1),
+        revision: 1,
+        wrapped: vec![1].into(),
+    };
+    let error = keys.save(vec![key]).await.unwrap_err();
+    assert_eq!(error.kind(), StoreErrorKind::Config);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL"]
 async fn postgres_conforms_and_refuses_a_newer_schema() {

@@ -7,6 +7,7 @@ use rusqlite::{Connection, Row, TransactionBehavior};
 use tokio::sync::Mutex;
 
 use super::migrate::migrate;
+use super::open_file::OpenFile;
 use super::{blocking, connect, failed};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
@@ -39,6 +40,7 @@ const VERSION_1: &str = "
 pub struct SqliteKeyStore {
     writer: Arc<Mutex<Connection>>,
     reader: Arc<Mutex<Connection>>,
+    file: Arc<OpenFile>,
 }
 
 impl SqliteKeyStore {
@@ -69,6 +71,7 @@ impl SqliteKeyStore {
         Ok(Self {
             writer: Arc::new(Mutex::new(writer)),
             reader: Arc::new(Mutex::new(connect(&path).map_err(failed)?)),
+            file: Arc::new(OpenFile::at(&path)),
         })
     }
 }
@@ -130,7 +133,9 @@ impl KeyStore for SqliteKeyStore {
     }
 
     fn save(&self, keys: Vec<StoredKey>) -> StoreFuture<'_, ()> {
+        let file = Arc::clone(&self.file);
         blocking(&self.writer, move |db| {
+            file.check()?;
             save(db, &keys).map_err(failed)?;
             if keys.iter().any(|key| key.revision > 1) {
                 truncate_log(db)?;

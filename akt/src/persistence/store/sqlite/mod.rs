@@ -7,6 +7,7 @@ mod inspect;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
 mod migrate;
+mod open_file;
 mod outputs;
 mod projections;
 mod queries;
@@ -22,6 +23,7 @@ use std::time::Duration;
 use rusqlite::{Connection, ErrorCode, Transaction, TransactionBehavior};
 use tokio::sync::Mutex;
 
+use self::open_file::OpenFile;
 use super::schema::Schema;
 use super::{
     Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
@@ -101,6 +103,7 @@ impl SqliteStore {
             id: id.cast_unsigned(),
             writer: Arc::new(Mutex::new(Writer {
                 connection: writer,
+                file: OpenFile::at(path),
                 log_size: 0,
                 syncs: true,
                 is_log_synced: false,
@@ -137,6 +140,7 @@ impl SqliteStore {
 #[derive(Debug)]
 struct Writer {
     connection: Connection,
+    file: OpenFile,
     /// The last known size of the log, in multiples of [`CHECKPOINT_PAGES`].
     log_size: i64,
     /// Whether the connection is set to sync its commits.
@@ -169,6 +173,7 @@ impl Writer {
     }
 
     fn begin_with(&mut self, syncs: bool) -> Result<Transaction<'_>, StoreError> {
+        self.file.check()?;
         if self.syncs != syncs {
             // `NORMAL` still syncs around checkpoints, so a power loss cannot corrupt the file.
             let pragma = if syncs {
