@@ -8,6 +8,7 @@ use akt::persistence::data::DataError;
 use akt::persistence::store::IndexId;
 use akt::saga::{Saga, SagaCtx, SagaError, SagaStatus};
 use akt::system::MissedTickPolicy;
+use akt_tests::support::Warnings;
 use futures_util::StreamExt;
 
 use crate::durable::aborts::pair;
@@ -305,6 +306,19 @@ async fn lost_claim_leaves_other_calls_and_their_work() {
     ];
     assert_eq!(room.view().await.unwrap(), expected);
     assert_eq!(holder(&node, "own").await, Some(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn lost_claim_warns_only_if_it_has_no_caller() {
+    const WARNING: &str = "its claim was refused";
+    let warnings = Warnings::capture();
+    let node = with_holder().await;
+    let room = node.grain::<Room>(1);
+    room.rename("held".into()).await.unwrap_err();
+    assert!(!warnings.take().contains(WARNING));
+    room.rename("held".into()).tell().unwrap();
+    pass(1).await;
+    assert!(warnings.take().contains(WARNING));
 }
 
 #[tokio::test(start_paused = true)]

@@ -110,12 +110,13 @@ impl Entity {
         let Some(undone) = open.undo_flag() else {
             unreachable!("invariant: only a step that can be undone claims a value");
         };
-        // A tell, a timer or a callback has no caller that could report it.
-        tracing::info!(
-            entity = ?self.path(),
-            %error,
-            "undoing a handler, because its claim was refused"
-        );
+        const REFUSED: &str = "undoing a handler, because its claim was refused";
+        if open.has_caller() {
+            tracing::info!(entity = ?self.path(), %error, "{REFUSED}");
+        } else {
+            // Nothing else reports the lost changes of a tell, a timer or a callback.
+            tracing::warn!(entity = ?self.path(), %error, "{REFUSED}");
+        }
         if error.kind() == StoreErrorKind::IndexIncomplete {
             self.request_index_builds();
             if let Some(record) = open.record() {

@@ -225,6 +225,11 @@ impl Open {
             .clone()
     }
 
+    /// Returns `true` if a reply or a failed call would report that the step's claim was refused.
+    pub(super) fn has_caller(&self) -> bool {
+        self.claim_outcome.is_some() || self.record.is_some()
+    }
+
     /// Fails the reply that depends on the step's claim.
     pub(super) fn fail_claim(&self, fault: AskFault) {
         if let Some(outcome) = &self.claim_outcome {
