@@ -82,11 +82,11 @@ groups:
         annotations:
           summary: Another cluster hosts the same durable kinds on this store
       - alert: AktProjectionStuck
-        expr: akt_projection_failing_slices > 0
+        expr: akt_projection_failing_slices > 0 or akt_projection_halted > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: A projection is stuck at a failing event
+          summary: A projection is stuck at a failing event or has halted
       - alert: AktProjectionStalled
         expr: akt_projection_stalled_slices > 0 and akt_projection_failing_slices == 0
         for: 5m

@@ -80,7 +80,18 @@ tests:
         alertname: AktProjectionStuck
         exp_alerts:
           - exp_labels: { projection: balances, instance: faulty, severity: warning }
-            exp_annotations: { summary: A projection is stuck at a failing event }
+            exp_annotations: { summary: A projection is stuck at a failing event or has halted }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_projection_halted{projection="balances",instance="faulty"}', values: 1x20 }
+      - { series: 'akt_projection_failing_slices{projection="balances",instance="faulty"}', values: 0x20 }
+      - { series: 'akt_projection_halted{projection="balances",instance="healthy"}', values: 1 0x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktProjectionStuck
+        exp_alerts:
+          - exp_labels: { projection: balances, instance: faulty, severity: warning }
+            exp_annotations: { summary: A projection is stuck at a failing event or has halted }
   - interval: 1m
     input_series:
       - { series: 'akt_projection_stalled_slices{projection="balances",instance="faulty"}', values: 1x20 }

@@ -3,6 +3,7 @@
 use std::{env, fs};
 
 use akt::projection::{Status, Value};
+use akt_tests::support::Warnings;
 use tokio_postgres::{Client, NoTls};
 
 use crate::projection::fixtures::*;
@@ -33,6 +34,23 @@ pub async fn postgres(name: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sqlite_in_memory_applies_each_event_once() {
     check_exactly_once("sqlite:exactly-once?mode=memory").await;
+}
+
+#[tokio::test]
+async fn rebuild_warns_only_without_a_setup() {
+    const WARNING: &str = "rebuilding a projection that has no setup";
+    let warnings = Warnings::capture();
+    let without_setup = Projection::sql("p", accounts(), |_, _| Ok(()));
+    for (definition, expected) in [(balances(), 0), (without_setup, 1)] {
+        let (node, projection) = start("sqlite::memory:", definition).await;
+        deposit(&node, "a", [1]).await;
+        caught_up(&projection).await;
+        assert!(!warnings.take().contains(WARNING));
+        projection.rebuild().await.unwrap();
+        caught_up(&projection).await;
+        assert_eq!(warnings.take().matches(WARNING).count(), expected);
+        node.shutdown().await;
+    }
 }
 
 /// Nodes without a network do not see each other, so both handle every slice, as in a split brain.

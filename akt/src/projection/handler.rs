@@ -173,6 +173,10 @@ pub(crate) struct Definition {
 }
 
 impl Options {
+    pub(super) fn has_setup(&self) -> bool {
+        self.setup.is_some() || !self.setup_sql.is_empty()
+    }
+
     /// Runs user code, turning a panic or a timeout into a failure.
     pub(super) async fn guard(&self, start: impl FnOnce() -> Started) -> Result<(), Failure> {
         let Some(work) = panic::catch(start).map_err(Failure::of_panic)?? else {

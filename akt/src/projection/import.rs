@@ -107,7 +107,7 @@ async fn is_lost(
 async fn rebuild_risk(store: &dyn Store, options: &Options) -> Result<Option<String>, StoreError> {
     let reason = if !options.is_exactly_once {
         "its handler may have other effects"
-    } else if options.setup.is_none() && options.setup_sql.is_empty() {
+    } else if !options.has_setup() {
         "it has no setup"
     } else if options.starts_at_end {
         "it would read the events that `start_at_end` ignored"

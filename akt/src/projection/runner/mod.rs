@@ -57,6 +57,8 @@ pub(super) struct Runner {
     timeline: Option<u64>,
     /// The projection may have been paused since this node's last batch.
     was_suspended: bool,
+    /// This runner has seen a build that was set up, so any further setup is for a rebuild.
+    has_seen_build: bool,
     heads: Heads,
     /// Changes when this node has changed a projection's record, or is shutting down.
     signal: watch::Receiver<()>,
@@ -87,6 +89,7 @@ impl Runner {
             node: registered.cluster.local_node().to_string(),
             cluster: registered.cluster,
             store: registered.store,
+            has_seen_build: registered.record.control.is_set_up,
             record: registered.record,
             reload_at: time::now(),
             timeline: None,
@@ -132,6 +135,7 @@ impl Runner {
 
     async fn step(&mut self, is_stopping: bool) -> Result<(), BoxError> {
         self.timeline = None;
+        self.has_seen_build |= self.record.control.is_set_up;
         if time::now() >= self.reload_at || self.signal.has_changed().unwrap_or(false) {
             self.reload().await?;
             if !is_stopping {
@@ -241,6 +245,13 @@ impl Runner {
         let options = &definition.options;
         // A rebuild from a given time has made its own check.
         let is_incomplete = self.record.control.is_incomplete() || self.misses_events().await?;
+        if self.has_seen_build && options.is_exactly_once && !options.has_setup() {
+            tracing::warn!(
+                projection = options.name,
+                "rebuilding a projection that has no setup, so its statements are applied to the \
+                 existing rows again; clear its tables in `setup_sql`"
+            );
+        }
         let system = self.cluster.system().clone();
         let hook = options.guard(|| Ok(options.setup.as_ref().map(|hook| hook(system))));
         let failed = |reason: String| BoxError::from(format!("setup failed: {reason}"));
