@@ -294,6 +294,27 @@ async fn member_without_the_policy_of_the_others_warns_once() {
 }
 
 #[tokio::test]
+async fn client_with_a_members_certificate_is_reported_once() {
+    const WARNING: &str = "a client has a member's certificate";
+    let warnings = Warnings::capture();
+    let node = member(host(), None).remote(with_policy);
+    let node = node.start().await.unwrap();
+    let restricted = client("web", &node).await;
+    let closed = |client: &Client| client.grain::<Account>("closed".into());
+    assert_eq!(closed(&restricted).deposit(1).await, denied());
+    assert!(!warnings.take().contains(WARNING));
+    for expected in [1, 0] {
+        let trusted = Client::builder("shop")
+            .contacts([addr(&node)])
+            .identity(Identity::development(PHRASE).unwrap())
+            .remote(|remote| remote.bind("127.0.0.1:0"));
+        let trusted = trusted.start().await.unwrap();
+        closed(&trusted).deposit(1).await.unwrap();
+        assert_eq!(warnings.take().matches(WARNING).count(), expected);
+    }
+}
+
+#[tokio::test]
 async fn key_cannot_borrow_the_text_of_another() {
     let node = member(bare().grain::<File>(), None);
     let node = node.remote(|remote| remote.authorize_call(|call| call.key().starts_with("ada/")));

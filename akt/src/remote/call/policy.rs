@@ -55,6 +55,18 @@ impl Core {
         is_permitted
     }
 
+    /// Warns, once for each system, that the policy does not apply to a client that counts as a member.
+    pub(in crate::remote) fn warn_of_unchecked_client(&self, certificate: &PeerCertificate) {
+        let has_policy = self.hooks.authorize_call.is_some();
+        if has_policy && self.system().is_first_warning("unchecked client", "") {
+            tracing::warn!(
+                names = ?certificate.names(),
+                "a client has a member's certificate, so `authorize_call` does not check its calls; \
+                 give it a client certificate"
+            );
+        }
+    }
+
     pub(in crate::remote) fn permits_actor(&self, call: &InboundCall, actor: &AnyRef) -> bool {
         self.permits(call, |caller, method| actor.describe_call(caller, method))
     }
