@@ -7,8 +7,8 @@ use akt::pattern::delivery::{Delivery, DeliveryFault, DeliveryStartError};
 use akt::pattern::router::Router;
 use akt::prelude::*;
 use akt_tests::support::{
-    Latch, Log, in_virtual_time, on_every_runtime, one_thread, outside, settle, soon, task, thread,
-    until,
+    Latch, Log, Warnings, in_virtual_time, on_every_runtime, one_thread, outside, settle, soon,
+    task, thread, until,
 };
 use tokio::sync::mpsc;
 
@@ -201,6 +201,25 @@ fn stopped_consumer_ends_delivery_and_returns_messages() {
         // The consumer has stopped before the delivery starts.
         let late = Delivery::<Parcel>::to(&depot).start(&system).await.unwrap();
         assert_eq!(soon(late.ended()).await, DeliveryFault::ConsumerStopped);
+    });
+}
+
+#[test]
+fn lost_messages_are_logged_unless_stop_returns_their_count() {
+    const WARNING: &str = "delivery ended with unconfirmed messages";
+    in_virtual_time(|system| async move {
+        let warnings = Warnings::capture();
+        for is_stopped in [true, false] {
+            let depot = depot(&system, &Plan::waiting(&Latch::default())).await;
+            let parcels = Delivery::to(&depot).start(&system).await.unwrap();
+            parcels.send(parcel(1)).await.unwrap();
+            if is_stopped {
+                assert_eq!(parcels.stop().await, 1);
+            }
+            depot.kill();
+            settle().await;
+            assert_eq!(warnings.take().contains(WARNING), !is_stopped);
+        }
     });
 }
 

@@ -332,6 +332,7 @@ impl<M: Send + Sync + 'static> Front<M> {
             fault,
             DeliveryFault::Fenced { .. } | DeliveryFault::Queue(_)
         );
+        let is_durable = self.parts.ledger.is_some();
         if let Some(mut ledger) = self.parts.ledger.take().filter(|_| !fenced) {
             while !ledger.is_idle() {
                 ledger.hurry();
@@ -343,6 +344,16 @@ impl<M: Send + Sync + 'static> Front<M> {
             }
         }
         let count = self.open.len();
+        // `stop` returns the count, but nothing makes a sender wait for its receipts.
+        if count > 0 && !is_durable && self.stops.is_empty() {
+            tracing::warn!(
+                producer = ?self.parts.shared.name,
+                count,
+                %fault,
+                "delivery ended with unconfirmed messages, which may be lost; `flush` it first, or \
+                 give it a durable queue"
+            );
+        }
         self.parts
             .shared
             .unconfirmed
