@@ -91,3 +91,26 @@ async fn changed_home_is_logged_unless_it_shares_the_store() {
     let is_logged = || warnings.take().contains(r#"homes={"asia"}"#);
     until("the warning", is_logged).await;
 }
+
+#[tokio::test]
+async fn changed_home_is_found_after_the_first_page() {
+    // Keys are listed by their bytes, which puts this one last among the first 512.
+    const MOVED: u64 = 511;
+    let warnings = Warnings::capture();
+    let store = MemoryStore::new();
+    let node = |moved_to: &'static str| {
+        let home = move |key: &u64| if *key == MOVED { moved_to } else { "eu" };
+        let kind = GrainKind::<Wallet>::default().home(home);
+        let node = bare(config("eu", &plane()).trust(["eu"]));
+        node.store(store.clone()).grain_kind(kind)
+    };
+    let eu = start(node("eu")).await;
+    for key in 0..=MOVED {
+        eu.grain::<Wallet>(key).add().await.unwrap();
+    }
+    eu.shutdown().await;
+
+    let _eu = start(node("asia")).await;
+    let is_logged = || warnings.take().contains(r#"homes={"asia"}"#);
+    until("the warning", is_logged).await;
+}

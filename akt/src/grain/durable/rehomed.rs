@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
 
 use super::hosts;
 use crate::actor::StoreError;
@@ -9,45 +13,56 @@ use crate::base::limits::STORE_TIMEOUT;
 use crate::base::time;
 use crate::grain::client::Links;
 use crate::grain::service::Service;
-use crate::persistence::data::StoredKind;
+use crate::persistence::data::{Page, StoredKind};
 use crate::system::ActorSystem;
 use crate::wire::KindId;
 
-/// Samples the first page of each kind that has a home, and logs at most one warning for it.
+/// Keeps the check from competing with the grains for the store.
+const PAGE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Reads the keys of each kind that has a home, and logs at most one warning for it.
 pub(super) async fn check(service: Arc<Service>, links: Arc<Links>) {
     let system = service.coordinator().cluster.system();
     let mut kinds = super::stored_kinds(&service);
     kinds.retain(|kind| links.has_home(KindId::of(kind.types.name())));
-    for kind in kinds {
-        let homes = loop {
-            match foreign_homes(system, &links, &kind).await {
-                Ok(homes) => break homes,
-                Err(error) if error.is_transient() => time::sleep(STORE_TIMEOUT).await,
-                Err(error) => {
-                    return tracing::debug!(%error, "skipped the check for changed homes");
-                }
+    join_all(kinds.iter().map(|kind| check_kind(system, &links, kind))).await;
+}
+
+async fn check_kind(system: &ActorSystem, links: &Links, kind: &StoredKind) {
+    let mut from = Bytes::new();
+    loop {
+        let Page { items: homes, next } = match foreign_homes(system, links, kind, &from).await {
+            Ok(page) => page,
+            Err(error) if error.is_transient() => {
+                time::sleep(STORE_TIMEOUT).await;
+                continue;
             }
+            Err(error) => return tracing::debug!(%error, "skipped the check for changed homes"),
         };
         if !homes.is_empty() {
-            tracing::warn!(
+            return tracing::warn!(
                 kind = kind.types.name(),
-                ?homes,
+                homes = ?BTreeSet::from_iter(homes),
                 "the store has grains whose home is another datacenter; unless that datacenter \
                  shares this store, move their data there or restore the `home` function"
             );
         }
+        let Some(next) = next else { return };
+        from = next;
+        time::sleep(PAGE_INTERVAL).await;
     }
 }
 
-/// Returns the homes of the sampled grains, except those that are known to use this store.
+/// Returns the foreign homes of a page of grains, except those that are known to use this store.
 async fn foreign_homes(
     system: &ActorSystem,
     links: &Links,
     kind: &StoredKind,
-) -> Result<BTreeSet<String>, StoreError> {
+    from: &[u8],
+) -> Result<Page<String, Bytes>, StoreError> {
     let id = KindId::of(kind.types.name());
-    let page = kind.rows(&[]).await?;
-    let mut homes: BTreeSet<String> = page
+    let page = kind.rows(from).await?;
+    let mut homes: Vec<String> = page
         .items
         .iter()
         .filter(|row| row.exists())
@@ -59,5 +74,8 @@ async fn foreign_homes(
         let sharing = hosts::datacenters(system).await?;
         homes.retain(|home| !sharing.contains(home));
     }
-    Ok(homes)
+    Ok(Page {
+        items: homes,
+        next: page.next,
+    })
 }
