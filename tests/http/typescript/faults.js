@@ -88,6 +88,28 @@ test("a timeout tells whether any attempt may have run", async (t) => {
   assert.deepEqual([await sent, await unsent], ["outcome-unknown", "not-delivered"]);
 });
 
+test("a refusal tells whether an earlier attempt may have run", async (t) => {
+  const { room, accept } = setup(t);
+  const mayHaveRun = (call) => call.catch((error) => error.mayHaveRunEarlier);
+  const repeated = mayHaveRun(room.keyed());
+  (await accept()).onclose({ code: 1006 });
+  const fresh = mayHaveRun(room.keyed());
+  const socket = await accept();
+  socket.sent.forEach((_, index) => socket.reply({ type: "error", problem: problem("forbidden", 403) }, index));
+  assert.deepEqual([await repeated, await fresh], [true, false]);
+});
+
+test("a view's listener gets only results while the grain's state rejects it", async (t) => {
+  const { room, accept } = setup(t);
+  const seen = [];
+  room.view.watch({}, (value) => seen.push(value), { onRejected: (error) => seen.push(error.code), onError: assert.fail });
+  const socket = await accept();
+  socket.reply({ type: "subscribed" });
+  socket.reply({ type: "item", problem: problem("wrong-state", 409) });
+  socket.reply({ type: "item", value: "7" });
+  assert.deepEqual(seen, ["wrong-state", 7n]);
+});
+
 test("a handler's error is not retried, whatever its status", async (t) => {
   const { room, accept } = setup(t);
   const call = room.keyed();

@@ -131,6 +131,7 @@ async function run(panel, kind, route, key, action) {
     onError,
     onOpen: () => (status.value = "Subscribed"),
     onGap: () => print("Some values may be missing.", "failed"),
+    onRejected: (/** @type {Error} */ error) => print(error.message, "failed"),
     onEnd: () => finish("Ended"),
   };
   log.replaceChildren();

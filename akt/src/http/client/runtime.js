@@ -4,13 +4,15 @@ export class AktError extends Error {
     status;
     field;
     error;
-    constructor(problem, error) {
+    mayHaveRunEarlier;
+    constructor(problem, error, mayHaveRunEarlier = false) {
         super(problem.detail ?? problem.title);
         this.name = "AktError";
         this.code = codeOf(problem);
         this.status = problem.status;
         this.field = problem.field;
         this.error = error;
+        this.mayHaveRunEarlier = mayHaveRunEarlier;
     }
 }
 const CALL_TIMEOUT = 30_000;
@@ -395,7 +397,9 @@ class Session {
                 request.last_event_id = message.event_id;
                 const { problem, value, event_id: id } = message;
                 notify(() => {
-                    if (route.mode === "view")
+                    if (problem && codeOf(problem) !== "handler-error")
+                        (options.onRejected ?? console.error)(new AktError(problem));
+                    else if (route.mode === "view")
                         listener(this.reply(route, problem ? { ok: false, error: problem.error } : { ok: true, value }));
                     else
                         listener(this.decode(route.output, value), id === undefined ? undefined : BigInt(id));
@@ -445,7 +449,7 @@ class Session {
                 resolve(result);
             };
             const abort = () => fail(options.signal?.reason);
-            const expire = () => fail(new AktError(noReply(mayHaveRun || retrier.attempt?.isSent === true, reason)));
+            const expire = () => fail(new AktError(noReply(mayHaveRun || retrier.attempt?.isSent === true, reason), undefined, mayHaveRun));
             const timeout = Math.min(options.timeout ?? Math.max(CALL_TIMEOUT, 2 * route.timeout), MAX_TIMER);
             const receive = (message) => {
                 if (message.type === "result")
@@ -463,9 +467,10 @@ class Session {
                 const problem = message.problem;
                 if (codeOf(problem) === "handler-error" && route.error !== null)
                     return succeed({ ok: false, error: problem.error });
+                const mayHaveRunEarlier = mayHaveRun;
                 mayHaveRun ||= !hadNoEffect(problem);
                 if (!isTransient(problem) || (mayHaveRun && !isRepeatable))
-                    return fail(new AktError(problem));
+                    return fail(new AktError(problem, undefined, mayHaveRunEarlier));
                 reason = `the call timed out; last error: ${problem.detail ?? problem.title}`;
                 retrier.retry(message.isDisconnect);
             };

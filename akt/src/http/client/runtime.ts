@@ -33,6 +33,8 @@ export interface SubscribeOptions<E = never> {
   onOpen?: () => void;
   /** Called if events were deleted, or broadcasts may have been missed. */
   onGap?: () => void;
+  /** Called instead of a view's listener if the grain's state rejects its handler. The view continues. Defaults to `console.error`. */
+  onRejected?: (error: AktError<never>) => void;
   /** Called after a stream's last value. */
   onEnd?: () => void;
 }
@@ -68,14 +70,17 @@ export class AktError<E = unknown> extends Error {
   readonly field: string | undefined;
   /** The `Err` of a streaming handler, if the code is `handler-error`. */
   readonly error: E | undefined;
+  /** Whether an earlier attempt of the call may have run. The other properties describe only the last one. */
+  readonly mayHaveRunEarlier: boolean;
 
-  constructor(problem: Problem, error?: E) {
+  constructor(problem: Problem, error?: E, mayHaveRunEarlier: boolean = false) {
     super(problem.detail ?? problem.title);
     this.name = "AktError";
     this.code = codeOf(problem);
     this.status = problem.status;
     this.field = problem.field;
     this.error = error;
+    this.mayHaveRunEarlier = mayHaveRunEarlier;
   }
 }
 
@@ -562,7 +567,8 @@ class Session {
         request.last_event_id = message.event_id;
         const { problem, value, event_id: id } = message;
         notify(() => {
-          if (route.mode === "view") listener(this.reply(route, problem ? { ok: false, error: problem.error } : { ok: true, value }));
+          if (problem && codeOf(problem) !== "handler-error") (options.onRejected ?? console.error)(new AktError<never>(problem));
+          else if (route.mode === "view") listener(this.reply(route, problem ? { ok: false, error: problem.error } : { ok: true, value }));
           else listener(this.decode(route.output, value), id === undefined ? undefined : BigInt(id));
         });
       } else if (message.type === "gap") {
@@ -607,7 +613,7 @@ class Session {
         resolve(result);
       };
       const abort = (): void => fail(options.signal?.reason);
-      const expire = (): void => fail(new AktError(noReply(mayHaveRun || retrier.attempt?.isSent === true, reason)));
+      const expire = (): void => fail(new AktError(noReply(mayHaveRun || retrier.attempt?.isSent === true, reason), undefined, mayHaveRun));
       const timeout = Math.min(options.timeout ?? Math.max(CALL_TIMEOUT, 2 * route.timeout), MAX_TIMER);
       const receive: Receive = (message) => {
         if (message.type === "result") return succeed({ ok: true, value: message.value });
@@ -623,8 +629,9 @@ class Session {
         if (message.type !== "error") return;
         const problem = message.problem;
         if (codeOf(problem) === "handler-error" && route.error !== null) return succeed({ ok: false, error: problem.error });
+        const mayHaveRunEarlier = mayHaveRun;
         mayHaveRun ||= !hadNoEffect(problem);
-        if (!isTransient(problem) || (mayHaveRun && !isRepeatable)) return fail(new AktError(problem));
+        if (!isTransient(problem) || (mayHaveRun && !isRepeatable)) return fail(new AktError(problem, undefined, mayHaveRunEarlier));
         reason = `the call timed out; last error: ${problem.detail ?? problem.title}`;
         retrier.retry(message.isDisconnect);
       };
