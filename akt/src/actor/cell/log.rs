@@ -33,7 +33,7 @@ pub(super) fn message_span(base: &Base, method: &str, arguments: &dyn Display) -
     tracing::info_span!(
         parent: None,
         "akt.message",
-        actor.path = ?base.path(),
+        actor.path = ?base.log_path(),
         method,
         uid = base.uid,
         arguments
