@@ -27,7 +27,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     ///
     /// Expiry is checked when the actor reaches the message, including after a wait for another
     /// state. Until then it stays in the mailbox. Messages that the handler sends do not inherit
-    /// the expiry, and remote actors ignore it.
+    /// the expiry. For a remote actor, the time that the message spends on the network does not count.
     ///
     /// ```
     /// # use std::time::Duration;

@@ -246,8 +246,8 @@ impl<A> Ctx<A> {
     /// ```
     ///
     /// # Limits
-    /// Cancellation does not wake the handler. This returns `false` for tells, for remote callers,
-    /// and outside async handlers that return their reply. A handler that takes a [`Reply`] can use
+    /// Cancellation does not wake the handler. This returns `false` for tells, and outside async
+    /// handlers that return their reply. A handler that takes a [`Reply`] can use
     /// [`Reply::is_abandoned`].
     #[must_use]
     pub fn is_abandoned(&self) -> bool {

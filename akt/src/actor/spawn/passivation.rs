@@ -66,7 +66,7 @@ impl<A> Ctx<A> {
     /// [`resume_passivation`](Self::resume_passivation) is called. Use it while waiting for
     /// something that the runtime does not track. Pauses do not nest.
     ///
-    /// In a grain, this prevents only eviction. The grain's idle timeout still applies.
+    /// In a grain, this also suspends the idle timeout. It does not prevent a handoff.
     pub fn pause_passivation(&self) {
         self.tell_self(Leave::Pause);
     }

@@ -125,8 +125,8 @@ impl<A: Actor> Router<A, Group> {
 
     /// Adds a routee. Returns `false` if it is already in the group.
     ///
-    /// A local routee is removed when it terminates. Remote routees are not watched and must be
-    /// removed explicitly. A router can be a routee, but must not contain itself, directly or
+    /// A routee is removed when it terminates, and a remote one is skipped while its node is
+    /// unreachable. A router can be a routee, but must not contain itself, directly or
     /// indirectly.
     ///
     /// # Errors

@@ -42,8 +42,8 @@
 //!   [`NotCloneable`](crate::actor::NotRouted::NotCloneable). A broadcast copy for a full routee is
 //!   counted and becomes a dead letter. If all are full, a tell fails and `send()` waits for all of
 //!   them.
-//! - **Membership.** Local routees are removed when they terminate. Remote routees must be removed
-//!   explicitly.
+//! - **Membership.** Routees are removed when they terminate. A remote routee is skipped while its
+//!   node is unreachable.
 //!
 //! Scatter-gather and tail-chopping routers retain an ask until it times out or the caller stops
 //! waiting.
