@@ -12,8 +12,8 @@ use akt::supervision::{
     Directive, DirectiveOnce, Exhausted, Failure, Restart, Strategy, Supervision,
 };
 use akt_tests::support::{
-    Latch, Log, in_virtual_time, on_every_runtime, pass, quiet_planned_panics, settle, soon, task,
-    virtual_time,
+    Latch, Log, eventually, in_virtual_time, on_every_runtime, pass, quiet_planned_panics, settle,
+    soon, task, virtual_time,
 };
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -269,8 +269,8 @@ fn a_decider_that_panics_stops_the_actor() {
     });
 }
 
-/// Fails the second of three children and returns their restart counts.
-async fn restarted(system: &ActorSystem, strategy: Strategy) -> Vec<u32> {
+/// Fails the second of three children, and checks how often each of them restarts.
+async fn assert_restarts(system: &ActorSystem, strategy: Strategy, expected: [u32; 3]) {
     let log = Log::default();
     let boss = system
         .spawn_with(boss(strategy, Directive::Restart, &log))
@@ -281,20 +281,21 @@ async fn restarted(system: &ActorSystem, strategy: Strategy) -> Vec<u32> {
         soon(child.add()).await.unwrap();
     }
     soon(children[1].fail(Fault::Disk)).await.unwrap();
-    let mut counts = Vec::new();
-    // Ask the failed child first. Once it replies, its siblings have been told to restart.
-    for child in [&children[1], &children[0], &children[2]] {
-        counts.push(soon(child.restarts()).await.unwrap());
+    // Once the failed child replies, its siblings have been told to restart.
+    assert_eq!(soon(children[1].restarts()).await, Ok(1));
+    for (child, restarts) in children.iter().zip(expected) {
+        // A sibling that is still in the turn in which it handled `add` can reply before it restarts.
+        let what = format!("{} to have {restarts} restarts, {strategy:?}", child.path());
+        eventually(&what, async || child.restarts().await == Ok(restarts)).await;
     }
-    counts
 }
 
 #[test]
 fn strategy_selects_siblings_to_restart() {
     on_every_runtime(|system| async move {
-        assert_eq!(restarted(&system, Strategy::OneForOne).await, [1, 0, 0]);
-        assert_eq!(restarted(&system, Strategy::OneForAll).await, [1, 1, 1]);
-        assert_eq!(restarted(&system, Strategy::RestForOne).await, [1, 0, 1]);
+        assert_restarts(&system, Strategy::OneForOne, [0, 1, 0]).await;
+        assert_restarts(&system, Strategy::OneForAll, [1, 1, 1]).await;
+        assert_restarts(&system, Strategy::RestForOne, [0, 1, 1]).await;
     });
 }
 
