@@ -1,13 +1,15 @@
-//! Data directories that are copied, moved or missing.
+//! Data directories that are copied, restored, moved or missing.
 
 use std::cell::Cell;
 
+use akt::Node;
 use akt::cluster::JoinError;
 use akt::grain::GrainKind;
 use akt::node::NodeError;
+use akt::persistence::MemoryStore;
 use akt::remote::Identity;
 use akt::testkit::sim::Simulation;
-use akt_tests::support::{Log, Warnings};
+use akt_tests::support::{Log, Warnings, eventually};
 
 use crate::simulation::control::Counter;
 use crate::simulation::names::{Worker, workers};
@@ -17,7 +19,7 @@ use crate::simulation::{SECOND, seed, voters};
 async fn copy_of_a_running_nodes_directory_is_refused() {
     let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let node = |index: usize| {
-        akt::Node::builder("shop")
+        Node::builder("shop")
             .read_env(false)
             .handle_signals(false)
             .identity(Identity::development("a shared secret").unwrap())
@@ -41,6 +43,63 @@ async fn copy_of_a_running_nodes_directory_is_refused() {
     std::fs::remove_file(file(1)).unwrap();
     join().await.unwrap().shutdown().await;
     original.shutdown().await;
+}
+
+#[tokio::test]
+async fn restored_directory_of_a_leader_or_follower_is_refused() {
+    let store = MemoryStore::new();
+    let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let file = |index: usize| folders[index].path().join("cluster.redb");
+    let start = |index: usize, seed: Option<&Node>| {
+        let seeds = seed.map(|seed| seed.cluster().local_node().addr);
+        Node::builder("shop")
+            .read_env(false)
+            .handle_signals(false)
+            .identity(Identity::development("a shared secret").unwrap())
+            .data_dir(folders[index].path())
+            .store(store.clone())
+            .grain::<Counter>()
+            .listen("127.0.0.1:0")
+            .seeds(seeds)
+            .start()
+    };
+    // The backups are older than the log, whose founder and first leader is node 0.
+    for index in 0..3 {
+        start(index, None).await.unwrap().shutdown().await;
+    }
+    let backups = [0, 1].map(|index| std::fs::read(file(index)).unwrap());
+    let leader = start(0, None).await.unwrap();
+    leader.grain::<Counter>(0).add().await.unwrap();
+    let follower = start(1, Some(&leader)).await.unwrap();
+    let witness = start(2, Some(&leader)).await.unwrap();
+    let has_three_voters = async || {
+        let quorum = witness.cluster().quorum().await;
+        quorum.is_ok_and(|quorum| quorum.is_some_and(|quorum| quorum.voters.len() == 3))
+    };
+
+    let mut restarted = Vec::new();
+    for (index, node) in [(1, follower), (0, leader)] {
+        eventually("three voters", has_three_voters).await;
+        node.shutdown().await;
+        let current = std::fs::read(file(index)).unwrap();
+        std::fs::write(file(index), &backups[index]).unwrap();
+        let error = start(index, Some(&witness)).await.unwrap_err();
+        assert!(
+            matches!(error, NodeError::Join(JoinError::DataDir { .. })),
+            "{error}"
+        );
+        assert!(error.to_string().contains("backup"), "{error}");
+
+        // The follower starts empty, as the error advises, and the leader with its latest file.
+        if index == 1 {
+            std::fs::remove_file(file(index)).unwrap();
+        } else {
+            std::fs::write(file(index), current).unwrap();
+        }
+        restarted.push(start(index, Some(&witness)).await.unwrap());
+    }
+    eventually("three voters", has_three_voters).await;
+    assert_eq!(witness.grain::<Counter>(0).add().await, Ok(2));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
@@ -36,6 +36,8 @@ const RESERVE_BYTES: usize = 256 * 1024;
 const OWNER: &str = "owner";
 /// A value that is written only to test the disk, and never read.
 const PROBE: &str = "probe";
+/// The [`WriteCount`], which is missing until the first counted write.
+const WRITES: &str = "writes";
 
 pub(super) const MEMBERS: &str = "members";
 
@@ -61,6 +63,11 @@ impl std::fmt::Display for VoterId {
     }
 }
 
+/// The number of writes with which a voter has stored a vote or entries. It never decreases.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(super) struct WriteCount(u64);
+
 impl Member {
     pub(crate) fn voter_id(&self) -> Option<VoterId> {
         self.metadata(VOTER_ID)?.parse().ok().map(VoterId)
@@ -76,6 +83,8 @@ pub(super) enum Change {
     Delete(&'static str),
     Append(u64, Vec<u8>),
     Remove(std::ops::RangeInclusive<u64>),
+    /// Increments the [`WriteCount`].
+    Count,
 }
 
 impl Change {
@@ -108,6 +117,8 @@ struct File {
     database: ArcSwapOption<Database>,
     /// Why the disk has failed, if it has.
     failure: watch::Sender<Option<String>>,
+    /// At most the stored [`WriteCount`], since a write that fails may still be stored.
+    writes: AtomicU64,
 }
 
 impl File {
@@ -142,6 +153,7 @@ impl Disk {
             path: folder.join("cluster.redb"),
             database: ArcSwapOption::empty(),
             failure: watch::Sender::new(None),
+            writes: AtomicU64::new(0),
         });
         let mut disk = Self {
             file: Some(Arc::clone(&file)),
@@ -163,6 +175,8 @@ impl Disk {
                 return Err(file.error(format!("it belongs to the cluster {owner:?}")));
             }
             disk.id = id;
+            let writes = disk.get(WRITES)?.unwrap_or_default();
+            file.writes.store(writes, Ordering::Release);
             Ok(disk)
         })
         .await
@@ -170,6 +184,12 @@ impl Disk {
 
     pub(super) fn is_durable(&self) -> bool {
         self.file.is_some()
+    }
+
+    /// Returns the count as of the last write that is known to be durable.
+    pub(super) fn writes(&self) -> WriteCount {
+        let file = self.file.as_ref();
+        WriteCount(file.map_or(0, |file| file.writes.load(Ordering::Acquire)))
     }
 
     pub(super) fn describe(&self, metadata: &mut Metadata) {
@@ -301,16 +321,29 @@ impl Disk {
             let transaction = database.begin_write()?;
             let mut values = transaction.open_table(VALUES)?;
             let mut log = transaction.open_table(LOG)?;
+            let mut writes: u64 = 0;
             for change in changes {
                 match change {
                     Change::Put(key, value) => drop(values.insert(key, &*value)?),
                     Change::Delete(key) => drop(values.remove(key)?),
                     Change::Append(index, entry) => drop(log.insert(index, &*entry)?),
                     Change::Remove(range) => log.retain_in(range, |_, _| false)?,
+                    Change::Count => {
+                        let stored = values
+                            .get(WRITES)?
+                            .map(|it| cbor::decode::<u64>(it.value()));
+                        writes = stored.transpose()?.unwrap_or_default() + 1;
+                        values.insert(WRITES, &*cbor::encode(&writes))?;
+                    }
                 }
             }
             drop((values, log));
-            Ok(transaction.commit()?)
+            transaction.commit()?;
+            // Only now may other nodes learn the count. Otherwise a crash would look like a restore.
+            if let Some(file) = &self.file {
+                file.writes.fetch_max(writes, Ordering::AcqRel);
+            }
+            Ok(())
         })
     }
 

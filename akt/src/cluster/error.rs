@@ -72,8 +72,8 @@ pub enum JoinError {
         /// What is wrong.
         reason: String,
     },
-    /// The data directory is unreadable, in use, a copy of a running node's, or belongs to another
-    /// cluster or a newer version.
+    /// The data directory is unreadable, in use, a copy of a running node's, restored from a backup, or
+    /// belongs to another cluster or a newer version.
     #[error("cannot use the data directory: {reason}")]
     DataDir {
         /// The path and the cause.

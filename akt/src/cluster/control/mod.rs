@@ -23,7 +23,7 @@
 //! This assumes that clocks drift by at most 1 % ([`lease`]), and that there is one log ([`recovery`]).
 //! A node can also be paused between a check and its effect. So the recipient of a remote call
 //! rejects an epoch below the highest that it has seen, and the store fences a durable grain's write.
-//! A recipient in another datacenter does not check the epoch.
+//! A recipient in another datacenter only logs such a call.
 
 mod durability;
 mod founding;
@@ -34,6 +34,7 @@ mod raft;
 mod recovery;
 mod repair;
 mod responses;
+mod restored;
 mod runtime;
 mod schedules;
 mod session;
@@ -60,6 +61,7 @@ use self::ids::TermNumber;
 use self::leader::{Answer, Leader, Query, ToLeader};
 use self::raft::{Replica, ToReplica};
 use self::recovery::Export;
+use self::restored::{SeenProgress, SeenWrites};
 use self::storage::{Applied, LogStore};
 use crate::base::{limits, time};
 use crate::cluster::disk::{Change, Disk, DiskError, VoterId};
@@ -212,6 +214,7 @@ pub(crate) struct Control {
     leading: watch::Sender<Option<Arc<Leader>>>,
     /// This node runs a grain service, which has duties on the leader, and is not leaving.
     is_eligible: AtomicBool,
+    seen_progress: SeenProgress,
 }
 
 impl Control {
@@ -238,6 +241,7 @@ impl Control {
             announced: watch::Sender::default(),
             leading: watch::Sender::default(),
             is_eligible: AtomicBool::new(false),
+            seen_progress: SeenProgress::default(),
         });
         system.expose(&control, Self::stats);
         let repairing = control.disk.is_durable().then(|| {
@@ -263,6 +267,7 @@ impl Control {
 
     /// Loads the stored state, and starts to serve other nodes.
     pub(super) async fn restore(self: &Arc<Self>) -> Result<(), DiskError> {
+        self.refuse_restored_disk().await?;
         let mut local = self.local.lock().await;
         local.known = self.disk.get(KNOWN)?.unwrap_or_default();
         local.is_open = true;
@@ -273,6 +278,7 @@ impl Control {
         self.serve::<Export>();
         self.serve::<ToReplica>();
         self.serve::<ToLeader>();
+        self.serve::<SeenWrites>();
         Ok(())
     }
 

@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::responses::Responses;
+use super::restored::Progress;
 use super::runtime::{LogFilter, Runtime};
 use super::state::{Command, Outcome};
 use super::storage::{LogStore, Machine};
@@ -158,11 +159,26 @@ pub(super) struct ToReplica {
     log: LogId,
     target: VoterId,
     rpc: Rpc,
+    /// Releases up to 0.1.2 neither send nor read it.
+    #[serde(default)]
+    sender: Option<Progress>,
+}
+
+/// The encoded response to an [`Rpc`], or `None` if the node runs no such replica.
+#[derive(Serialize, Deserialize)]
+#[serde(untagged)]
+pub(super) enum FromReplica {
+    /// Only for a request that has its sender's progress, since other senders cannot read it.
+    WithProgress {
+        body: Option<Bytes>,
+        progress: Progress,
+    },
+    Plain(Option<Bytes>),
 }
 
 impl Request for ToReplica {
     const NAME: &'static str = "akt.control.raft";
-    type Response = Option<Bytes>;
+    type Response = FromReplica;
 
     fn key(&self) -> u64 {
         if matches!(self.rpc, Rpc::Snapshot(..)) {
@@ -173,14 +189,27 @@ impl Request for ToReplica {
     }
 }
 
+impl ToReplica {
+    async fn handle(self, control: &Arc<Control>) -> Option<Bytes> {
+        if self.target != control.disk.id {
+            return None;
+        }
+        let replica = control.replica(self.log).await?;
+        replica.until_stopped(pin!(replica.handle(self.rpc))).await
+    }
+}
+
 impl Served for ToReplica {
-    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, Option<Bytes>> {
+    fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, FromReplica> {
         Box::pin(async move {
-            if self.target != control.disk.id {
-                return None;
-            }
-            let replica = control.replica(self.log).await?;
-            replica.until_stopped(pin!(replica.handle(self.rpc))).await
+            let Some(sender) = self.sender else {
+                return FromReplica::Plain(self.handle(&control).await);
+            };
+            control.seen_progress.note(sender);
+            let body = self.handle(&control).await;
+            // Read last, so that it includes the write that `body` acknowledges.
+            let progress = control.progress();
+            FromReplica::WithProgress { body, progress }
         })
     }
 }
@@ -208,9 +237,16 @@ impl Network {
             log: self.log,
             target: self.target,
             rpc,
+            sender: Some(control.progress()),
         };
         let remote = control.remote.as_ref()?;
-        let response = remote.request(self.addr?, &request).await.ok()?;
+        let response = match remote.request(self.addr?, &request).await.ok()? {
+            FromReplica::WithProgress { body, progress } => {
+                control.seen_progress.note(progress);
+                body
+            }
+            FromReplica::Plain(body) => body,
+        };
         match member {
             Some(node) if response.is_some() => self.responses.note_answer(node),
             Some(node) => self.responses.note_refusal(node),

@@ -114,7 +114,8 @@ impl RaftLogStorage<Types> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &VoteOf<Types>) -> io::Result<()> {
-        self.disk.write(vec![Change::put(VOTE, vote)]).await?;
+        let changes = vec![Change::put(VOTE, vote), Change::Count];
+        self.disk.write(changes).await?;
         self.log.lock().vote = Some(*vote);
         Ok(())
     }
@@ -131,6 +132,7 @@ impl RaftLogStorage<Types> for LogStore {
         let changes = entries
             .iter()
             .map(|(index, entry)| Change::Append(*index, cbor::encode(entry)))
+            .chain([Change::Count])
             .collect();
         self.disk.write(changes).await?;
         self.log.lock().entries.extend(entries);
