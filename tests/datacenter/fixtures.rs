@@ -32,6 +32,11 @@ impl Counter {
     }
 
     #[handler]
+    pub fn get(&self) -> u64 {
+        self.0
+    }
+
+    #[handler]
     pub async fn add_to(&self, other: CounterRef) -> Result<(String, u64), String> {
         other.add().await.map_err(|error| error.to_string())
     }

@@ -9,6 +9,7 @@ use akt::grain::GrainKind;
 use akt::prelude::*;
 use akt::remote::{OperationError, Transport};
 use akt_tests::harness::Network;
+use akt_tests::support::Warnings;
 
 use crate::datacenter::fixtures::*;
 
@@ -243,4 +244,77 @@ async fn datacenters_and_clients_connect_over_tcp() {
     assert_eq!(client.grain::<Counter>(1).add().await.unwrap(), at("us", 2));
     // This grain's home is the other datacenter.
     assert_eq!(client.grain::<Account>(0).add().await.unwrap(), at("eu", 1));
+}
+
+#[grain(key = u64, consistency = strict)]
+#[derive(Default)]
+struct Reporter;
+
+#[handlers]
+impl Reporter {
+    #[handler]
+    pub fn report(&self, to: CounterRef) {
+        to.add().tell().unwrap();
+    }
+}
+
+#[tokio::test]
+async fn late_call_of_a_replaced_strict_grain_is_delivered_with_a_warning() {
+    const WARNING: &str = "arrived after a call of its successor";
+    const GRAINS: u64 = 32;
+    let warnings = Warnings::capture();
+    let plane = plane();
+    let network = Network::default();
+    let node = |index, local| {
+        // The connection outlasts the cut, so its calls are only delayed.
+        let node = builder(local, &plane)
+            .grain::<Reporter>()
+            .remote(|remote| remote.keep_alive(PATIENCE, Duration::from_millis(200)));
+        relayed(node, &network, index)
+    };
+    let (old, us) = pair(node(0, "eu"), node(1, "us")).await;
+    let report = async |from: &akt::Node| {
+        for key in 0..GRAINS {
+            let counter = all(from).get("us").grain::<Counter>(key);
+            from.grain::<Reporter>(key).report(counter).await.unwrap();
+        }
+    };
+    let has_counted = async |count: u64| {
+        for key in 0..GRAINS {
+            let counter = us.grain::<Counter>(key);
+            eventually("a report", async || counter.get().await == Ok(count)).await;
+        }
+    };
+    report(&old).await;
+    has_counted(1).await;
+    // Each datacenter counts its own epochs for the same shards.
+    for key in 0..GRAINS {
+        let counter = us.grain::<Counter>(GRAINS);
+        us.grain::<Reporter>(key).report(counter).await.unwrap();
+    }
+    report(&old).await;
+    has_counted(2).await;
+    assert!(!warnings.take().contains(WARNING));
+
+    network.cut(0, 1);
+    report(&old).await;
+    let new = join(node(2, "eu"), &old).await;
+    reaches(&new, "us", 1).await;
+    let is_moved = |key: &u64| {
+        let owner = new.grains().explain::<Reporter>(key).unwrap().owner;
+        owner == Some(new.cluster().local_node())
+    };
+    until("a grain has moved", || {
+        (0..GRAINS).any(|key| is_moved(&key))
+    })
+    .await;
+    let key = (0..GRAINS).find(is_moved).unwrap();
+    let counter = all(&new).get("us").grain::<Counter>(key);
+    new.grain::<Reporter>(key).report(counter).await.unwrap();
+    let counter = us.grain::<Counter>(key);
+    eventually("the new call", async || counter.get().await == Ok(3)).await;
+
+    network.restore_links();
+    eventually("the late call", async || counter.get().await == Ok(4)).await;
+    assert!(warnings.take().contains(WARNING));
 }

@@ -17,7 +17,7 @@ use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::NodeId;
 use crate::remote::call::dedup::Sessions;
-use crate::remote::call::epochs::Epochs;
+use crate::remote::call::epochs::{Epochs, ForeignEpochs};
 use crate::wire::KindId;
 
 use crate::remote::call::recent_grain::LocalGrain;
@@ -117,6 +117,7 @@ pub(crate) struct Core {
     pub(super) services: Services,
     pub(super) sessions: Sessions,
     pub(super) epochs: Epochs,
+    pub(super) foreign_epochs: ForeignEpochs,
     pub(super) backlog: Arc<NodeBacklog>,
     /// Whether the identity has been replaced. Notifies of each replacement.
     pub(super) reloads: watch::Sender<bool>,
@@ -177,6 +178,7 @@ impl Core {
             services: Services::default(),
             sessions: Sessions::default(),
             epochs: Epochs::default(),
+            foreign_epochs: ForeignEpochs::default(),
             backlog: Arc::new(NodeBacklog::new(options.backlog_bytes)),
             reloads: watch::Sender::new(false),
             kinds: Kinds::default(),
@@ -235,6 +237,7 @@ impl Core {
                 look = now() + limits::REMOTE_FORGET / FORGET_LOOKS;
                 self.sessions.expire();
                 self.epochs.expire();
+                self.foreign_epochs.expire();
                 known = self.forget_peers(limits::REMOTE_FORGET);
             }
             if needed {

@@ -1,7 +1,11 @@
 //! Rejects the calls of a strict grain's previous owner once its successor has been heard from.
 //!
 //! The sender checks its lease, but may be paused between that check and the send.
+//!
+//! A late call from another datacenter is only logged. A handoff does not wait for that link, so
+//! the call may have been sent under a valid lease, and rejecting it would lose it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use dashmap::DashMap;
@@ -13,6 +17,7 @@ use tokio::time::Instant;
 use crate::actor::grant::Stamp;
 use crate::base::time;
 use crate::remote::Remote;
+use crate::remote::core::Core;
 
 /// The ownership under which a call was sent. Epochs are comparable only within a scope.
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -72,6 +77,42 @@ impl Epochs {
 
     pub(in crate::remote) fn expire(&self) {
         self.0.retain(|_, seen| seen.at.elapsed() < MEMORY);
+    }
+}
+
+/// The epochs of the other datacenters, each of which has its own control log.
+#[derive(Default)]
+pub(in crate::remote) struct ForeignEpochs(DashMap<Arc<str>, Epochs>);
+
+/// How many scopes are tracked for one other datacenter. Further ones are not checked.
+const FOREIGN_SCOPES: usize = 65_536;
+
+impl ForeignEpochs {
+    /// Returns `false` if a higher epoch has been seen from that datacenter.
+    fn observe(&self, datacenter: &Arc<str>, epoch: Epoch) -> bool {
+        let epochs = self.0.entry(Arc::clone(datacenter)).or_default();
+        let is_tracked = epochs.0.contains_key(&epoch.scope) || epochs.0.len() < FOREIGN_SCOPES;
+        !is_tracked || epochs.observe(epoch)
+    }
+
+    pub(in crate::remote) fn expire(&self) {
+        self.0.iter().for_each(|epochs| epochs.expire());
+    }
+}
+
+impl Core {
+    /// Warns, once for each datacenter, of a call whose sender has been superseded.
+    pub(super) fn check_foreign_epoch(&self, datacenter: &Arc<str>, epoch: Epoch) {
+        if !self.foreign_epochs.observe(datacenter, epoch)
+            && self.system().is_first_warning("late call", datacenter)
+        {
+            tracing::warn!(
+                ?datacenter,
+                "a call of a replaced strict activation in another datacenter arrived after a call \
+                 of its successor, and was delivered; if their order matters, send and compare \
+                 `ctx.fencing_token()`"
+            );
+        }
     }
 }
 

@@ -204,13 +204,15 @@ impl Inbound {
         let body = self
             .peer
             .read_context(context, &mut call, self.caller.permissions)?;
-        if self.caller.permissions == Permissions::MEMBER
-            && body
-                .epoch
-                .is_some_and(|epoch| !self.core.epochs.observe(epoch))
-        {
-            self.undelivered(call, SendFault::NoQuorum);
-            return Ok(None);
+        if let Some(epoch) = body.epoch {
+            if self.caller.permissions == Permissions::MEMBER {
+                if !self.core.epochs.observe(epoch) {
+                    self.undelivered(call, SendFault::NoQuorum);
+                    return Ok(None);
+                }
+            } else if let Some(datacenter) = self.peer.datacenter() {
+                self.core.check_foreign_epoch(&datacenter, epoch);
+            }
         }
         Ok(match body.sequence {
             Some(sequence) => self.core.sessions.admit(&self.caller, sequence, call),
