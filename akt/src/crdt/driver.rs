@@ -97,6 +97,11 @@ impl Core {
                     "replicated key was deleted by a node that had not seen its creation; if its \
                      name was reused, the new value is lost; give each key a unique name"
                 ),
+                Event::UnseenWritesPruned(key) => tracing::warn!(
+                    key,
+                    "replicated key was pruned while this replica was out of contact; if that lasted \
+                     over half of `prune_after`, updates that were made here meanwhile may be lost"
+                ),
             }
         }
         for node in self.replica.roster.ready.drain(..) {

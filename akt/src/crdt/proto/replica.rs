@@ -71,6 +71,8 @@ pub(crate) enum Event {
     Diverged(String),
     /// A tombstone has deleted a key that may be a new one of the same name.
     UnseenCreationDeleted(String),
+    /// Pruning has removed entries of this key that may never have reached the replica that pruned it.
+    UnseenWritesPruned(String),
 }
 
 pub(crate) struct Replica {
@@ -215,6 +217,10 @@ impl Replica {
         if delta.is_deleted && delta.deletes_unseen_creation(self.store.get(name)) {
             self.events
                 .push(Event::UnseenCreationDeleted(name.to_owned()));
+        }
+        // A client's copy is often outdated, and it repeats its writes until a replica has them.
+        if self.cache.is_none() && delta.prunes_unseen_writes(self.store.get(name)) {
+            self.events.push(Event::UnseenWritesPruned(name.to_owned()));
         }
         let is_changed = self.store.merge(name, delta);
         if is_changed && name == DISCARDED {

@@ -19,6 +19,7 @@ use std::sync::Arc;
 use bytes::BufMut;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::base::limits::CRDT_RECENT_WRITERS;
 use crate::base::rng::Rng;
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
 use crate::crdt::proto::aliases::AliasCache;
@@ -181,6 +182,26 @@ impl State {
         let is_deletion = self.is_discardable() && self.deleted_at > 0;
         let is_unseen = |origin| !self.origins.contains(origin);
         is_deletion && !live.is_deleted && live.origins.iter().any(is_unseen)
+    }
+
+    /// Returns `true` if this delta prunes entries of `own` that its sender may never have seen.
+    ///
+    /// A pruned range looks the same whether its entries were removed or never arrived. But pruning
+    /// waits for [`CRDT_RECENT_WRITERS`] much newer writers, so a copy that was cut off for long
+    /// enough to lose a write lacks them all. Half is enough here, since the first updates after a
+    /// partition bring in some.
+    pub(super) fn prunes_unseen_writes(&self, own: &Self) -> bool {
+        if !self.context.contains(0) {
+            return false;
+        }
+        // Only pruning makes a range that spans several writers.
+        let is_pruned = |range: &Range<Dot>| writer_of(range.start) != writer_of(range.end);
+        let pruned = self.context.ranges().filter(is_pruned);
+        let mut covered = pruned.flat_map(|range| own.between(range));
+        let removes_entries = covered.any(|entry| self.entry(entry.dot).is_none());
+        let mut unknown = self.context.writers();
+        unknown.retain(|writer| own.context.next(*writer) == writer + 1);
+        removes_entries && unknown.len() >= CRDT_RECENT_WRITERS / 2
     }
 
     fn add_origins(&mut self, origins: &[Origin]) {

@@ -325,3 +325,40 @@ fn pruning_keeps_the_count_on_a_replica_that_missed_a_delta() {
     sim.converge();
     assert_eq!(sim.value(1, &counter), 101);
 }
+
+#[test]
+fn updates_that_pruning_discards_are_reported() {
+    let (_, set, counter) = three();
+    let mut sim = Sim::new(2, Rng::seeded(0));
+    // Each replica may prune alone once it has forgotten the other.
+    sim.require_replicas(1);
+    let write = |sim: &mut Sim, node| {
+        let element = sim.rng.next_u64();
+        sim.update(node, &set, |set| set.insert(&element)).unwrap();
+        sim.update(node, &counter, |count| count.increment(1))
+            .unwrap();
+    };
+    let write_every_other_day = |sim: &mut Sim| {
+        for _ in 0..40 {
+            sim.now += 48 * HOUR;
+            write(sim, 0);
+            sim.tick();
+            sim.run();
+        }
+    };
+    write_every_other_day(&mut sim);
+    write(&mut sim, 1);
+    sim.converge();
+    let context = &sim.replicas[1].store.get(set.name()).context;
+    assert!(context.contains(0), "nothing was pruned");
+    assert_eq!(sim.pruned_unseen, [""; 0]);
+
+    sim.partition(1);
+    write(&mut sim, 1);
+    write_every_other_day(&mut sim);
+    sim.converge();
+    assert_eq!(sim.value(1, &counter), 81, "one increment is lost");
+    assert_eq!(sim.value(1, &set).len(), 81, "one element is lost");
+    sim.pruned_unseen.sort();
+    assert_eq!(sim.pruned_unseen, ["counter", "set"]);
+}

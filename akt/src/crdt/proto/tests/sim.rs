@@ -22,6 +22,8 @@ pub(super) struct Sim {
     pub(super) completed: BTreeSet<u64>,
     /// The key of each [`Event::UnseenCreationDeleted`].
     pub(super) deleted_unseen: Vec<String>,
+    /// The key of each [`Event::UnseenWritesPruned`].
+    pub(super) pruned_unseen: Vec<String>,
     pub(super) network: VecDeque<(NodeId, NodeId, Vec<u8>)>,
     /// Bit `i` is the side of the partition that node `i` is on.
     sides: u64,
@@ -48,6 +50,7 @@ impl Sim {
             now: Duration::from_secs(1_800_000_000),
             completed: BTreeSet::new(),
             deleted_unseen: Vec::new(),
+            pruned_unseen: Vec::new(),
             network: VecDeque::new(),
             sides: 0,
             config,
@@ -106,6 +109,12 @@ impl Sim {
         (0..self.ids.len()).for_each(|node| self.restart(node, Store::default()));
     }
 
+    /// Restarts all nodes with another `min_replicas` and no data.
+    pub(super) fn require_replicas(&mut self, min_replicas: usize) {
+        self.config.min_replicas = min_replicas;
+        (0..self.ids.len()).for_each(|node| self.restart(node, Store::default()));
+    }
+
     /// Creates and deletes `count` keys, one per second.
     pub(super) fn churn(&mut self, node: usize, count: usize) {
         for _ in 0..count {
@@ -133,6 +142,7 @@ impl Sim {
                 match event {
                     Event::Completed(id) => assert!(self.completed.insert(id)),
                     Event::UnseenCreationDeleted(name) => self.deleted_unseen.push(name),
+                    Event::UnseenWritesPruned(name) => self.pruned_unseen.push(name),
                     Event::Changed(_) | Event::Diverged(_) => {}
                 }
             }
