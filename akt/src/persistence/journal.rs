@@ -15,6 +15,7 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 use super::batch::{Batcher, Concurrency};
 use super::entity::transaction::{CommitQueue, Part, Resolution};
 use super::epochs::{Raise, Raises, raise_all};
+use super::renamed_actors::RenameChecks;
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
@@ -50,6 +51,7 @@ pub(crate) struct Journal {
     /// Starts the task that deletes expired records.
     pub(super) expiry: Once,
     pub(super) restore_detector: RestoreDetector,
+    pub(super) rename_checks: RenameChecks,
     pub(crate) sharing: Sharing,
     /// By kind.
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
@@ -188,6 +190,7 @@ impl Journal {
                 pulse: Arc::default(),
                 expiry: Once::new(),
                 restore_detector: RestoreDetector::default(),
+                rename_checks: RenameChecks::default(),
                 sharing: Sharing::default(),
                 write_watchers: RwLock::default(),
                 kinds: RwLock::default(),

@@ -105,6 +105,9 @@ impl Entity {
             .filter(|_| Epoch::new(stored.epoch) != Epoch::NO_ROW);
         let row = self.confirmed(Epoch::new(stored.epoch), Sequence::new(stored.sequence));
         self.journal.note_load(&self.system, row, began).await;
+        if stored.sequence == 0 && self.actor.base().owner().is_none() {
+            self.journal.check_for_rename(&self.system, &self.id);
+        }
         // A long replay must not keep other grains from being admitted.
         if let Some(permit) = admitted_with {
             permit.succeed(Operation::Load);
