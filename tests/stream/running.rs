@@ -186,6 +186,17 @@ fn a_detached_stream_logs_its_failure() {
     });
 }
 
+#[test]
+fn a_detached_stream_logs_that_shutdown_ended_it() {
+    TestKit::builder().capture_logs().run(async |kit| {
+        drop(collect(kit.system(), Source::tick(SECOND).map(|_| 1_u64)));
+        kit.settle().await;
+        kit.system().shutdown().await;
+        kit.expect_log(Level::INFO, "shutdown ended a detached stream")
+            .await;
+    });
+}
+
 #[tokio::test]
 async fn a_source_can_be_polled_without_a_system() {
     let source = of(0..3).named("plain", Source::async_boundary);

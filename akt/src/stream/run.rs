@@ -73,11 +73,11 @@ fn start<R: Send + 'static>(
 }
 
 fn log_unobserved(error: &Error) {
-    if !matches!(
-        error.kind(),
-        ErrorKind::Aborted | ErrorKind::Shutdown | ErrorKind::SinkClosed
-    ) {
-        tracing::warn!(error = %Sanitized(&error), "detached stream failed");
+    match error.kind() {
+        ErrorKind::Aborted | ErrorKind::SinkClosed => {}
+        // This is no warning, because it is also the normal end of an endless source.
+        ErrorKind::Shutdown => tracing::info!("shutdown ended a detached stream before its source"),
+        _ => tracing::warn!(error = %Sanitized(&error), "detached stream failed"),
     }
 }
 
