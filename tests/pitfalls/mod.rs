@@ -8,6 +8,7 @@
 //! | `messages.rs` | Replies, states, the stash, routers and full mailboxes |
 //! | `leaks.rs` | Leaks in long-running systems |
 //! | `service.rs` | Task-locals, timeouts, budgets and errors in a tokio service |
+//! | `warnings.rs` | Errors and timers that would be lost unnoticed |
 //!
 //! Tests for races run many iterations on several threads.
 
@@ -17,3 +18,4 @@ mod leaks;
 mod messages;
 mod options;
 mod service;
+mod warnings;

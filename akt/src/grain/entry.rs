@@ -137,6 +137,10 @@ impl Owner for Entry {
         self.is_passivating.store(true, Ordering::Relaxed);
     }
 
+    fn is_passivating(&self) -> bool {
+        self.is_passivating.load(Ordering::Relaxed)
+    }
+
     fn mark_stale(&self) {
         self.generation.store(SUPERSEDED, Ordering::Relaxed);
     }

@@ -34,6 +34,7 @@ use crate::system::names::Names;
 use crate::system::roots::RootActors;
 use crate::system::scheduler::Schedules;
 use crate::system::shutdown::{self, Shutdown};
+use crate::system::warnings::Reported;
 use crate::system::wire_names::WireNames;
 
 /// The shared state of a system.
@@ -55,6 +56,7 @@ pub(super) struct Core {
     wire_names: WireNames,
     pub(super) dead_letter_sink: DeadLetterSink,
     pub(super) extensions: Extensions,
+    pub(super) reported: Reported,
     /// See [`ActorSystem::grain_slot`](super::ActorSystem::grain_slot).
     #[cfg(feature = "cluster")]
     pub(super) grain_slot: std::sync::OnceLock<Box<dyn Any + Send + Sync>>,
@@ -110,6 +112,7 @@ impl Core {
             ),
             runtime,
             extensions: Extensions::default(),
+            reported: Reported::default(),
             #[cfg(feature = "cluster")]
             grain_slot: std::sync::OnceLock::new(),
             lifecycle: events.publisher(),
@@ -220,6 +223,10 @@ impl Services for Core {
 
     fn always_serializes(&self) -> bool {
         self.always_serialize
+    }
+
+    fn is_first_warning(&self, mistake: &'static str, subject: &str) -> bool {
+        self.reported.is_first(mistake, subject)
     }
 
     fn observes_lifecycle(&self) -> bool {

@@ -2,13 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use parking_lot::Mutex;
+use parking_lot::RwLock;
 
 use crate::system::ActorSystem;
 
 /// The subjects that a system has reported, by mistake.
 #[derive(Default)]
-struct Reported(Mutex<BTreeMap<&'static str, BTreeSet<Box<str>>>>);
+pub(super) struct Reported(RwLock<BTreeMap<&'static str, BTreeSet<Box<str>>>>);
+
+impl Reported {
+    pub(super) fn is_first(&self, mistake: &'static str, subject: &str) -> bool {
+        // A program can repeat a mistake with each message, on all threads.
+        let has_subject = |subjects: &BTreeSet<Box<str>>| subjects.contains(subject);
+        if self.0.read().get(mistake).is_some_and(has_subject) {
+            return false;
+        }
+        let mut reported = self.0.write();
+        reported.entry(mistake).or_default().insert(subject.into())
+    }
+}
 
 impl ActorSystem {
     /// Returns `true` the first time that this system sees `mistake` for `subject`.
@@ -16,9 +28,6 @@ impl ActorSystem {
     /// Subjects are never forgotten, so they must be names from the program, and not keys or IDs. The
     /// subject is empty if one warning is enough for the system.
     pub(crate) fn is_first_warning(&self, mistake: &'static str, subject: &str) -> bool {
-        let reported = self.extension_or(Reported::default);
-        let mut reported = reported.0.lock();
-        let subjects = reported.entry(mistake).or_default();
-        !subjects.contains(subject) && subjects.insert(subject.into())
+        self.core.reported.is_first(mistake, subject)
     }
 }

@@ -83,7 +83,7 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let answer = to_result(akt, &handler.reply, quote!(__answer));
     let send = match handler.reply {
         Reply::Nothing | Reply::Plain(_) => quote!(#disarm __reply.send(#answer);),
-        Reply::Sides { .. } | Reply::Alias(_) => quote!(__reply.send(__errors.check(#answer));),
+        Reply::Sides { .. } | Reply::Alias(_) => quote!(__errors.reply(__reply, #answer);),
     };
     // The handler may store or forward the `Reply`, so the runtime must track who holds it.
     let hand = quote!(let __reply = #akt::Ctx::hand(__ctx, __reply););

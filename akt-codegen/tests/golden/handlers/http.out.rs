@@ -372,10 +372,10 @@ const _: () = {
                 __AccountProtocol::Watch { last_event_id, __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"watch");
                     let __answer = Self::watch(self, last_event_id);
-                    __reply
-                        .send(
-                            __errors
-                                .check(::akt::__private::ResultParts::into_result(__answer)),
+                    __errors
+                        .reply(
+                            __reply,
+                            ::akt::__private::ResultParts::into_result(__answer),
                         );
                     __slot.done()
                 }

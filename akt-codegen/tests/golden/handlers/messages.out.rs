@@ -334,10 +334,10 @@ const _: () = {
                                 );
                                 ::akt::__private::Answering::new(&__reply, __handler).await
                             };
-                            __reply
-                                .send(
-                                    __errors
-                                        .check(::akt::__private::ResultParts::into_result(__answer)),
+                            __errors
+                                .reply(
+                                    __reply,
+                                    ::akt::__private::ResultParts::into_result(__answer),
                                 );
                         })
                 }

@@ -389,10 +389,10 @@ const _: () = {
                         .run_on_any_thread(async move {
                             let __errors = ::akt::__private::ErrorCounter(&"slow");
                             let __answer = Self::slow(self, amount, times).await;
-                            __reply
-                                .send(
-                                    __errors
-                                        .check(::akt::__private::ResultParts::into_result(__answer)),
+                            __errors
+                                .reply(
+                                    __reply,
+                                    ::akt::__private::ResultParts::into_result(__answer),
                                 );
                         })
                 }

@@ -487,10 +487,10 @@ const _: () = {
                 __SpeakerProtocol::Path { __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"path");
                     let __answer = Self::path(self);
-                    __reply
-                        .send(
-                            __errors
-                                .check(::akt::__private::ResultParts::into_result(__answer)),
+                    __errors
+                        .reply(
+                            __reply,
+                            ::akt::__private::ResultParts::into_result(__answer),
                         );
                     __slot.done()
                 }
@@ -503,10 +503,10 @@ const _: () = {
                         .run_on_any_thread(async move {
                             let __errors = ::akt::__private::ErrorCounter(&"alias");
                             let __answer = Self::alias(self).await;
-                            __reply
-                                .send(
-                                    __errors
-                                        .check(::akt::__private::ResultParts::into_result(__answer)),
+                            __errors
+                                .reply(
+                                    __reply,
+                                    ::akt::__private::ResultParts::into_result(__answer),
                                 );
                         })
                 }

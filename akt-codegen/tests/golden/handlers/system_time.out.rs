@@ -333,10 +333,10 @@ const _: () = {
                 __DeskProtocol::Due { name, at, __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"due");
                     let __answer = Self::due(self, ::core::ops::Deref::deref(&name), at);
-                    __reply
-                        .send(
-                            __errors
-                                .check(::akt::__private::ResultParts::into_result(__answer)),
+                    __errors
+                        .reply(
+                            __reply,
+                            ::akt::__private::ResultParts::into_result(__answer),
                         );
                     __slot.done()
                 }

@@ -26,6 +26,31 @@ pub(super) fn hook_failed(path: &ActorPath, hook: &str, error: &dyn Display) {
     tracing::error!(actor.path = ?path, error = %Sanitized(&error), hook, "lifecycle hook failed");
 }
 
+pub(super) fn canceled_timer(path: &ActorPath, timer: &str) {
+    tracing::warn!(
+        actor.path = ?path,
+        ?timer,
+        "passivation canceled a timer before it fired; use a reminder or a schedule, or cancel the \
+         timer in the stop hook"
+    );
+}
+
+impl Base {
+    /// Warns, once for each handler, of an error that nobody receives.
+    #[cold]
+    pub(crate) fn report_lost_error(&self, method: &'static str) {
+        let handler = format!("{}::{method}", (self.vtable().name)().text);
+        if self.services().is_first_warning("lost error", &handler) {
+            tracing::warn!(
+                actor.path = ?self.log_path(),
+                method,
+                "a handler returned `Err` for a tell, so nobody gets the error; await the call, \
+                 handle the error in the handler, or call `ctx.fail` to trigger supervision"
+            );
+        }
+    }
+}
+
 pub(super) fn message_span(base: &Base, method: &str, arguments: &dyn Display) -> Span {
     let arguments = arguments.to_string();
     let arguments = (!arguments.is_empty()).then(|| display(&arguments));

@@ -58,6 +58,9 @@ pub(crate) trait Owner: Activations {
     #[cfg(feature = "cluster")]
     fn mark_passivating(&self);
 
+    /// Returns `true` if the activation has been marked as passivating.
+    fn is_passivating(&self) -> bool;
+
     /// Makes the current activation [stale](Self::is_stale).
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn mark_stale(&self);
@@ -296,6 +299,12 @@ pub(crate) trait Services: Send + Sync + 'static {
 
     /// Returns `true` if messages to remote-capable actors are serialized even within the process.
     fn always_serializes(&self) -> bool {
+        false
+    }
+
+    /// Returns `true` the first time that the system sees `mistake` for `subject`.
+    fn is_first_warning(&self, mistake: &'static str, subject: &str) -> bool {
+        let _ = (mistake, subject);
         false
     }
 

@@ -365,7 +365,7 @@ impl<A> Ctx<A> {
     ) {
         reply.passes(Handover::Away);
         let actor = AnyRef::borrow(self.base_ptr());
-        let errors = errors.and_then(|errors| errors.detach(&actor));
+        let errors = errors.and_then(|errors| errors.detach(&actor, reply.is_tell()));
         let open = self.later().begin(actor);
         let task = async move {
             let _open = open;
@@ -374,7 +374,7 @@ impl<A> Ctx<A> {
                 let counter = errors;
                 let result = future.await;
                 if let Some(counter) = counter.filter(|_| result.is_err()) {
-                    counter.count();
+                    counter.note_error();
                 }
                 result
             });

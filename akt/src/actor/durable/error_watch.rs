@@ -63,6 +63,10 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for ErrorWatch<T, E> 
         self.reply.is_some() && self.reply.is_abandoned()
     }
 
+    fn is_tell(&self) -> bool {
+        self.reply.is_tell()
+    }
+
     fn is_refused(&self) -> bool {
         self.reply.is_refused()
     }

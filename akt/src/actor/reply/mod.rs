@@ -77,6 +77,12 @@ pub trait ReplyPort<T, E>: Send + Sync {
         false
     }
 
+    /// Returns `true` if the port only observes the result of a tell.
+    #[doc(hidden)]
+    fn is_tell(&self) -> bool {
+        false
+    }
+
     /// Reports a handover of the unsent reply, for deadlock detection.
     #[doc(hidden)]
     #[allow(private_interfaces, reason = "only ports of the runtime want to know")]
@@ -210,6 +216,11 @@ impl<T, E> Reply<T, E> {
     #[must_use]
     pub fn is_some(&self) -> bool {
         !self.target.is_null()
+    }
+
+    /// Returns `true` if the result has no recipient, even if the runtime observes it.
+    pub(crate) fn is_tell(&self) -> bool {
+        !self.is_some() || self.port().is_some_and(ReplyPort::is_tell)
     }
 
     /// Returns `true` if the caller is no longer waiting for the reply.

@@ -25,11 +25,13 @@ use std::time::Duration;
 
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::turn::Turn;
-use crate::actor::cell::{Cause, Due, Phase};
+use crate::actor::cell::{Cause, Due, Phase, log};
 use crate::actor::event::Lifecycle;
+use crate::actor::message::StopReason;
 use crate::actor::options::Passivation;
 use crate::actor::refs::any::AnyRef;
 use crate::base::limits::PASSIVATION_POLL_INTERVAL;
+use crate::base::panic::contain;
 use crate::base::time::{self, Instant};
 
 /// A passivation command.
@@ -230,6 +232,23 @@ impl Turn {
         } else {
             Phase::Stopping
         });
+    }
+
+    /// Warns, once for each type, if passivation ends a timer that has not fired. A repeating timer
+    /// is left out, since it is expected to end with the actor.
+    pub(super) fn report_canceled_timer(&mut self, reason: StopReason) {
+        let work = self.work_if_any();
+        let Some(key) = work.and_then(|work| work.timers.any_one_shot()) else {
+            return;
+        };
+        let base = self.base();
+        let is_passivated = reason == StopReason::Passivated
+            || base.owner().is_some_and(|owner| owner.is_passivating());
+        let kind = (base.vtable().name)().text;
+        if is_passivated && base.services().is_first_warning("canceled timer", kind) {
+            // Termination must complete even if the subscriber panics.
+            contain(|| log::canceled_timer(&base.log_path(), &key));
+        }
     }
 
     /// Ensures that a check runs no later than `at`.

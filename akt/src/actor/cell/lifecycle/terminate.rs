@@ -48,6 +48,8 @@ impl Turn {
             Some(Cause::Passivated) => StopReason::Passivated,
             None => StopReason::Stopped,
         };
+        // Before the handoff, which can start the grain's next activation and clear its mark.
+        self.report_canceled_timer(reason);
         let mut handoff = self
             .extras_if_any()
             .and_then(|extras| extras.handoff.take());

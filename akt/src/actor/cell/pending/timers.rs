@@ -150,6 +150,13 @@ impl Timers {
         self.by_key.contains_key(key)
     }
 
+    /// Returns the key of a timer that does not repeat.
+    pub(in crate::actor::cell) fn any_one_shot(&self) -> Option<Key> {
+        let mut timers = self.by_number.values();
+        let (key, _) = timers.find(|(_, timer)| timer.interval.is_none())?;
+        Some(key.clone())
+    }
+
     /// Inserts a timer and returns the one it replaces.
     pub(crate) fn insert(&mut self, number: u64, key: Key, timer: Timer) -> Option<Timer> {
         let before = self.by_key.insert(key.clone(), number);

@@ -1,0 +1,172 @@
+//! Mistakes that lose an error or a timer are logged.
+
+use std::time::Duration;
+
+use akt::actor::Passivation;
+use akt::prelude::*;
+use akt_tests::support::{Warnings, settle};
+
+const MINUTE: Duration = Duration::from_secs(60);
+const LOST_ERROR: &str = "a handler returned `Err` for a tell";
+const LOST_TIMER: &str = "passivation canceled a timer";
+
+#[actor]
+struct Parser;
+
+#[handlers]
+impl Parser {
+    #[handler]
+    pub fn parse(&self, text: String) -> Result<u8, std::num::ParseIntError> {
+        text.parse()
+    }
+
+    #[handler]
+    pub async fn parse_async(&self, text: String) -> Result<u8, std::num::ParseIntError> {
+        text.parse()
+    }
+
+    #[handler]
+    pub fn parse_later(
+        &self,
+        text: String,
+    ) -> impl Future<Output = Result<u8, std::num::ParseIntError>> + use<> {
+        std::future::ready(text.parse())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn error_of_a_tell_is_reported_once_for_each_handler() {
+    let warnings = Warnings::capture();
+    let system = ActorSystem::new("warnings").unwrap();
+    let parser = system.spawn(Parser).await.unwrap();
+    let calls = |text: &str| {
+        [
+            parser.parse(text.to_owned()),
+            parser.parse_async(text.to_owned()),
+            parser.parse_later(text.to_owned()),
+        ]
+    };
+    for call in calls("x") {
+        call.await.unwrap_err();
+    }
+    for call in calls("1") {
+        call.tell().unwrap();
+    }
+    settle().await;
+    assert_eq!(warnings.take(), "");
+
+    for call in calls("x").into_iter().chain(calls("y")) {
+        call.tell().unwrap();
+    }
+    settle().await;
+    let logged = warnings.take();
+    assert_eq!(logged.matches(LOST_ERROR).count(), 3, "{logged}");
+    for handler in ["parse", "parse_async", "parse_later"] {
+        assert!(
+            logged.contains(&format!("method=\"{handler}\"")),
+            "{logged}"
+        );
+    }
+}
+
+#[grain(key = u64, name = "warnings.Order", idle = "1m", durable(discard_on_error))]
+#[derive(Default)]
+struct Order {
+    is_paid: bool,
+}
+
+#[handlers]
+impl Order {
+    #[handler]
+    pub fn pay(&mut self) -> Result<(), String> {
+        self.is_paid = true;
+        Err("declined".to_owned())
+    }
+
+    #[handler]
+    pub fn expire_in(&self, minutes: u32, ctx: &mut Ctx<Self>) {
+        ctx.timer("expiry").run_once(minutes * MINUTE, |_, _| ());
+    }
+}
+
+async fn shop() -> akt::Node {
+    let node = akt::Node::builder("warnings")
+        .read_env(false)
+        .handle_signals(false)
+        .store(akt::persistence::MemoryStore::new());
+    node.grain::<Order>().start().await.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn discarded_tell_is_reported() {
+    let warnings = Warnings::capture();
+    let node = shop().await;
+    let order = node.grain::<Order>(1);
+    order.pay().await.unwrap_err();
+    assert!(!warnings.take().contains(LOST_ERROR));
+    order.pay().tell().unwrap();
+    order.expire_in(0).await.unwrap();
+    assert!(warnings.take().contains(LOST_ERROR));
+}
+
+#[tokio::test(start_paused = true)]
+async fn timer_of_a_passivated_grain_is_reported_once_for_each_kind() {
+    let warnings = Warnings::capture();
+    let node = shop().await;
+    node.grain::<Order>(0).expire_in(0).await.unwrap();
+    tokio::time::sleep(5 * MINUTE).await;
+    assert!(!warnings.take().contains(LOST_TIMER));
+
+    for key in 0..2 {
+        node.grain::<Order>(key).expire_in(30).await.unwrap();
+    }
+    tokio::time::sleep(5 * MINUTE).await;
+    let logged = warnings.take();
+    assert_eq!(logged.matches(LOST_TIMER).count(), 1, "{logged}");
+    assert!(logged.contains("expiry"), "{logged}");
+}
+
+#[actor]
+struct Session {
+    cancels: bool,
+}
+
+#[handlers]
+impl Session {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.timer("poll").run_every(MINUTE / 4, |_, _| ());
+        ctx.timer("expiry").run_once(30 * MINUTE, |_, _| ());
+    }
+
+    #[on(stop)]
+    fn stop(&mut self, ctx: &mut Ctx<Self>) {
+        if self.cancels {
+            ctx.cancel_timer("expiry");
+        }
+    }
+
+    #[handler]
+    pub fn end(&self, ctx: &mut Ctx<Self>) {
+        ctx.stop();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_pending_one_shot_timer_of_a_passivated_actor_is_reported() {
+    let warnings = Warnings::capture();
+    let system = ActorSystem::new("warnings").unwrap();
+    let spawn = |cancels| {
+        system
+            .spawn(Session { cancels })
+            .passivate(Passivation::Idle(MINUTE))
+    };
+    let stopped = spawn(false).await.unwrap();
+    stopped.end().await.unwrap();
+    stopped.stopped().await;
+    spawn(true).await.unwrap().stopped().await;
+    assert_eq!(warnings.take(), "");
+
+    spawn(false).await.unwrap().stopped().await;
+    assert!(warnings.take().contains(LOST_TIMER));
+}
