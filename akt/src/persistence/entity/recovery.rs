@@ -61,6 +61,15 @@ impl Entity {
         Ok((loaded.activation, keys))
     }
 
+    /// Reports a restore or a rename that explains why a load, which `began` then, lacks data.
+    async fn check_for_lost_data(&self, stored: &Activation, began: time::Instant) {
+        let row = self.confirmed(Epoch::new(stored.epoch), Sequence::new(stored.sequence));
+        self.journal.note_load(&self.system, row, began).await;
+        if stored.sequence == 0 && self.actor.base().owner().is_none() {
+            self.journal.check_for_rename(&self.system, &self.id);
+        }
+    }
+
     pub(super) async fn load(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
         let admitted_with = self
             .actor
@@ -103,11 +112,7 @@ impl Entity {
             .journal
             .take_key_id(&self.id)
             .filter(|_| Epoch::new(stored.epoch) != Epoch::NO_ROW);
-        let row = self.confirmed(Epoch::new(stored.epoch), Sequence::new(stored.sequence));
-        self.journal.note_load(&self.system, row, began).await;
-        if stored.sequence == 0 && self.actor.base().owner().is_none() {
-            self.journal.check_for_rename(&self.system, &self.id);
-        }
+        self.check_for_lost_data(&stored, began).await;
         // A long replay must not keep other grains from being admitted.
         if let Some(permit) = admitted_with {
             permit.succeed(Operation::Load);
