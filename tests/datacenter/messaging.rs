@@ -10,6 +10,7 @@ use akt::prelude::*;
 use akt::remote::{OperationError, Transport};
 use akt_tests::harness::Network;
 use akt_tests::support::Warnings;
+use futures_util::future::join_all;
 
 use crate::datacenter::fixtures::*;
 
@@ -279,12 +280,11 @@ async fn late_call_of_a_replaced_strict_grain_is_delivered_with_a_warning() {
             from.grain::<Reporter>(key).report(counter).await.unwrap();
         }
     };
-    let has_counted = async |count: u64| {
-        for key in 0..GRAINS {
-            let counter = us.grain::<Counter>(key);
-            eventually("a report", async || counter.get().await == Ok(count)).await;
-        }
+    let has_count = async |key: u64, count: u64| {
+        let counter = us.grain::<Counter>(key);
+        eventually("a report", async || counter.get().await == Ok(count)).await;
     };
+    let has_counted = async |count| join_all((0..GRAINS).map(|key| has_count(key, count))).await;
     report(&old).await;
     has_counted(1).await;
     // Each datacenter counts its own epochs for the same shards.
@@ -308,13 +308,19 @@ async fn late_call_of_a_replaced_strict_grain_is_delivered_with_a_warning() {
         (0..GRAINS).any(|key| is_moved(&key))
     })
     .await;
-    let key = (0..GRAINS).find(is_moved).unwrap();
-    let counter = all(&new).get("us").grain::<Counter>(key);
-    new.grain::<Reporter>(key).report(counter).await.unwrap();
-    let counter = us.grain::<Counter>(key);
-    eventually("the new call", async || counter.get().await == Ok(3)).await;
+    let moved: Vec<_> = (0..GRAINS).filter(is_moved).collect();
+    // During the handoff, a grain can run under its own grant, whose epoch is not its shard's.
+    for count in 3..=4 {
+        for key in &moved {
+            let counter = all(&new).get("us").grain::<Counter>(*key);
+            new.grain::<Reporter>(*key).report(counter).await.unwrap();
+            has_count(*key, count).await;
+        }
+    }
 
     network.restore_links();
-    eventually("the late call", async || counter.get().await == Ok(4)).await;
+    for key in moved {
+        has_count(key, 5).await;
+    }
     assert!(warnings.take().contains(WARNING));
 }
