@@ -6,15 +6,18 @@ use std::time::Duration;
 use akt::persistence::store::{
     IndexId, IndexState, ProjectionChange, ProjectionWrite, SLICES, Store,
 };
+use akt::projection::{Feed, Projection};
 use akt_mongodb::MongoStore;
 use bytes::Bytes;
 use futures_util::future::select;
 use mongodb::bson::{Document, doc};
 use mongodb::{ClientSession, Collection};
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-use crate::support::retry;
+use crate::support::account::Account;
 use crate::support::servers::{ReplicaSet, Server};
+use crate::support::{DEADLINE, bank, retry};
 
 const FIRST_GUARD: &str = "00-g0";
 const LAST_GUARD: &str = "3f-gf";
@@ -116,6 +119,33 @@ async fn retried_read_of_histories_uses_its_earlier_round_until_a_rewind() {
     commit.commit_transaction().await.unwrap();
     read_histories(&store).await;
     assert_eq!(rounds(server).await, 5);
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn start_that_timed_out_creating_a_projection_can_be_repeated() {
+    let set = ReplicaSet::single().await;
+    let store = MongoStore::connect(&set.url("akt")).await.unwrap();
+    let (sender, mut keys) = mpsc::unbounded_channel();
+    let start = || {
+        let sender = sender.clone();
+        let projection = Projection::new("keys", Feed::events::<Account>(), move |event, _| {
+            sender.send(event.key).unwrap();
+            async { Ok(()) }
+        });
+        bank().store(store.clone()).projection(projection).start()
+    };
+    read_histories(&store).await;
+
+    let mut commit = start_commit(&set.members[0], LAST_GUARD).await;
+    let error = start().await.unwrap_err();
+    assert!(error.is_transient(), "{error}");
+    commit.commit_transaction().await.unwrap();
+
+    let node = start().await.unwrap();
+    node.grain::<Account>(7).post(1).await.unwrap();
+    assert_eq!(timeout(DEADLINE, keys.recv()).await.unwrap(), Some(7));
+    node.shutdown().await;
 }
 
 async fn state(store: &MongoStore, name: &str) -> Option<IndexState> {

@@ -76,9 +76,14 @@ impl Export {
 
 async fn start(world: &Arc<World>, url: &str, seed: Option<&Node>) -> Node {
     let store = MongoStore::connect(url).await.unwrap();
-    let keys = MongoKeyStore::connect(url).await.unwrap();
-    let node = loopback::builder(world, keys, seed);
-    node.grain::<Account>().store(store).start().await.unwrap()
+    // On busy servers, creating a projection can outlast the store's timeout.
+    retry("a node to start", async || {
+        let keys = MongoKeyStore::connect(url).await.unwrap();
+        let node = loopback::builder(world, keys, seed);
+        let result = node.grain::<Account>().store(store.clone()).start().await;
+        result.inspect_err(|error| assert!(error.is_transient(), "{error}"))
+    })
+    .await
 }
 
 /// Moves a third of each of the first two shards to the third one.
