@@ -1,114 +1,48 @@
-//! Stores and exports that the releases left with unfinished work, which this build must complete.
-//!
-//! `write_sample` in `.ci/fixtures/upgrade.sh` wrote them with the released build. Each holds six
-//! rounds of the [workload](super::workload) with their idempotency keys. No reminder has fired, the
-//! last three rounds have reached neither the inboxes nor the projection, and two sagas are waiting
-//! for approval. Those of 0.1.2 also hold the keys of each round's transactions, and two started
-//! [orders](super::orders).
+//! SQL stores and exports that the releases left with [unfinished work](super::samples), which this
+//! build must complete.
 
 use std::fs;
-use std::time::{Duration, UNIX_EPOCH};
+use std::io::Write;
 
-use akt::Node;
-use akt::persistence::backup;
+use akt::persistence::{StoreSource, backup};
+use tempfile::NamedTempFile;
 use tokio_postgres::NoTls;
 
-use super::orders::{self, Orders};
-use super::workload::{self, Workload};
-
-const ROUNDS: u64 = 6;
-
-const KEYS: u64 = 2;
-
-/// The writer's clock started at 1,000,000 s, and each reminder was due an hour after it was set.
-const ALL_DUE: Duration = Duration::from_secs(1_005_000);
-
-#[derive(Clone, Copy, PartialEq)]
-enum Mode {
-    Plain,
-    Encrypted,
-}
-
-impl Mode {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Plain => "plain",
-            Self::Encrypted => "encrypted",
-        }
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, PartialOrd)]
-enum Release {
-    V0_1_1,
-    V0_1_2,
-}
-
-impl Release {
-    fn commit(self) -> &'static str {
-        match self {
-            Self::V0_1_1 => "1c411a0f",
-            Self::V0_1_2 => "95e08ac9",
-        }
-    }
-
-    fn has_orders(self) -> bool {
-        self >= Self::V0_1_2
-    }
-
-    fn sample(self, mode: Mode, extension: &str) -> String {
-        let commit = self.commit();
-        format!("compat/in-flight-{commit}-{}.{extension}", mode.name())
-    }
-}
+use super::samples::{self, Mode, ROUNDS, Release};
+use super::workload;
 
 async fn check_completes(store: &str, release: Release, mode: Mode) {
-    let mut node = workload::builder(store)
-        .read_env(false)
-        .system(|system| system.wall_clock_from(UNIX_EPOCH + ALL_DUE));
+    let mut totals = workload::projection();
+    if release.exports_tables() {
+        totals = totals.tables(["totals"]);
+    }
+    let mut node = release.builder().store(store).projection(totals);
     if mode == Mode::Encrypted {
         node = node.encryption(workload::encryption(store).await.unwrap());
     }
-    if release.has_orders() {
-        node = orders::with_orders(node);
-    }
-    let node = workload::with_projection(workload::with_inboxes(node));
     let node = node.start().await.unwrap();
-    let workload = Workload {
-        node: &node,
-        keys: KEYS,
-        reminder_delay: Duration::from_millis(1),
-    };
-
-    // The stored replies are returned, and the check shows that no handler ran again.
-    for round in 1..=ROUNDS {
-        workload.round(round).await;
-    }
-    workload.check(ROUNDS).await.unwrap();
-    // Each transfer sleeps before it sees its approval, so the waits overlap.
-    tokio::join!(workload.finish_transfer(10), workload.finish_transfer(11));
-    if release.has_orders() {
-        check_orders(&node).await;
-    }
+    release.complete(&node).await;
+    let workload = samples::workload(&node);
+    workload.check_projection(ROUNDS).await.unwrap();
     node.shutdown().await;
 }
 
-async fn check_orders(node: &Node) {
-    let orders = Orders { node, keys: KEYS };
-    // The last round is new, and builds on the stored state.
-    for round in 1..=ROUNDS + 1 {
-        orders.round(round).await;
+/// Unlike an export, a database also holds the indexes, which the node must keep.
+async fn check_database(url: &str, release: Release, mode: Mode) {
+    if !release.has_shelves() {
+        return check_completes(url, release, mode).await;
     }
-    orders.check(ROUNDS + 1).await;
-    orders.finish(10).await;
-    orders.finish(11).await;
+    let store = StoreSource::from(url).open().await.unwrap();
+    let indexes = samples::shelf_indexes(&*store).await;
+    check_completes(url, release, mode).await;
+    assert_eq!(samples::shelf_indexes(&*store).await, indexes);
 }
 
 async fn check_sqlite(release: Release, mode: Mode) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("store.db");
-    fs::copy(release.sample(mode, "sqlite"), &path).unwrap();
-    check_completes(&format!("sqlite:{}", path.display()), release, mode).await;
+    fs::write(&path, release.sample(mode, "sqlite")).unwrap();
+    check_database(&format!("sqlite:{}", path.display()), release, mode).await;
 }
 
 async fn execute(url: &str, sql: &str) {
@@ -126,11 +60,15 @@ async fn database(name: &str) -> String {
     format!("{}/{name}", server.rsplit_once('/').unwrap().0)
 }
 
+async fn restore(url: &str, release: Release, mode: Mode) {
+    let dump = String::from_utf8(release.sample(mode, "sql")).unwrap();
+    execute(url, &dump).await;
+}
+
 async fn check_postgres(release: Release, mode: Mode) {
     let url = database(&format!("{}_{}", release.commit(), mode.name())).await;
-    let dump = fs::read_to_string(release.sample(mode, "sql")).unwrap();
-    execute(&url, &dump).await;
-    check_completes(&url, release, mode).await;
+    restore(&url, release, mode).await;
+    check_database(&url, release, mode).await;
 }
 
 #[tokio::test]
@@ -177,48 +115,84 @@ async fn postgres_encrypted_0_1_2() {
     check_postgres(Release::V0_1_2, Mode::Encrypted).await;
 }
 
-/// The projection's own table, which an export does not include.
+#[tokio::test]
+async fn sqlite_plain_0_1_3() {
+    check_sqlite(Release::V0_1_3, Mode::Plain).await;
+}
+
+#[tokio::test]
+async fn sqlite_encrypted_0_1_3() {
+    check_sqlite(Release::V0_1_3, Mode::Encrypted).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_plain_0_1_3() {
+    check_postgres(Release::V0_1_3, Mode::Plain).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_encrypted_0_1_3() {
+    check_postgres(Release::V0_1_3, Mode::Encrypted).await;
+}
+
+/// The projection's own table, which only an export in format 2 includes.
 const TOTALS: &str = "CREATE TABLE totals (id BIGINT PRIMARY KEY, amount BIGINT, events BIGINT);
     INSERT INTO totals VALUES (0, 6, 3), (1, 6, 3)";
 
-async fn import(file: &str, url: &str, mode: Mode) {
-    let imported = backup::import(file, url, |_| {}).await.unwrap();
+async fn import(export: &[u8], url: &str, mode: Mode) {
+    let mut file = NamedTempFile::new().unwrap();
+    file.write_all(export).unwrap();
+    let imported = backup::import(file.path(), url, |_| {}).await.unwrap();
     assert_eq!(imported.is_encrypted, mode == Mode::Encrypted);
 }
 
-async fn check_sqlite_import(file: &str, release: Release, mode: Mode) {
+async fn check_sqlite_export(export: &[u8], release: Release, mode: Mode) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("store.db");
     let url = format!("sqlite:{}", path.display());
-    import(file, &url, mode).await;
+    import(export, &url, mode).await;
     let db = rusqlite::Connection::open(path).unwrap();
-    db.execute_batch(TOTALS).unwrap();
+    if !release.exports_tables() {
+        db.execute_batch(TOTALS).unwrap();
+    }
+    // A node would rebuild an empty table, so this is checked before one starts.
+    let amount = db.query_row("SELECT amount FROM totals WHERE id = 0", [], |row| {
+        row.get(0)
+    });
+    assert_eq!(amount, Ok(workload::balance_after(3)));
     check_completes(&url, release, mode).await;
+}
+
+async fn check_sqlite_import(release: Release, mode: Mode) {
+    check_sqlite_export(&release.sample(mode, "akt"), release, mode).await;
 }
 
 async fn check_postgres_import(release: Release, mode: Mode) {
     let url = database(&format!("import_{}_{}", release.commit(), mode.name())).await;
     import(&release.sample(mode, "akt"), &url, mode).await;
-    execute(&url, TOTALS).await;
+    if !release.exports_tables() {
+        execute(&url, TOTALS).await;
+    }
     check_completes(&url, release, mode).await;
 }
 
 /// `akt store export` wrote the file from the encrypted SQLite sample of 0.1.1.
 #[tokio::test]
 async fn imports_export_format_1() {
-    check_sqlite_import("compat/export-1.akt", Release::V0_1_1, Mode::Encrypted).await;
+    let export = fs::read("compat/export-1.akt").unwrap();
+    check_sqlite_export(&export, Release::V0_1_1, Mode::Encrypted).await;
 }
 
 #[tokio::test]
 async fn sqlite_imports_plain_0_1_2() {
-    let file = Release::V0_1_2.sample(Mode::Plain, "akt");
-    check_sqlite_import(&file, Release::V0_1_2, Mode::Plain).await;
+    check_sqlite_import(Release::V0_1_2, Mode::Plain).await;
 }
 
 #[tokio::test]
 async fn sqlite_imports_encrypted_0_1_2() {
-    let file = Release::V0_1_2.sample(Mode::Encrypted, "akt");
-    check_sqlite_import(&file, Release::V0_1_2, Mode::Encrypted).await;
+    check_sqlite_import(Release::V0_1_2, Mode::Encrypted).await;
 }
 
 #[tokio::test]
@@ -234,11 +208,32 @@ async fn postgres_imports_encrypted_0_1_2() {
 }
 
 #[tokio::test]
+async fn sqlite_imports_plain_0_1_3() {
+    check_sqlite_import(Release::V0_1_3, Mode::Plain).await;
+}
+
+#[tokio::test]
+async fn sqlite_imports_encrypted_0_1_3() {
+    check_sqlite_import(Release::V0_1_3, Mode::Encrypted).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_imports_plain_0_1_3() {
+    check_postgres_import(Release::V0_1_3, Mode::Plain).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_imports_encrypted_0_1_3() {
+    check_postgres_import(Release::V0_1_3, Mode::Encrypted).await;
+}
+
+#[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn copies_an_encrypted_release_store_between_databases() {
     let source = database("source").await;
-    let sample = fs::read_to_string(Release::V0_1_1.sample(Mode::Encrypted, "sql")).unwrap();
-    execute(&source, &sample).await;
+    restore(&source, Release::V0_1_1, Mode::Encrypted).await;
     let folder = tempfile::tempdir().unwrap();
     let via = format!("sqlite:{}/store.db", folder.path().display());
     let target = database("target").await;

@@ -7,4 +7,6 @@ mod delivery_queue;
 mod in_flight;
 mod orders;
 mod queue_contents;
+mod samples;
+mod shelves;
 mod workload;

@@ -221,10 +221,9 @@ impl Saga for Transfer {
     }
 }
 
-/// Returns a node that hosts everything except the inboxes and the projection.
-pub fn builder(store: &str) -> NodeBuilder {
+/// Returns a node that hosts everything except the inboxes and the projection. It needs a store.
+pub fn builder() -> NodeBuilder {
     Node::builder("compat")
-        .store(store)
         .handle_signals(false)
         .grain::<Account>()
         .grain::<Journal>()
@@ -236,7 +235,7 @@ pub fn with_inboxes(node: NodeBuilder) -> NodeBuilder {
     node.grain::<Inbox>()
 }
 
-pub fn with_projection(node: NodeBuilder) -> NodeBuilder {
+pub(super) fn projection() -> Projection<u64, Deposited> {
     let totals = Projection::sql("totals", Feed::events::<Account>(), |event, sql| {
         sql.execute(
             "INSERT INTO totals VALUES ($1, $2, 1) ON CONFLICT (id) \
@@ -247,12 +246,16 @@ pub fn with_projection(node: NodeBuilder) -> NodeBuilder {
     });
     // The setup fails if it runs again, so a lost offset cannot hide behind a rebuild.
     let setup = "CREATE TABLE totals (id BIGINT PRIMARY KEY, amount BIGINT, events BIGINT)";
-    node.projection(totals.setup_sql([setup]))
+    totals.setup_sql([setup])
 }
 
-/// Returns encryption that keeps its keys in the store's own database.
+pub fn master_key() -> MasterKey {
+    MasterKey::new([7; 32])
+}
+
+/// Returns encryption that keeps its keys in the SQL store's own database.
 pub async fn encryption(store: &str) -> Result<Encryption, StoreError> {
-    let master = MasterKey::new([7; 32]);
+    let master = master_key();
     Ok(match store.strip_prefix("sqlite:") {
         Some(path) => Encryption::new(master, SqliteKeyStore::open(path).await?),
         None => Encryption::new(master, PostgresKeyStore::connect(store).await?),
@@ -291,7 +294,7 @@ impl Workload<'_> {
     }
 
     /// Checks that each of the first `rounds` rounds has taken effect exactly once.
-    pub async fn check(&self, rounds: u64) -> Result<(), Box<dyn Error>> {
+    pub async fn check(&self, rounds: u64) {
         let sends: Vec<u64> = (1..=rounds * SENDS_PER_ROUND).collect();
         let entries = Entries {
             recorded: (1..=rounds).collect(),
@@ -310,7 +313,10 @@ impl Workload<'_> {
             let inbox = self.node.grain::<Inbox>(key);
             wait_for(&format!("inbox {key}"), &sends, || inbox.received()).await;
         }
+    }
 
+    /// Checks that the projection has counted each of the first `rounds` rounds exactly once.
+    pub async fn check_projection(&self, rounds: u64) -> Result<(), Box<dyn Error>> {
         let projection = self.node.projection("totals");
         let caught_up = timeout(DEADLINE, projection.caught_up()).await;
         caught_up.map_err(|_| "the projection did not catch up")??;
@@ -387,7 +393,7 @@ pub fn balance_after(rounds: u64) -> i64 {
 }
 
 /// Returns a timer that spaces out the attempts of a loop.
-fn poll_timer() -> Interval {
+pub fn poll_timer() -> Interval {
     let mut timer = interval(Duration::from_millis(50));
     timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
     timer

@@ -16,6 +16,7 @@ mod contract;
 mod expiry;
 mod formats;
 mod guards;
+mod in_flight;
 mod refusals;
 mod retention;
 mod sample;
