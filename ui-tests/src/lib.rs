@@ -43,6 +43,3 @@
 //! }
 //! # let _ = |colony: &ColonyRef| colony.breed(2).tell().is_ok();
 //! ```
-
-// The compile-fail test finds the builds of these crates through this library's metadata.
-pub use {akt, bytes, serde, uuid};
