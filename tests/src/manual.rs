@@ -58,6 +58,7 @@ mod observability {}
 
 #[doc = include_str!("../../docs/operations.md")]
 mod operations {}
+
 #[doc = include_str!("../../docs/admin.md")]
 mod admin {}
 
@@ -123,3 +124,6 @@ mod http {}
 
 #[doc = include_str!("../../docs/authorization.md")]
 mod authorization {}
+
+#[doc = include_str!("../../docs/websocket.md")]
+mod websocket {}

@@ -1,4 +1,5 @@
-//! Checks that required documents exist, links resolve, and the README matches the `hello` example.
+//! Checks that required documents exist, links resolve, the manual's examples are compiled, and the
+//! README matches the `hello` example.
 
 use crate::workspace::{File, Violation, Workspace};
 
@@ -20,6 +21,9 @@ const COMMANDS: [&str; 2] = [
     "cargo run --release -p akt-examples --bin flights",
     "cargo test --all-features",
 ];
+
+/// The file that turns the chapters of the manual into doctests.
+const CHAPTERS: &str = "tests/src/manual.rs";
 
 /// Checks that every required document exists and is not empty.
 fn papers_exist(workspace: &Workspace) -> Vec<Violation> {
@@ -81,6 +85,32 @@ fn the_program_is_the_example(workspace: &Workspace) -> Vec<Violation> {
         })
         .into_iter()
         .collect()
+}
+
+/// Checks that each chapter with a Rust example is compiled.
+fn examples_are_compiled(workspace: &Workspace) -> Vec<Violation> {
+    let list = workspace.get(CHAPTERS).map_or("", |file| &file.text);
+    let is_listed = |file: &File| {
+        let attribute = format!("#[doc = include_str!(\"../../{}\")]", file.path);
+        list.lines().any(|line| line == attribute)
+    };
+    documents(workspace)
+        .filter(|file| file.path.starts_with("docs/") && has_rust_example(file) && !is_listed(file))
+        .map(|file| {
+            file.whole(format!(
+                "its examples are not compiled: add it to {CHAPTERS}"
+            ))
+        })
+        .collect()
+}
+
+/// rustdoc also takes a code block without a language for Rust.
+fn has_rust_example(file: &File) -> bool {
+    let lines = file.text.lines();
+    let fences = lines.filter_map(|line| line.trim_start().strip_prefix("```"));
+    fences
+        .step_by(2)
+        .any(|language| language.is_empty() || language.starts_with("rust"))
 }
 
 /// Checks that relative links point to files or directories in the repository.
@@ -147,7 +177,8 @@ fn resolve(from: &str, target: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::{
-        commands_are_given, links_lead_somewhere, papers_exist, the_program_is_the_example,
+        commands_are_given, examples_are_compiled, links_lead_somewhere, papers_exist,
+        the_program_is_the_example,
     };
     use crate::planted::planted;
     use crate::workspace::holds;
@@ -170,6 +201,31 @@ mod tests {
     #[test]
     fn every_link_resolves() {
         holds(links_lead_somewhere);
+    }
+
+    #[test]
+    fn every_chapter_with_an_example_is_compiled() {
+        holds(examples_are_compiled);
+    }
+
+    #[test]
+    fn a_chapter_that_is_not_compiled_is_found() {
+        let list = "#[doc = include_str!(\"../../docs/listed.md\")]\n\
+                    // #[doc = include_str!(\"../../docs/no_run.md\")]\n";
+        let tree = planted([
+            (super::CHAPTERS, list),
+            ("docs/bare.md", "```sh\nls\n```\n\n  ```\n  f();\n  ```\n"),
+            ("docs/listed.md", "```rust\nf();\n```\n"),
+            ("docs/no_run.md", "```rust,no_run\nf();\n```\n"),
+            ("docs/shell.md", "```sh\nls\n```\n"),
+        ]);
+        tree.breaks(
+            examples_are_compiled,
+            [
+                ("docs/bare.md:", "not compiled"),
+                ("docs/no_run.md:", "not compiled"),
+            ],
+        );
     }
 
     #[test]
