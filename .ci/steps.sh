@@ -1,4 +1,14 @@
-# The step runner of `.ci/run` and `.ci/full`. A step is a function named `step_NAME`.
+# shellcheck shell=bash
+# The step runner of `.ci/run`, `.ci/full` and `benches/all`. A step is a function named `step_NAME`.
+#
+# A script lists its steps in STEPS. `A,B+C,D` runs A and then B, and beside them C and then D at
+# the lowest priority. A background step must not build in the main target directory, because it
+# would hold the lock that the other steps need.
+#
+# BUDGETS has a line `NAME WALL CPU` for each step and for `total`, in minutes or `-` for no budget.
+# The name `A,B` stands for the sum of two steps. Exceeding a budget is reported, but is no failure.
+
+source .ci/tools.sh
 
 # Each target is built once, so incremental state would only cost time and space.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
@@ -22,66 +32,148 @@ step_toolchain() {
   cargo fetch --locked
 }
 
-# Lints the library with each of these feature lists, and no other feature.
-check_features() {
-  local features
-  for features; do
-    echo "features: ${features:-none}"
-    cargo clippy --locked -p akt --no-default-features --features "$features" -- -D warnings
-  done
+# Moves the rest of the step to the target directory of the lints, which run in the background.
+use_lint_directory() {
+  export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-target}/lint
 }
 
-# Runs the step $1, and the step $2 in the CPU time that it leaves idle. The output of $2 comes last.
-run_together() {
-  local code=0
-  BACKGROUND_LOG=$(mktemp)
-  # Job control gives the step a process group, which `report` stops if the other step fails.
+# record NAME STATUS SECONDS: appends a row to the log of times. Call it in the shell that ran the step.
+record() {
+  local file=$RECORDS/$1.cpu
+  # The second line has the user and system time of all processes that this shell has waited for.
+  # In a pipeline, `times` would run in a new shell and print zeros.
+  times >"$file"
+  LC_ALL=C awk -F '[ms.,]' -v row="$*" 'NR == 2 { print row, $1 * 60 + $2 + $3 / 1000 + $4 * 60 + $5 + $6 / 1000 }' \
+    "$file" >>"$RECORDS/times"
+}
+
+# Runs a step in a shell of its own, whose children are the processes of this step alone.
+run_step() (
+  printf '\n==> %s\n' "$1"
+  # shellcheck disable=SC2064 # The name and the start are those of now.
+  trap "record $1 \$? \$((SECONDS - $SECONDS))" EXIT
+  # Under `if` or `||`, bash would ignore failures inside the step.
+  "step_$1"
+)
+
+# Runs the steps in order at the lowest priority, and keeps their output for `join_background`.
+start_background() {
+  local name
+  # Job control gives them a process group, which `report` stops if another step fails.
   set -m
-  nice -n 19 ".ci/${0##*/}" "$2" </dev/null >"$BACKGROUND_LOG" 2>&1 &
+  (
+    renice -n 19 -p "$BASHPID" >/dev/null
+    for name; do
+      run_step "$name"
+    done
+  ) </dev/null >"$RECORDS/output" 2>&1 &
   BACKGROUND=$!
   set +m
-  "step_$1"
+}
+
+has_background_ended() {
+  [[ $BACKGROUND ]] && ! kill -0 "$BACKGROUND" 2>/dev/null
+}
+
+# Waits for the background steps, prints their output, and returns their status.
+join_background() {
+  local code=0
   wait "$BACKGROUND" || code=$?
   BACKGROUND=
-  cat "$BACKGROUND_LOG"
-  rm "$BACKGROUND_LOG"
+  cat "$RECORDS/output"
   return "$code"
 }
 
-report() {
-  local code=$?
-  if [[ $BACKGROUND ]]; then
-    kill -- "-$BACKGROUND" 2>/dev/null || true
-    rm "$BACKGROUND_LOG"
+run_group() {
+  local name names
+  if [[ $1 == *+* ]]; then
+    IFS=, read -ra names <<<"${1#*+}"
+    start_background "${names[@]}"
   fi
-  printf '\n%s%-18s %4d s\n' "$TIMES" total "$SECONDS"
-  if ((code)); then
-    echo "failed in $CURRENT" >&2
+  IFS=, read -ra names <<<"${1%+*}"
+  for name in "${names[@]}"; do
+    if has_background_ended; then
+      join_background
+    fi
+    run_step "$name"
+  done
+  if [[ $BACKGROUND ]]; then
+    join_background
   fi
 }
 
-# Runs the named steps, or all of STEPS, and stops at the first failure. `A+B` runs two steps together.
+print_times() {
+  BUDGETS=${BUDGETS:-} LC_ALL=C awk -v elapsed="$SECONDS" '
+    function clock(seconds) {
+      seconds = int(seconds + 0.5)
+      return sprintf("%d:%02d", seconds / 60, seconds % 60)
+    }
+    function budget(minutes) { return minutes > 0 ? clock(minutes * 60) : "-" }
+    function exceeds(seconds, minutes) { return minutes > 0 && seconds > minutes * 60 }
+    function row(name, wall, cpu, note) {
+      if (exceeds(wall, wall_budget[name])) note = note "  wall over budget"
+      if (exceeds(cpu, cpu_budget[name])) note = note "  CPU over budget"
+      printf FORMAT, name, clock(wall), budget(wall_budget[name]), clock(cpu), budget(cpu_budget[name]), note
+    }
+    BEGIN {
+      FORMAT = "%-16s %8s %8s %8s %8s%s\n"
+      lines = split(ENVIRON["BUDGETS"], line, "\n")
+      for (i = 1; i <= lines; i++) {
+        split(line[i], field, " ")
+        names[i] = field[1]
+        wall_budget[field[1]] = field[2] + 0
+        cpu_budget[field[1]] = field[3] + 0
+      }
+      printf "\n" FORMAT, "min:s", "wall", "budget", "CPU", "budget", ""
+    }
+    {
+      row($1, $3, $4, $2 ? "  FAILED" : "")
+      walls[$1] += $3
+      cpus[$1] += $4
+      total += $4
+    }
+    END {
+      for (i = 1; i <= lines; i++) {
+        if (split(names[i], part, ",") == 2 && (part[1] in walls) && (part[2] in walls)) {
+          row(names[i], walls[part[1]] + walls[part[2]], cpus[part[1]] + cpus[part[2]], "")
+        }
+      }
+      row("total", elapsed, total, "")
+    }' "$RECORDS/times"
+}
+
+report() {
+  # After a failure in the foreground, the background's output matters only if it has failed too.
+  if has_background_ended; then
+    wait "$BACKGROUND" || cat "$RECORDS/output"
+    BACKGROUND=
+  fi
+  print_times
+  awk '$2 { print "failed in " $1 }' "$RECORDS/times" >&2
+  if [[ $BACKGROUND ]]; then
+    kill -- "-$BACKGROUND" 2>/dev/null || true
+    wait "$BACKGROUND" 2>/dev/null || true
+  fi
+  rm -rf "$RECORDS"
+}
+
+# Runs the named steps, or all of STEPS, and stops at the first failure.
 run_steps() {
-  local name begin
+  local group name
   (($#)) || set -- "${STEPS[@]}"
-  for name in "${@%+*}" "${@#*+}"; do
-    if ! declare -F "step_$name" >/dev/null; then
-      echo "unknown step $name; the steps are: ${STEPS[*]}" >&2
-      exit 2
-    fi
+  for group; do
+    for name in ${group//[,+]/ }; do
+      if ! declare -F "step_$name" >/dev/null; then
+        echo "unknown step $name; the steps are: ${STEPS[*]//[,+]/ }" >&2
+        exit 2
+      fi
+    done
   done
-  TIMES=
+  RECORDS=$(mktemp -d)
   BACKGROUND=
+  touch "$RECORDS/times"
   trap report EXIT
-  for CURRENT in "$@"; do
-    begin=$SECONDS
-    printf '\n==> %s\n' "$CURRENT"
-    # Under `if` or `||`, bash would ignore failures inside the step.
-    if [[ $CURRENT == *+* ]]; then
-      run_together "${CURRENT%+*}" "${CURRENT#*+}"
-    else
-      "step_$CURRENT"
-    fi
-    printf -v TIMES '%s%-18s %4d s\n' "$TIMES" "$CURRENT" $((SECONDS - begin))
+  for group; do
+    run_group "$group"
   done
 }
