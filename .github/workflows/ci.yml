@@ -15,30 +15,76 @@ concurrency:
   group: ${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+# `tidy` checks that every step of the two scripts is in a job.
 jobs:
-  # `.ci/run` for each change, and `.ci/full` weekly or on request.
-  checks:
+  run:
+    name: ${{ matrix.name }}
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    env:
-      SCRIPT: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 'run' || 'full' }}
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: lint
+            command: .ci/run fmt clippy features
+          - name: tests
+            command: .ci/run build test+marketplace flights
+          - name: services
+            command: .ci/run tools services
+          - name: mongodb
+            command: .ci/run mongodb
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.name }}
+      - run: ${{ matrix.command }}
+
+  # Weekly, or on request. The steps of one job share a build.
+  full:
+    name: full (${{ matrix.name }})
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: lint
+            command: .ci/full doc peers cross ide
+          - name: features
+            command: .ci/full features
+          - name: compatibility
+            command: .ci/full compat package
+          - name: storage faults
+            command: .ci/full faults outage sagas copy kafka
+          - name: cluster faults
+            command: .ci/full seeds replication deploy network rooms datacenter
+          - name: release builds
+            command: .ci/full release liveness transactions connections http flights
+          # A range of fewer than 2,000 seeds would not check coverage, so there are only two.
+          - name: marketplace 1
+            command: AKT_FIRST_SEED=0 AKT_RUNS=2500 .ci/full marketplace
+          - name: marketplace 2
+            command: AKT_FIRST_SEED=2500 AKT_RUNS=2500 .ci/full marketplace
+          - name: mongodb
+            command: .ci/full mongodb mongodb_scaling
+          - name: concurrency
+            command: .ci/full loom shuttle mutations
+          - name: sanitizers and cost
+            command: .ci/full sanitize cost
     steps:
       - uses: actions/checkout@v4
         with:
           # `.ci/compat` builds the released commits.
           fetch-depth: 0
           persist-credentials: false
-      # `.ci/services` installs Consul and kube-apiserver with it.
-      - uses: mamba-org/setup-micromamba@v2
-      - name: Allow user namespaces, which the discovery tests use
-        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - name: Install the tools of the slow checks
-        if: env.SCRIPT == 'full'
-        run: sudo apt-get update && sudo apt-get install -y maven valgrind
-      - run: .ci/run toolchain
-      - uses: Swatinem/rust-cache@v2
-        if: env.SCRIPT == 'run'
-      - run: '".ci/$SCRIPT"'
+      - uses: ./.github/actions/setup
+      - run: ${{ matrix.command }}
 
   deny:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -48,7 +94,6 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run toolchain
+      - uses: ./.github/actions/setup
       - run: micromamba create -q -y -p "$RUNNER_TEMP/deny" -c conda-forge cargo-deny=0.19
       - run: PATH=$RUNNER_TEMP/deny/bin:$PATH cargo deny --locked check

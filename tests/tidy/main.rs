@@ -16,7 +16,8 @@
 //! | `paths.rs` | No machine-specific paths or registries |
 //! | `codes.rs` | Every `AKT` code has a compile-fail test and an explanation |
 //! | `contracts.rs` | Contract lock files are complete |
-//! | `docs.rs` | Documents exist, links resolve, and the README matches its example |
+//! | `docs.rs` | Documents exist, links resolve, examples are compiled, and the README matches its example |
+//! | `workflow.rs` | The GitHub workflow runs every step of `.ci/run` and `.ci/full` |
 //!
 //! [`Workspace`]: workspace::Workspace
 
@@ -34,4 +35,5 @@ mod paths;
 mod planted;
 mod restrictions;
 mod source;
+mod workflow;
 mod workspace;
