@@ -402,6 +402,33 @@ async fn json_round_trips_and_is_checked() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn call_is_not_dropped_if_another_has_its_id() {
+    let store = MemoryStore::new();
+    let node = node_at(store.clone(), 0).await;
+    let remind = |_: &mut List, ctx: &mut Ctx<List>| {
+        ctx.reminder("first").once(secs(3600), |me| me.push(1));
+    };
+    run(&list(&node, "a"), remind).await.unwrap();
+    let id = entity("List", "a");
+    let reminder = store.due(&id, u64::MAX, 1).await.unwrap().remove(0);
+    overwrite(&store, id, |write| {
+        write.delete.push(reminder.name.clone());
+        for name in akt_tests::collisions::after_prefix(1) {
+            let mut copy = reminder.clone();
+            copy.name = [&reminder.name[..1], &name].concat().into();
+            write.put.push(copy);
+        }
+    })
+    .await;
+    let stored = stored_list(&node, "a");
+    let calls = all(stored.calls()).await;
+    assert_eq!(calls[0].id, calls[1].id);
+    let refused = stored.drop_call(calls[1].id).await;
+    assert!(matches!(refused, Err(DataError::Invalid(_))));
+    assert_eq!(all(stored.calls()).await.len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn calls_hide_redacted_arguments() {
     let (_node, profile, stored) = profile().await;
     profile.plan_login(5).await.unwrap();

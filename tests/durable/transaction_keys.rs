@@ -129,13 +129,23 @@ async fn key_outlasts_a_purge_or_an_erasure_on_postgres() {
     check_across_nodes(crate::durable::postgres::database("transaction_keys").await).await;
 }
 
-/// With `AKT_GOLDEN=write`, it writes the files first.
 #[tokio::test]
 async fn sealed_replies_and_retired_keys_of_format_2_are_read() {
+    check_golden(["transactions-2.sqlite", "transactions-2-keys.sqlite"]).await;
+}
+
+/// Its retired keys also have their own names.
+#[tokio::test]
+async fn retired_keys_of_format_3_are_read() {
+    check_golden(["transactions-3.sqlite", "transactions-3-keys.sqlite"]).await;
+}
+
+/// With `AKT_GOLDEN=write`, it first writes the store and the key store if they are missing.
+async fn check_golden(names: [&str; 2]) {
     let folder = tempfile::tempdir().unwrap();
-    let names = ["transactions-2.sqlite", "transactions-2-keys.sqlite"];
     let golden = |name| format!("{}/compat/{name}", env!("CARGO_MANIFEST_DIR"));
-    let writes = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
+    let is_missing = !std::path::Path::new(&golden(&names[0])).exists();
+    let writes = is_missing && std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
     for name in names.iter().filter(|_| !writes) {
         std::fs::copy(golden(name), folder.path().join(name)).unwrap();
     }
@@ -172,6 +182,35 @@ async fn key_outlasts_expiry_and_is_deleted_later() {
         pay_both(&node, 0, 1).await,
         Ok(vec!["paid 1".to_owned(); 2])
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn keys_with_one_hash_stay_apart_after_a_purge() {
+    // A record's name has five bytes before the key.
+    let [one, other] = akt_tests::collisions::after_prefix(5);
+    for is_purged_between in [true, false] {
+        let node = builder(MemoryStore::new()).grain::<Purse>();
+        let node = node.start().await.unwrap();
+        let purses = [0, 1].map(|key| node.grain::<Purse>(key));
+        let pay = async |key: &[u8]| {
+            let calls = purses
+                .iter()
+                .map(|purse| purse.pay(first::Payment { amount: 1 }));
+            let transaction = node.transaction(Vec::from_iter(calls));
+            transaction.idempotency_key(key).await.unwrap().remove(1)
+        };
+        let holder = node.stored::<Purse>().entity(&0).unwrap();
+        assert_eq!(pay(&one).await, "paid 1");
+        if is_purged_between {
+            holder.purge().await.unwrap();
+        }
+        assert_eq!(pay(&other).await, "paid 2");
+        holder.purge().await.unwrap();
+        assert_eq!(pay(&one).await, "paid 1");
+        assert_eq!(pay(&other).await, "paid 2");
+        assert_eq!(purses[1].paid().await, Ok(2));
+        node.shutdown().await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

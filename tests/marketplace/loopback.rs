@@ -26,6 +26,7 @@ pub fn plan(length: Duration) -> Plan {
     let mut plan = Plan::with(0, features, length, &mut random);
     plan.add_catalog(&mut random);
     plan.add_live(&mut random);
+    plan.add_similar_ids(&mut random);
     plan
 }
 

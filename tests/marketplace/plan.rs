@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use akt_tests::support::Seeded;
 
-use crate::operations::{CATALOG_KINDS, KINDS, Kind, LIVE_KINDS};
+use crate::operations::{CATALOG_KINDS, KINDS, Kind, LIVE_KINDS, SIMILAR_ID_KINDS};
 
 macro_rules! features {
     ($($group:ident: [$($name:ident),* $(,)?])*) => {
@@ -73,6 +73,7 @@ pub struct Plan {
 const OPERATIONS: OpId = 60;
 const CATALOG_OPERATIONS: OpId = 16;
 const LIVE_OPERATIONS: OpId = 12;
+const SIMILAR_ID_OPERATIONS: OpId = 2;
 
 pub fn up_to(random: &mut Seeded, limit: Duration) -> Duration {
     Duration::from_millis(random.below(limit.as_millis() as u64))
@@ -115,6 +116,9 @@ impl Plan {
         if random.below(5) < 2 || plan.features.contains(&Feature::Deploy) {
             plan.add_live(&mut random);
         }
+        if plan.features.contains(&Feature::Sagas) {
+            plan.add_similar_ids(&mut random);
+        }
         plan
     }
 
@@ -133,6 +137,16 @@ impl Plan {
         self.features.extend(LIVE);
         let first = OPERATIONS + CATALOG_OPERATIONS;
         self.add(LIVE_KINDS, first..first + LIVE_OPERATIONS, random);
+    }
+
+    /// Adds sagas whose IDs are short and similar.
+    pub fn add_similar_ids(&mut self, random: &mut Seeded) {
+        let first = OPERATIONS + CATALOG_OPERATIONS + LIVE_OPERATIONS;
+        self.add(
+            SIMILAR_ID_KINDS,
+            first..first + SIMILAR_ID_OPERATIONS,
+            random,
+        );
     }
 
     /// Adds operations without making the plan longer.
@@ -254,7 +268,10 @@ fn a_seed_keeps_its_plan() {
         .without(Feature::Catalog)
         .without(Feature::Tasks)
         .without(Feature::Views);
-    let last = plan.operations.last().unwrap();
+    let mut operations = plan.operations.iter();
+    let last = operations
+        .rfind(|operation| operation.id < OPERATIONS)
+        .unwrap();
     assert_eq!(last.kind.name, "transfer");
     assert_eq!(last.seed, 1_055_398_182);
     let faults: Vec<_> = plan.faults.iter().map(|fault| fault.kind).collect();

@@ -314,6 +314,23 @@ fn bad_input_is_a_typed_error() {
 }
 
 #[test]
+fn messages_whose_ids_have_one_hash_are_each_delivered_once() {
+    use akt::wire::stable_id;
+    let [a, b, _c] = members();
+    let inboxes = [&a, &b].map(Member::subscriber);
+    let seed = stable_id("test.Order") ^ stable_id(a.topic().name());
+    let ids = akt_tests::collisions::with_seed(seed);
+    for id in [0, 1, 0, 1] {
+        let topic = a.topic();
+        let receipt = a
+            .node
+            .run(topic.publish_with_id(ids[id], Order { id: id as u64 }));
+        assert_eq!(receipt.unwrap().failed, []);
+    }
+    assert_eq!(inboxes.map(|inbox| a.ids(&inbox)), [[0, 1], [0, 1]]);
+}
+
+#[test]
 fn retry_reaches_only_the_groups_that_lack_the_message() {
     let [a, b, _c] = members();
     let publish = || {

@@ -6,6 +6,7 @@ mod encryption;
 mod fixtures;
 mod golden;
 mod key_stores;
+mod keys;
 mod listing;
 mod long;
 mod operations;

@@ -26,6 +26,14 @@ impl Sensor {
     }
 }
 
+/// Its keys are long enough to have equal hashes.
+#[grain(key = (u128, u128), name = "Beacon", idle = "2s")]
+#[derive(Default)]
+struct Beacon;
+
+#[handlers]
+impl Beacon {}
+
 fn cluster(nodes: usize) -> Simulation {
     let mut sim = Simulation::new(seed(), nodes, |_, node| {
         let sensors = GrainKind::<Sensor>::default().allow_keep_alive();
@@ -90,6 +98,43 @@ fn kept_grain_is_not_passivated_or_evicted_and_restarts() {
     sim.run_for(4 * SECOND);
     assert_eq!(active(&sim, &[0]), 4);
     assert_ne!(sim.run_on(0, activation), Ok(first));
+}
+
+#[test]
+fn grains_whose_keys_have_one_hash_are_kept_separately() {
+    let mut sim = Simulation::new(seed(), 1, |_, node| {
+        node.grain_kind(GrainKind::<Beacon>::default().allow_keep_alive())
+    });
+    sim.start_all();
+    let keys = akt_tests::collisions::with_seed(akt::wire::stable_id("Beacon")).map(|bytes| {
+        let (halves, _) = bytes.as_chunks();
+        (
+            u128::from_be_bytes(halves[0]),
+            u128::from_be_bytes(halves[1]),
+        )
+    });
+    let mut kept = [false; 2];
+    for (index, is_kept) in [
+        (0, true),
+        (1, true),
+        (0, false),
+        (1, true),
+        (0, true),
+        (1, false),
+        (0, false),
+    ] {
+        let key = keys[index];
+        sim.run_on(0, move |node| async move {
+            node.grains()
+                .keep_alive::<Beacon>(&key, is_kept)
+                .await
+                .unwrap();
+        });
+        kept[index] = is_kept;
+        sim.run_for(6 * SECOND);
+        let expected = kept.iter().filter(|is_kept| **is_kept).count();
+        assert_eq!(active(&sim, &[0]), expected, "{kept:?}");
+    }
 }
 
 #[test]

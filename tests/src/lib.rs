@@ -1,5 +1,6 @@
 //! Shared test utilities.
 
+pub mod collisions;
 pub mod harness;
 #[cfg(feature = "full")]
 pub mod ledger;

@@ -8,6 +8,7 @@ pub(crate) mod shuttle;
 pub mod backoff;
 pub mod catch_up;
 pub(crate) mod id;
+pub(crate) mod identity;
 pub mod limits;
 pub(crate) mod numbered;
 pub(crate) mod panic;

@@ -14,6 +14,7 @@ use parking_lot::RwLock;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::actor::{Actor, Ctx};
+use crate::base::identity::Identity;
 use crate::base::time;
 use crate::cluster::control::state::{Job, Op, Timing};
 use crate::grain::handle::Grains;
@@ -111,6 +112,24 @@ impl<A: Actor> Ctx<A> {
     }
 }
 
+/// The names under which the control log may record a grain.
+struct Names {
+    /// The name that every release uses, unless another grain whose key has the same hash holds it.
+    shared: Option<String>,
+    own: String,
+}
+
+async fn names(service: &Service, kind: KindId, key: &[u8]) -> Result<Names, OperationError> {
+    let shared = format!("akt.keep_alive/{:032x}", xxh3_128_with_seed(key, kind.0));
+    let own = format!("{shared}/{}", Identity::of(&[&kind.0.to_be_bytes(), key]));
+    let holder = service.coordinator().cluster.control().job(&shared).await?;
+    let is_usable = holder.is_none_or(|job| job.kind == kind && job.key == key);
+    Ok(Names {
+        shared: is_usable.then_some(shared),
+        own,
+    })
+}
+
 fn set(
     service: Arc<Service>,
     kind: KindId,
@@ -125,8 +144,8 @@ fn set(
             ));
         }
         let key = Bytes::copy_from_slice(key.as_slice());
-        let name = format!("akt.keep_alive/{:032x}", xxh3_128_with_seed(&key, kind.0));
-        let op = if is_kept {
+        let names = names(&service, kind, &key).await?;
+        if is_kept {
             let job = Job {
                 kind,
                 key: key.clone(),
@@ -134,12 +153,14 @@ fn set(
                 body: Bytes::new(),
                 timing: Timing::Every { millis: NEVER },
             };
+            let name = names.shared.unwrap_or(names.own);
             let next = NEVER;
-            Op::Schedule { name, job, next }
+            commit(&service, Op::Schedule { name, job, next }).await?;
         } else {
-            Op::Unschedule(name)
-        };
-        commit(&service, op).await?;
+            for name in names.shared.into_iter().chain([names.own]) {
+                commit(&service, Op::Unschedule(name)).await?;
+            }
+        }
         // The copy is changed at once, because the grain may stop or be idle before the next read.
         if let Some(kept) = host.as_ref().and_then(|host| host.kept()) {
             kept.0.write().recent.insert(key, is_kept);

@@ -75,7 +75,8 @@ pub(crate) async fn is_held(
 ) -> Result<bool, StoreError> {
     let mut ids = Vec::new();
     for entity in entities {
-        ids.push(retired_key::id(&entity, name));
+        // Every release writes this name. Another key that shares it only makes the check stricter.
+        ids.push(retired_key::Location::of(&entity, name).shared);
         ids.push(RecordId {
             entity,
             name: name.clone(),

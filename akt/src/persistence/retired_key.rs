@@ -1,44 +1,112 @@
 //! Keeps the idempotency keys of transactions after the grain that stored them is deleted.
 //!
 //! A transaction has changed other grains too, so a retry must not run it again. The write that purges
-//! or erases a grain therefore moves each such key to an [expiry task](super::expiry), which does
-//! nothing when it is due but delete itself. Its data is the key's record, or nothing after an erasure.
+//! or erases a grain therefore moves each such key to [expiry tasks](super::expiry), which do
+//! nothing when they are due but delete themselves. Their data is the key's record, or nothing after
+//! an erasure.
+//!
+//! Version 0.1.3 names the task by a hash that two keys can share. A key is still stored under that
+//! *shared name*, for that version, and also under its *own name*, which adds an [`Identity`]. The shared
+//! name counts only if no own name extends it, which means that 0.1.3 wrote it.
+
+use std::collections::{HashMap, HashSet};
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
 
+use super::StoreError;
 use super::expiry::task_owner;
 use super::format::TRANSACTION_METHOD;
-use super::journal::millis;
+use super::journal::{bounded, millis};
 use super::key_record::KeyRecord;
 use super::record_kind::RecordKind;
-use super::store::{EntityId, Record, RecordId};
+use super::store::{EntityId, IndexedStore, Record, RecordId};
+use crate::base::identity::Identity;
 use crate::base::limits::RETIRED_KEY_TTL;
 
-/// Returns where the key with this record name is after `entity` is deleted. The hash is part of the
-/// stored format.
-pub(super) fn id(entity: &EntityId, name: &[u8]) -> RecordId {
-    let hash = xxh3_128_with_seed(&entity.key, xxh3_64(name));
-    RecordId {
-        entity: task_owner(&entity.kind),
-        name: RecordKind::RetiredKey.name(&[&hash.to_be_bytes()]),
+/// Where a key is after its entity is deleted. The hashes are part of the stored format.
+pub(super) struct Location {
+    pub(super) shared: RecordId,
+    pub(super) own: RecordId,
+}
+
+impl Location {
+    /// `name` is that of the key's record in `entity`.
+    pub(super) fn of(entity: &EntityId, name: &[u8]) -> Self {
+        let hash = xxh3_128_with_seed(&entity.key, xxh3_64(name)).to_be_bytes();
+        let Identity(identity) = Identity::of(&[&entity.key, name]);
+        let id = |parts: &[&[u8]]| RecordId {
+            entity: task_owner(&entity.kind),
+            name: RecordKind::RetiredKey.name(parts),
+        };
+        Self {
+            shared: id(&[&hash]),
+            own: id(&[&hash, &identity.to_be_bytes()]),
+        }
+    }
+
+    /// Returns the key's data, given that of the records that exist, by name.
+    pub(super) async fn select(
+        &self,
+        store: &dyn IndexedStore,
+        found: &HashMap<Bytes, Bytes>,
+    ) -> Result<Option<Bytes>, StoreError> {
+        if let Some(data) = found.get(&self.own.name) {
+            return Ok(Some(data.clone()));
+        }
+        let Some(data) = found.get(&self.shared.name) else {
+            return Ok(None);
+        };
+        // One byte longer than any own name.
+        let end = [&self.shared.name[..], &[0xFF; size_of::<Identity>() + 1]].concat();
+        let extensions = store.scan(&self.shared.entity, &self.shared.name, &end, 1);
+        let extensions = bounded(extensions).await?;
+        // The key itself may have been retired since `found` was read.
+        let is_of_another = |record: &Record| record.name != self.own.name;
+        Ok((!extensions.iter().any(is_of_another)).then(|| data.clone()))
     }
 }
 
-/// Returns what must be kept of a record that is deleted at `now`. Its kind keeps keys for `ttl`
-/// milliseconds.
-pub(super) fn retire(record: &Record, now: u64, ttl: u64) -> Option<Record> {
-    KeyRecord::parse_name(&record.name).filter(|(method, _)| *method == TRANSACTION_METHOD)?;
-    let key = KeyRecord::decode(&record.data).ok();
-    let retention = key.as_ref().and_then(|key| key.retention);
-    let ttl = retention.map_or(ttl, |retention| retention.ttl.max(ttl));
-    let RecordId { entity, name } = id(&record.entity, &record.name);
-    Some(Record {
-        entity,
-        name,
-        data: key.map_or_else(Bytes::new, |_| record.data.clone()),
-        due: Some(now.saturating_add(ttl.max(millis(RETIRED_KEY_TTL)))),
-    })
+/// What must be kept of a key whose record is deleted.
+pub(super) struct RetiredKey {
+    location: Location,
+    pub(super) data: Bytes,
+    pub(super) due: u64,
+}
+
+impl RetiredKey {
+    /// Returns `None` unless `record` is the key of a transaction. It is deleted at `now`, and its
+    /// kind keeps keys for `ttl` milliseconds.
+    pub(super) fn of(record: &Record, now: u64, ttl: u64) -> Option<Self> {
+        KeyRecord::parse_name(&record.name).filter(|(method, _)| *method == TRANSACTION_METHOD)?;
+        let key = KeyRecord::decode(&record.data).ok();
+        let retention = key.as_ref().and_then(|key| key.retention);
+        let ttl = retention.map_or(ttl, |retention| retention.ttl.max(ttl));
+        Some(Self {
+            location: Location::of(&record.entity, &record.name),
+            data: key.map_or_else(Bytes::new, |_| record.data.clone()),
+            due: now.saturating_add(ttl.max(millis(RETIRED_KEY_TTL))),
+        })
+    }
+}
+
+/// Returns the records that keep `keys`, with distinct names, as one write needs.
+pub(super) fn records(keys: Vec<RetiredKey>) -> Vec<Record> {
+    let mut names = HashSet::new();
+    let mut records = Vec::new();
+    for key in keys {
+        for RecordId { entity, name } in [key.location.shared, key.location.own] {
+            if names.insert(name.clone()) {
+                records.push(Record {
+                    entity,
+                    name,
+                    data: key.data.clone(),
+                    due: Some(key.due),
+                });
+            }
+        }
+    }
+    records
 }
 
 pub(super) fn decode(data: &[u8]) -> Result<KeyRecord, String> {

@@ -1,12 +1,10 @@
 //! Tells a sender that its durable send was deleted with its recipient.
 
-use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128_with_seed};
-
 use super::record_kind::RecordKind;
 use super::store::{Record, RecordId};
 use super::stored_call::{CallFailure, ReplyTo, StoredCall};
 use super::{FailedCall, StoreError};
-use crate::wire::stable_id;
+use crate::base::identity::Identity;
 
 pub(super) fn failure(grain: String, time: u64) -> FailedCall {
     FailedCall {
@@ -44,8 +42,9 @@ pub(super) fn notice(
         }
     }
     notice.sent = Some(time);
-    let recipient = xxh3_64_with_seed(&deleted.entity.key, stable_id(&deleted.entity.kind));
-    let unique = xxh3_128_with_seed(&deleted.name, recipient);
+    let recipient = &deleted.entity;
+    let Identity(unique) =
+        Identity::of(&[recipient.kind.as_bytes(), &recipient.key, &deleted.name]);
     Ok(Some(Record {
         entity: sender,
         name: RecordKind::Send.name(&[&unique.to_be_bytes()]),

@@ -18,7 +18,7 @@ use crate::cluster::service::framing::Reader;
 use crate::cluster::service::{Link, LinkError, Service};
 use crate::pattern::topic::relay::Audience;
 use crate::pattern::topic::{Published, Topic};
-use crate::pubsub::dedup::Window;
+use crate::pubsub::dedup::{MessageId, Window};
 use crate::pubsub::directory::Directory;
 use crate::pubsub::error::PubSubError;
 use crate::pubsub::inbound::{self, AnyNamespace};
@@ -135,7 +135,7 @@ impl Driver {
         &self,
         topic: &Topic<M>,
         message: M,
-        id: Option<u128>,
+        id: Option<MessageId>,
         groups: &[u64],
     ) -> Published {
         let is_selected = |audience: Audience| audience.is_none_or(|group| groups.contains(&group));

@@ -7,10 +7,15 @@
 //! list(x)     = count:u32 x…        bytes = list(u8)        integers are little-endian
 //! ```
 //!
+//! With the flag `HAS_IDENTITY`, the last two groups are instead the halves of the ID's
+//! [identity](MessageId::identity), low one first. Releases before 0.1.4 take them for groups without members.
+//!
 //! The reply has one byte for each publication that wants an acknowledgment: 1 if it was accepted.
 
 use bytes::BufMut;
 
+use super::dedup::MessageId;
+use crate::base::identity::Identity;
 use crate::base::limits::TOPIC_NAME_BYTES_MAX;
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
 use crate::pattern::topic::relay::Filter;
@@ -21,6 +26,7 @@ pub(super) const PUBLISH: u8 = 1;
 const WANTS_ACK: u8 = 1;
 const HAS_FINGERPRINT: u8 = 2;
 const HAS_ID: u8 = 4;
+const HAS_IDENTITY: u8 = 8;
 
 /// The messages that a subscription selects.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -75,7 +81,7 @@ pub(super) struct Publication<'a> {
     pub(super) topic: &'a str,
     /// `None` if the payload uses the named encoding.
     pub(super) fingerprint: Option<u64>,
-    pub(super) id: Option<u128>,
+    pub(super) id: Option<MessageId>,
     /// The groups for which the publisher picked this node.
     pub(super) groups: Vec<u64>,
     pub(super) payload: &'a [u8],
@@ -84,10 +90,12 @@ pub(super) struct Publication<'a> {
 impl<'a> Publication<'a> {
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         let flag = |is_set, bit| if is_set { bit } else { 0 };
+        let identity = self.id.and_then(|id| id.identity);
         out.put_u8(
             flag(self.wants_ack, WANTS_ACK)
                 | flag(self.fingerprint.is_some(), HAS_FINGERPRINT)
-                | flag(self.id.is_some(), HAS_ID),
+                | flag(self.id.is_some(), HAS_ID)
+                | flag(identity.is_some(), HAS_IDENTITY),
         );
         out.put_u64_le(self.type_id);
         put_bytes(out, self.topic);
@@ -95,31 +103,45 @@ impl<'a> Publication<'a> {
             out.put_u64_le(fingerprint);
         }
         if let Some(id) = self.id {
-            out.put_u128_le(id);
+            out.put_u128_le(id.hash);
         }
-        put_len(out, self.groups.len());
+        put_len(out, self.groups.len() + identity.map_or(0, |_| 2));
         self.groups.iter().for_each(|group| out.put_u64_le(*group));
+        if let Some(Identity(identity)) = identity {
+            out.put_u128_le(identity);
+        }
         put_bytes(out, self.payload);
     }
 
     pub(super) fn decode(input: &mut Reader<'a>) -> Option<Self> {
         let flags = input.u8()?;
         let has = |bit: u8| flags & bit != 0;
+        let type_id = input.u64()?;
+        let topic = input.str()?;
+        let fingerprint = if has(HAS_FINGERPRINT) {
+            Some(input.u64()?)
+        } else {
+            None
+        };
+        let hash = if has(HAS_ID) {
+            Some(input.u128()?)
+        } else {
+            None
+        };
+        let mut groups = input.list(Reader::u64)?;
+        let mut identity = None;
+        if has(HAS_IDENTITY) {
+            let high = u128::from(groups.pop()?);
+            let low = u128::from(groups.pop()?);
+            identity = Some(Identity(high << 64 | low));
+        }
         Some(Self {
             wants_ack: has(WANTS_ACK),
-            type_id: input.u64()?,
-            topic: input.str()?,
-            fingerprint: if has(HAS_FINGERPRINT) {
-                Some(input.u64()?)
-            } else {
-                None
-            },
-            id: if has(HAS_ID) {
-                Some(input.u128()?)
-            } else {
-                None
-            },
-            groups: input.list(Reader::u64)?,
+            type_id,
+            topic,
+            fingerprint,
+            id: hash.map(|hash| MessageId { hash, identity }),
+            groups,
             payload: input.bytes()?,
         })
     }

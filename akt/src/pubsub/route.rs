@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::cluster::{Member, MemberStatus};
+use crate::pubsub::dedup::MessageId;
 use crate::pubsub::directory::Directory;
 use crate::pubsub::outbox::Outbox;
 use crate::remote::NodeId;
@@ -39,10 +40,11 @@ pub(super) struct Group {
 impl Group {
     /// Picks a node round-robin, weighted by its members. A message with an ID uses rendezvous
     /// hashing instead, so that a retry goes to the node that can recognize it.
-    pub(super) fn pick(&self, message_id: Option<u128>) -> Option<NodeId> {
+    pub(super) fn pick(&self, message_id: Option<MessageId>) -> Option<NodeId> {
         if let Some(id) = message_id {
-            let score =
-                |node: &NodeId| xxh3_64_with_seed(&id.to_le_bytes(), stable_id(&node.to_string()));
+            let score = |node: &NodeId| {
+                xxh3_64_with_seed(&id.hash.to_le_bytes(), stable_id(&node.to_string()))
+            };
             return self.nodes.iter().map(|(node, _)| *node).max_by_key(score);
         }
         let total = self.nodes.iter().map(|(_, members)| members).sum();
@@ -62,7 +64,7 @@ impl Route {
     /// Returns the nodes that get a message, each with the groups for which it was picked.
     pub(super) fn recipients(
         &self,
-        id: Option<u128>,
+        id: Option<MessageId>,
     ) -> impl Iterator<Item = (NodeId, &Target, Vec<u64>)> {
         let picks = self.groups.iter().map(|group| (group.pick(id), group.id));
         let picks: Vec<_> = picks.collect();

@@ -9,20 +9,20 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use arc_swap::{ArcSwap, Guard};
 use tokio::sync::oneshot;
-use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::service::bridge::has_prefix;
 use crate::pattern::topic::relay::{Namespace, Relay};
 use crate::pattern::topic::{Published, Topic, TopicError};
+use crate::pubsub::dedup::MessageId;
 use crate::pubsub::driver::Driver;
 use crate::pubsub::error::PubSubError;
 use crate::pubsub::outbox::Outbox;
 use crate::pubsub::record::Publication;
 use crate::pubsub::route::Route;
 use crate::remote::NodeId;
-use crate::wire::{AlignedBuffer, EncodeError, Wire, fingerprint, stable_id};
+use crate::wire::{AlignedBuffer, EncodeError, Wire, fingerprint};
 
 /// A [`Topic`] that spans the cluster, returned by [`PubSub::topic`](crate::pubsub::PubSub::topic).
 ///
@@ -96,11 +96,11 @@ impl<M: Wire + Clone> ClusterTopic<M> {
         id: impl AsRef<[u8]>,
         message: M,
     ) -> Result<Receipt, PubSubError> {
-        let id = xxh3_128_with_seed(id.as_ref(), self.publisher.type_id ^ stable_id(self.name()));
+        let id = MessageId::new(self.publisher.type_id, self.name(), id.as_ref());
         self.acked(message, Some(id)).await
     }
 
-    async fn acked(&self, message: M, id: Option<u128>) -> Result<Receipt, PubSubError> {
+    async fn acked(&self, message: M, id: Option<MessageId>) -> Result<Receipt, PubSubError> {
         let driver = &self.publisher.driver;
         if driver.is_closed() {
             return Err(PubSubError::ShutDown);
@@ -237,7 +237,7 @@ impl Publisher {
         &self,
         topic: &Topic<M>,
         message: M,
-        id: Option<u128>,
+        id: Option<MessageId>,
         mut acks: Option<&mut Acks>,
     ) -> Result<Published, EncodeError> {
         let route = self.route(topic.name());

@@ -11,7 +11,7 @@ use bytes::Bytes;
 
 use super::child::{Child, Request};
 use super::function::{HostChannel, NextStep};
-use super::journal::{Ending, Entry, Journal, Patch};
+use super::journal::{Ending, Entry, Journal, Patch, patch_label};
 use super::obstacle::{Difference, InvalidStep, Obstacle};
 use super::replay::Kind;
 use super::signal::{Buffered, wait_label};
@@ -430,7 +430,7 @@ impl SagaCtx {
     /// The answer never changes: a saga gets no marker only if it has an entry here, or a step that
     /// becomes one, or takes no more steps.
     fn mark(&mut self, name: &str, patch: Patch) -> bool {
-        let label = format!("patch `{name}`");
+        let label = patch_label(name);
         let id = stable_id(&label);
         // Otherwise, a saga could skip the first half of a change and take the second.
         if let Some(answer) = self.patches.get(&id) {

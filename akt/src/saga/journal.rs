@@ -79,6 +79,11 @@ pub struct Journal {
     /// engine always sees all steps, and lowers this number if it changes one of those.
     #[default]
     pub(super) separate_steps: u32,
+    /// A random number that goes into the [keys](super::keys) of calls. It is 0 if a release before
+    /// 0.1.4 started the saga.
+    #[default]
+    #[redact]
+    pub(super) key_salt: u64,
 }
 
 /// What is kept of a saga that has ended, besides its result and its steps.
@@ -153,6 +158,11 @@ pub enum Patch {
     Retired,
 }
 
+/// Returns the label of a patch's marker, from which its ID is derived.
+pub(super) fn patch_label(name: &str) -> String {
+    format!("patch `{name}`")
+}
+
 /// The step or compensation that has begun.
 #[message(part, name = "akt.saga.Pending")]
 #[derive(Debug, Clone)]
@@ -175,7 +185,7 @@ pub struct Pending {
 #[message(part, name = "akt.saga.KeyedAttempt")]
 #[derive(Debug, Clone, Copy)]
 pub struct KeyedAttempt {
-    /// The token from which the key is derived.
+    /// The seed from which the key is derived. Releases before 0.1.4 store the journal's token here.
     pub(super) token: u64,
     pub(super) began: u64,
 }
@@ -322,6 +332,12 @@ impl Journal {
     /// Identifies the latest attempt, also among deleted sagas that had the same ID.
     pub(super) fn token(&self) -> u64 {
         (self.started << 20).wrapping_add(self.attempts)
+    }
+
+    /// Returns `true` if the saga has recorded this patch before its first step.
+    pub(super) fn starts_with_patch(&self, name: &str) -> bool {
+        let mut markers = self.steps.iter().take_while(|entry| entry.patch.is_some());
+        markers.any(|marker| marker.label == patch_label(name))
     }
 
     /// Returns `true` if the saga waits for the response to exactly one durable send.

@@ -20,6 +20,7 @@ mod host;
 mod index;
 mod journal;
 mod keyed;
+mod keys;
 mod list;
 mod lost_attempt;
 mod obstacle;
@@ -88,6 +89,13 @@ pub trait Saga: Schema {
     /// after the store was restored repeats no effect. Nor does one that was deleted, so never reuse
     /// an ID for other work. A change applies to the sagas that start afterwards.
     const STABLE_KEYS: bool = false;
+
+    /// Whether a step's idempotency key is derived with SHA-256 instead of XXH3. Set this if untrusted
+    /// clients choose the IDs, because they could construct two that get the same keys.
+    ///
+    /// It applies to the sagas that start afterwards, and acts as a [patch](SagaCtx::patched): code
+    /// without it, such as that of an earlier release, suspends those sagas instead of changing their keys.
+    const SHA256_KEYS: bool = false;
 
     /// Whether the function is replayed after every step, even once the journal is long. Set this if it
     /// holds a lock or another resource across a step. A step then takes time in proportion to the journal.

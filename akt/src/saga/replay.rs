@@ -7,6 +7,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 
 use super::journal::{Cause, Journal, Pending, Wait};
+use super::keys::SHA256_PATCH;
 use super::obstacle::{Difference, Obstacle};
 use super::signal_pages::Page;
 use super::step::{Action, Step};
@@ -45,6 +46,9 @@ impl Kind {
             poll: |input, ctx| {
                 let checked = ctx.checks_fields.then_some(Difference::InputFields);
                 let input: S = payload::decode("the input", input, checked)?;
+                if S::SHA256_KEYS {
+                    ctx.patched(SHA256_PATCH);
+                }
                 let encoded = match pin!(input.run(ctx)).now_or_never() {
                     None => return Ok(None),
                     Some(Ok(output)) => format::encode(&output).map(Ok),

@@ -160,7 +160,11 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
         node = node.grain_kind(GrainKind::<Sensor>::default().allow_keep_alive());
     }
     if world.has(Feature::Sagas) {
-        node = node.saga::<Order>().saga::<Shipment>().saga::<Auction>();
+        node = node
+            .saga::<Order>()
+            .saga::<Shipment>()
+            .saga::<Auction>()
+            .saga::<Installment>();
     }
     if world.has(Feature::Tasks) {
         node = node.task::<Statement>().task::<LatePayment>();

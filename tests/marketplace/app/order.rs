@@ -138,6 +138,34 @@ impl Saga for Shipment {
     }
 }
 
+/// One of several equal transactions, whose sagas have short and similar IDs.
+#[message]
+#[derive(Clone, Copy)]
+pub struct Installment {
+    pub op: OpId,
+    pub wallet: u64,
+    pub shop: u64,
+    pub number: u32,
+}
+
+impl Saga for Installment {
+    /// Short, because weak hashes treat short inputs most simply.
+    const NAME: &'static str = "market.I";
+    const RETENTION: Option<Duration> = RETENTION;
+    type Output = ();
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<(), String> {
+        let Self { op, number, .. } = self;
+        let wallet = ctx.grain::<Wallet>(self.wallet);
+        let shop = ctx.grain::<Shop>(self.shop);
+        let debit = wallet.pay(Leg::Postage(number).of(op, -1), None);
+        let credit = shop.post(Leg::Carrier(number).of(op, 1));
+        let paid = ctx.transaction((debit, credit)).await;
+        paid.map(drop).map_err(|error| error.to_string())
+    }
+}
+
 /// Gets more signals than it can buffer before it reads the first.
 #[message]
 pub struct Auction;

@@ -95,3 +95,8 @@ kinds! {
     2 views::lose_access [Views]
     1 views::watch_deletion [Views, Purge]
 }
+
+kinds! {
+    SIMILAR_ID_KINDS:
+    1 sagas::installments [Sagas]
+}

@@ -7,8 +7,8 @@ use akt::saga::{Saga, SagaError, SagaFilter, SagaRef, SignalError};
 
 use super::stored_calls::TOLERANCE;
 use crate::app::{
-    APPROVAL_TIME, Approval, Auction, BIDS, Bid, DEADLINE, Leg, NOT_APPROVED, OPENING_BALANCE,
-    Order,
+    APPROVAL_TIME, Approval, Auction, BIDS, Bid, DEADLINE, Installment, Leg, NOT_APPROVED,
+    OPENING_BALANCE, Order,
 };
 use crate::audit::list_orders;
 use crate::coverage::Rare;
@@ -180,6 +180,31 @@ fn check_races(
             )
         }
     }
+}
+
+/// Starts sagas whose IDs and start times differ in only a few bits.
+pub async fn installments(user: &mut User) -> Checked<Outcome> {
+    let user = &*user;
+    let pay = |number: u32| async move {
+        let installment = Installment {
+            op: user.op,
+            wallet: user.keys.wallet,
+            shop: user.keys.shop,
+            number,
+        };
+        let saga = user
+            .node
+            .saga::<Installment>(format!("{number}-{:03}", user.op));
+        pass(Duration::from_millis(16) * (number + 1)).await;
+        user.ask(|| saga.start(installment)).await?;
+        match result(user, &saga).await? {
+            Ok(()) => Ok(vec![Leg::Postage(number), Leg::Carrier(number)]),
+            Err(SagaError::Failed(_)) => Ok(Vec::new()),
+            Err(error) => Err(violation("a valid saga needs no operator", error)),
+        }
+    };
+    let legs = futures_util::future::try_join_all((0..4).map(pay)).await?;
+    Ok(Outcome::Posted(legs.concat()))
 }
 
 pub async fn auction(user: &mut User) -> Checked<Outcome> {

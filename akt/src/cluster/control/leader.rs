@@ -27,7 +27,7 @@ use tokio::time::Instant;
 use super::ids::{SessionId, TermNumber};
 use super::raft::Replica;
 use super::schedules::Targets;
-use super::state::{Command, Outcome};
+use super::state::{Command, Job, Outcome};
 use super::voters::Voters;
 use super::{Control, LogId, Quorum, RETRY, Served};
 use crate::base::{limits, time};
@@ -52,6 +52,8 @@ pub(super) enum Query {
         method: u32,
         known: Option<u64>,
     },
+    /// Asks for the schedule with this name.
+    Job(String),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -62,6 +64,7 @@ pub(super) enum Answer {
     Host(Option<NodeId>),
     Quorum(Quorum),
     Targets(Targets),
+    Job(Option<Job>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -238,6 +241,11 @@ impl Leader {
                 confirm().await?;
                 let schedules = &machine.applied.borrow().state.catalog.schedules;
                 Answer::Targets(Targets::of(schedules, method, known))
+            }
+            Query::Job(name) => {
+                confirm().await?;
+                let schedules = &machine.applied.borrow().state.catalog.schedules;
+                Answer::Job(schedules.get(&name).map(|(job, _)| job.clone()))
             }
             Query::Retire => {
                 self.voters.retire(from).await?;

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_core::future::BoxFuture;
 use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::leader::{Answer, Query};
 use super::recovery::Export;
 use super::state::Job;
 use super::{Control, NoQuorum, RETRY};
+use crate::base::identity::LocalHash;
 use crate::base::{limits, time};
 use crate::wire::KindId;
 
@@ -31,8 +31,9 @@ impl Targets {
     pub(super) fn of(schedules: &Schedules, method: u32, known: Option<u64>) -> Self {
         let jobs = schedules.values().map(|(job, _)| job);
         let jobs = jobs.filter(|job| job.method == method);
+        // After a change of leader, the digest differs, which costs each host one more copy.
         let digest = (jobs.clone()).fold(0, |digest, job| {
-            xxh3_64_with_seed(&job.key, digest ^ job.kind.0)
+            LocalHash::of(&(digest, job.kind.0, &job.key)).get()
         });
         let grains = jobs.map(|job| (job.kind, job.key.clone()));
         Self {
@@ -55,6 +56,23 @@ impl Control {
             // A leader of version 0.1.1 refuses that query.
             _ => Some(Targets::of(&self.schedules().await.ok()?, method, known)),
         }
+    }
+
+    /// Returns the call of the schedule with this name, if there is one.
+    pub(crate) async fn job(self: &Arc<Self>, name: &str) -> Result<Option<Job>, NoQuorum> {
+        let announced = self
+            .announced
+            .borrow()
+            .as_ref()
+            .map(|leader| leader.term.log);
+        if let Some(log) = announced
+            && let Some(Answer::Job(job)) = self.try_ask(log, Query::Job(name.to_owned())).await
+        {
+            return Ok(job);
+        }
+        // A leader of a release before 0.1.4 refuses that query.
+        let mut schedules = self.schedules().await?;
+        Ok(schedules.remove(name).map(|(job, _)| job))
     }
 
     /// Returns the schedules, with every change that was committed before this call. It copies the

@@ -8,12 +8,12 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, Stream, StreamExt};
-use xxhash_rust::xxh3::xxh3_128;
 
 use super::link::Registration;
 use super::{Notice, Target, pacing};
 use crate::actor::{AskFault, SendFault};
 use crate::base::backoff::{Backoff, Delays};
+use crate::base::identity::LocalHash;
 use crate::base::time;
 use crate::wire::MethodId;
 
@@ -166,8 +166,14 @@ struct Reader {
     method: MethodId,
     arguments: Bytes,
     subscription: Option<Subscription>,
-    /// The hash of the last reply, which is smaller to keep.
-    last: Option<u128>,
+    last: Option<ReplyHash>,
+}
+
+/// What a [`Reader`] keeps of a reply, which may be large.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ReplyHash {
+    Value(LocalHash),
+    Rejected(LocalHash),
 }
 
 impl Reader {
@@ -181,9 +187,10 @@ impl Reader {
             // Boxed, to keep an idle view small.
             let reply = Box::pin(self.read()).await;
             let hash = match &reply {
-                Ok(reply) => xxh3_128(reply),
-                // Inverted, to differ from a reply with the same bytes.
-                Err(AskFault::Rejected(state)) => !xxh3_128(state.as_bytes()),
+                Ok(reply) => ReplyHash::Value(LocalHash::of(reply)),
+                Err(AskFault::Rejected(state)) => {
+                    ReplyHash::Rejected(LocalHash::of(state.as_bytes()))
+                }
                 Err(_) => return reply,
             };
             if self.last.replace(hash) != Some(hash) {

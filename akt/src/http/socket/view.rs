@@ -16,6 +16,7 @@ use tokio::sync::{mpsc, watch};
 use super::dispatch::{Route, Unsent};
 use super::protocol::{Replies, Reply};
 use crate::actor::{AskFault, Caller};
+use crate::base::identity::LocalHash;
 use crate::dispatch::task;
 use crate::grain::live;
 use crate::http::method::{HttpMethod, ReadReply};
@@ -152,7 +153,7 @@ impl Reader {
                 }
             };
             let Some(result) = result else { return };
-            let hash = result.as_deref().ok().map(xxhash_rust::xxh3::xxh3_128);
+            let hash = result.as_deref().ok().map(LocalHash::of);
             let unsent = Arc::new(Unsent::new(&self.route, self.reply(result)));
             let is_last = unsent.reply.is_last();
             if is_last {

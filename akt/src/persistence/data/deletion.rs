@@ -11,6 +11,7 @@ use crate::base::limits::PURGE_RECORDS;
 use crate::persistence::format;
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::record_kind::RecordKind;
+use crate::persistence::retired_key::RetiredKey;
 use crate::persistence::store::{ENTRY_PREFIX, EntityId, PageLimit, Record, RecordRange, Write};
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::{FailedCall, generations, retired_key, undelivered};
@@ -67,7 +68,7 @@ impl StoredEntity {
     pub(super) async fn with_purge(&self, write: Write) -> Result<Write, DataError> {
         let mut write = self.with_deletion(write);
         let mut records = self.purged_records().await?.take(PURGE_RECORDS);
-        let mut retired_until = None;
+        let mut retired = Vec::new();
         let mut has_entries = false;
         while let Some(record) = records.try_next().await? {
             // Entries sort after all other records.
@@ -75,15 +76,14 @@ impl StoredEntity {
                 has_entries = true;
                 break;
             }
-            if let Some(retired) = self.retired(&record, write.time) {
-                retired_until = retired_until.max(retired.due);
-                write.put.push(retired);
-            }
+            retired.extend(self.retired(&record, write.time));
             write
                 .put
                 .extend(self.failure_notice(&record, write.time).await?);
             write.delete.push(record.name);
         }
+        let retired_until = retired.iter().map(|key| key.due).max();
+        write.put.extend(retired_key::records(retired));
         if has_entries || write.delete.len() == PURGE_RECORDS {
             write = self.with_entry_deletion(write).await?;
         }
@@ -104,14 +104,13 @@ impl StoredEntity {
         let prepare: &super::repair::Prepare<'_> = &|_, mut write| {
             Box::pin(async move {
                 let mut records = self.records(1, ENTRY_PREFIX - 1);
+                let mut retired = Vec::new();
                 while write.delete.len() < PURGE_RECORDS
                     && let Some(record) = records.try_next().await?
                 {
-                    if let Some(retired) = self.retired(&record, write.time) {
-                        write.put.push(Record {
-                            data: Bytes::new(),
-                            ..retired
-                        });
+                    if let Some(mut key) = self.retired(&record, write.time) {
+                        key.data = Bytes::new();
+                        retired.push(key);
                     } else if RecordKind::Send.matches(&record.name) {
                         write
                             .put
@@ -121,6 +120,7 @@ impl StoredEntity {
                     }
                     write.delete.push(record.name);
                 }
+                write.put.extend(retired_key::records(retired));
                 if write.delete.is_empty() {
                     return Err(DataError::NotFound(self.path()));
                 }
@@ -136,9 +136,9 @@ impl StoredEntity {
         }
     }
 
-    fn retired(&self, record: &Record, now: u64) -> Option<Record> {
+    fn retired(&self, record: &Record, now: u64) -> Option<RetiredKey> {
         let ttl = Retention::of(self.kind.types.options()).ttl;
-        let mut retired = retired_key::retire(record, now, ttl)?;
+        let mut retired = RetiredKey::of(record, now, ttl)?;
         // The retired key is no longer encrypted with this grain's data key.
         if let Ok(KeyRecord {
             reply: Some(response),

@@ -230,7 +230,15 @@ impl StoredEntity {
     ) -> Result<Record, DataError> {
         let mut found = records.try_filter(|record| ready(CallId::of(record) == id));
         let missing = || DataError::NotFound(format!("{} has no waiting call {id}", self.path()));
-        found.try_next().await?.ok_or_else(missing)
+        let record = found.try_next().await?.ok_or_else(missing)?;
+        // The ID is a short hash of a name that a user may have chosen.
+        if found.try_next().await?.is_some() {
+            let path = self.path();
+            return Err(DataError::Invalid(format!(
+                "{path} has several calls with the ID {id}; cancel the reminder from a handler"
+            )));
+        }
+        Ok(record)
     }
 
     fn not_stored(&self) -> DataError {

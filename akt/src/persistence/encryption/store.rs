@@ -161,14 +161,13 @@ impl Encrypted {
         };
         // The records are still encrypted, and nothing of them may be kept but their names.
         let now = unix_millis(self.clock.checked_now());
-        let retired = erased
-            .iter()
-            .filter_map(|record| retired_key::retire(record, now, 0));
-        let retired = retired.map(|record| Record {
-            data: Bytes::new(),
-            ..record
-        });
-        let retired: Vec<_> = retired.filter(|_| self.inner.indexed().is_some()).collect();
+        let mut retired = Vec::new();
+        for record in erased.iter().filter(|_| self.inner.indexed().is_some()) {
+            if let Some(mut key) = retired_key::RetiredKey::of(record, now, 0) {
+                key.data = Bytes::new();
+                retired.push(key);
+            }
+        }
         let mut write = Write {
             snapshot: Some(found.snapshot.clone()),
             last_event: found.last_event,
@@ -182,7 +181,7 @@ impl Encrypted {
             delete: erased.into_iter().map(|record| record.name).collect(),
             ..Write::new(entity.clone(), found.epoch, found.sequence)
         };
-        write.put.extend(retired);
+        write.put.extend(retired_key::records(retired));
         let notices = self.erasure_notices(&write, key.generation).await?;
         write.put.extend(notices);
         let tasks = generations::deletion_tasks(&*self.inner, entity).await?;

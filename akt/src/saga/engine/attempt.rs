@@ -5,20 +5,19 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use super::{Engine, FailedAttempt, StartedTask};
 use crate::base::limits::{
     REMINDER_RETRY, SAGA_FOREIGN_CALL_TIME, SAGA_FOREIGN_KEY_TIME, SAGA_JOURNAL_BYTES, SAGA_STEPS,
 };
 use crate::base::time;
-use crate::persistence::format::SAGA_KEY_PREFIX;
 use crate::persistence::journal::millis;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::saga::child::Request;
 use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};
 use crate::saga::keyed::{Caller, KeyedAction, TimeLimits};
+use crate::saga::keys::Keys;
 use crate::saga::lost_attempt::SagaName;
 use crate::saga::step::{Action, Outcome, Step};
 
@@ -67,7 +66,7 @@ impl Engine<'_> {
             Action::Send(to, call) => self.send(to, *call, journal.token()),
             Action::Parallel(steps) => pending.calls = self.send_all(journal, steps),
             Action::Task(task) => {
-                let future = task(self.idempotency_key(journal, step.id, step.occurrence));
+                let future = task(self.keys(journal).of_task(step.id, step.occurrence));
                 self.run_task(journal, future, Some(timeout));
                 pending.wait = Wait::Task;
             }
@@ -170,13 +169,12 @@ impl Engine<'_> {
         let is_usable =
             |keyed: &KeyedAttempt| !is_resumed || self.now < keyed.began + millis(period);
         let earlier = earlier.and_then(|earlier| earlier.keyed).filter(is_usable);
-        let attempt = earlier.unwrap_or(KeyedAttempt {
-            token: journal.token(),
+        let keys = self.keys(journal);
+        let attempt = earlier.unwrap_or_else(|| KeyedAttempt {
+            token: keys.new_seed(),
             began: self.now,
         });
-        let saga = format!("{}/{}", self.entity.kind, self.id);
-        let hash = xxh3_128_with_seed(saga.as_bytes(), attempt.token);
-        let key = format!("{SAGA_KEY_PREFIX}{hash:032x}");
+        let key = keys.of_call(attempt);
         let used = Duration::from_millis(self.now.saturating_sub(attempt.began));
         let limits = TimeLimits {
             give_up: time::later(time::now(), period.saturating_sub(used)),
@@ -190,7 +188,7 @@ impl Engine<'_> {
             },
             activation: Weak::clone(&self.activation),
         };
-        let future = call.run(caller, key.into(), limits, earlier.is_some());
+        let future = call.run(caller, key, limits, earlier.is_some());
         self.run_task(journal, Box::pin(future), None);
         attempt
     }
@@ -234,6 +232,7 @@ impl Engine<'_> {
             parent: journal.parent.take(),
             checks_fields: true,
             has_stable_keys: journal.has_stable_keys,
+            key_salt: journal.key_salt,
             is_extended: true,
             ..Journal::default()
         };
@@ -241,24 +240,12 @@ impl Engine<'_> {
         self.wait_until(Some(self.now));
     }
 
-    /// Derives a key from the step's position, and not from the attempt, so that every retry has
-    /// the same one. The derivation must not change, since a retry can run on a later release.
-    fn idempotency_key(&self, journal: &Journal, step: u64, occurrence: usize) -> String {
-        let saga = format!("{}/{}", self.entity.kind, self.id);
-        let text = match (journal.has_stable_keys, &journal.cause) {
-            (true, None) => {
-                let earlier = journal.steps.iter().filter(|entry| entry.id == step);
-                format!("{saga}/run {}/step {}", journal.run, earlier.count())
-            }
-            // Counted from the first, because a run after a restore may register fewer.
-            (true, Some(_)) => format!("{saga}/run {}/undo {occurrence}", journal.run),
-            (false, cause) => {
-                let steps = journal.steps.len();
-                let compensation = cause.as_ref().map_or(0, |_| journal.compensated.len() + 1);
-                format!("{saga}/{}/{steps}/{compensation}", journal.started)
-            }
-        };
-        format!("{:032x}", xxh3_128_with_seed(text.as_bytes(), step))
+    fn keys<'j>(&'j self, journal: &'j Journal) -> Keys<'j> {
+        Keys {
+            kind: &self.entity.kind,
+            id: self.id,
+            journal,
+        }
     }
 }
 

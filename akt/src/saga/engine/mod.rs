@@ -118,6 +118,7 @@ impl Engine<'_> {
             is_extended: self.kind.has_stable_keys || !signals.is_empty(),
             signals,
             is_canceled,
+            key_salt: Rng::fresh().next_u64(),
             ..Journal::default()
         });
         state.journal_mut()

@@ -5,10 +5,9 @@
 use core::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use xxhash_rust::xxh3::xxh3_128;
-
 use super::names::present;
 use super::{METADATA_PREFIX, NamedWriter};
+use crate::base::identity::LocalHash;
 use crate::wire::{AlignedBuffer, Schema};
 
 /// Identifies a value in the input by the address of its first byte.
@@ -23,11 +22,11 @@ impl Position {
 
 /// A hash of a value as the current code encodes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) struct Digest(u128);
+pub(super) struct Digest(LocalHash);
 
 impl Digest {
     pub(super) fn of(encoded: &[u8]) -> Self {
-        Self(xxh3_128(encoded))
+        Self(LocalHash::of(encoded))
     }
 
     pub(super) fn of_value<T: Schema>(value: &T) -> Self {

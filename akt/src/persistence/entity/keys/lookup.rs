@@ -70,12 +70,16 @@ impl Entity {
         // The entity's own record is empty while it is being erased.
         let data = match found.get(&key.name) {
             Some(data) if !data.is_empty() => return latest(key, found),
-            own => own.or_else(|| found.get(&retired_key::id(&self.id, &key.name).name)),
+            own => own.or_else(|| found.get(&self.retired(key).own.name)),
         };
         known(data.map(|data| retired_key::decode(data)).transpose())
     }
 
-    /// Returns the data of the records that exist, by name.
+    fn retired(&self, key: &Key) -> retired_key::Location {
+        retired_key::Location::of(&self.id, &key.name)
+    }
+
+    /// Returns the data of the records that exist, by name. That of a retired key is under its own name.
     async fn read_keys(&self, keys: &[Key]) -> Result<HashMap<Bytes, Bytes>, StoreError> {
         // The lookup is only for a task.
         if keys.is_empty() {
@@ -97,12 +101,20 @@ impl Entity {
         };
         let mut ids: Vec<_> = keys.iter().flat_map(Key::names).map(id).collect();
         let transactions = keys.iter().filter(|key| key.is_of_transaction());
-        ids.extend(transactions.map(|key| retired_key::id(&self.id, &key.name)));
+        let retired: Vec<_> = transactions.map(|key| self.retired(key)).collect();
+        for location in &retired {
+            ids.extend([location.shared.clone(), location.own.clone()]);
+        }
         let found = connection.find(self.id.clone(), ids).await?;
-        Ok(found
-            .into_iter()
-            .map(|record| (record.name, record.data))
-            .collect())
+        let found = found.into_iter().map(|record| (record.name, record.data));
+        let mut found: HashMap<_, _> = found.collect();
+        for location in retired {
+            let store = indexed(&*connection.store)?;
+            if let Some(data) = location.select(store, &found).await? {
+                found.insert(location.own.name, data);
+            }
+        }
+        Ok(found)
     }
 }
 

@@ -190,7 +190,7 @@ impl Entity {
         };
         let earlier = earlier.and_then(|earlier| {
             let first = earlier.record.arguments.as_ref();
-            let is_same = |owner| first.is_some_and(|first| !first.differs(owner, || false));
+            let is_same = |owner| first.is_some_and(|first| !first.differs(owner, || true));
             let detail = "another caller has used this key";
             // An erasure leaves neither the replies nor the owner.
             if owner.is_none_or(is_same) || earlier.record.reply.is_none() {

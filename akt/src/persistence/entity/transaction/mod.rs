@@ -38,6 +38,7 @@ use crate::actor::undo::UndoFlag;
 use crate::actor::{
     AskFault, Caller, InboundCall, MessageContext, ReplySink, StoreError, StoreErrorKind,
 };
+use crate::base::identity::Identity;
 use crate::persistence::digest::Digest;
 use crate::persistence::format::{TransactionCall, named_call, note, rejected};
 use crate::persistence::journal::unavailable;
@@ -186,9 +187,13 @@ fn owner_of(envelope: &InboundCall) -> Option<Digest> {
     let caller = Some(context.caller()).filter(|caller| !caller.is_internal())?;
     let user = caller.user().map(str::to_owned);
     let datacenter = caller.datacenter().map(str::to_owned);
+    let names = note(&(user, datacenter, caller.certificate_names().to_vec()));
+    // A user could choose a name with another's digest. Releases before 0.1.4 keep the hash of
+    // `ordered`, and do not compare it.
+    let Identity(identity) = Identity::of(&[&names]);
     let canonical = Canonical {
-        unordered: note(&(user, datacenter, caller.certificate_names().to_vec())),
-        ordered: None,
+        unordered: names,
+        ordered: Some(Bytes::copy_from_slice(&identity.to_be_bytes())),
     };
     Some(Digest::new(0, &canonical))
 }
