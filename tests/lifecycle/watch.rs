@@ -1,6 +1,10 @@
 //! Death watch. A watcher is notified exactly once, after the target's last message, or immediately
 //! if the target has already stopped.
 
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::{Context, Wake, Waker};
+
 use akt::prelude::*;
 use akt_tests::support::{Latch, Log, on_every_runtime, settle, soon, task, until};
 
@@ -108,6 +112,36 @@ fn target() -> Target {
     }
 }
 
+/// Runs on the terminating thread, at the moment when `stopped` can return.
+struct OnStopped(WatcherRef, Log);
+
+impl Wake for OnStopped {
+    fn wake(self: Arc<Self>) {
+        let Self(parent, log) = &*self;
+        log.add(format!("{} children", parent.stats().unwrap().children));
+        parent.hear(1).tell().unwrap();
+    }
+}
+
+#[test]
+fn parent_knows_of_a_termination_once_stopped_returns() {
+    on_every_runtime(|system| async move {
+        let (actor, log, _) = watcher();
+        let parent = system.spawn(actor).await.unwrap();
+        let child = parent.spawn_child("child".to_owned()).await.unwrap();
+        let listed = Log::default();
+        let waker = Waker::from(Arc::new(OnStopped(parent.clone(), listed.clone())));
+        let mut stopped = pin!(child.stopped());
+        let polled = stopped.as_mut().poll(&mut Context::from_waker(&waker));
+        assert!(polled.is_pending());
+        parent.watch(child.clone()).await.unwrap();
+        child.stop();
+        until("both are handled", || log.all().len() == 2).await;
+        assert_eq!(listed.all(), ["0 children"]);
+        assert_eq!(log.all(), ["child stopped", "1"]);
+    });
+}
+
 #[test]
 fn termination_is_reported_once_with_its_reason() {
     on_every_runtime(|system| async move {
@@ -127,7 +161,6 @@ fn termination_is_reported_once_with_its_reason() {
         for target in &targets {
             soon(target.stopped()).await;
         }
-        until("all are told", || log.all().len() >= 4).await;
         watcher.hear(0).await.unwrap();
         let mut told = log.all();
         told.sort();

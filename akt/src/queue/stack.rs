@@ -105,6 +105,15 @@ impl<T> Stack<T> {
         Taken::in_order(self.head.swap(ptr::null_mut(), Ordering::AcqRel))
     }
 
+    /// Refuses every later push and returns `true`, unless values are waiting. A thread whose push
+    /// is refused sees all that this thread did before.
+    pub(crate) fn close_if_empty(&self) -> bool {
+        let closed = Self::closed();
+        self.head
+            .compare_exchange(ptr::null_mut(), closed, Ordering::AcqRel, Ordering::Acquire)
+            .is_ok()
+    }
+
     /// Takes everything, and refuses every later push.
     pub(crate) fn close(&self) -> Taken<T> {
         let head = self.head.swap(Self::closed(), Ordering::AcqRel);

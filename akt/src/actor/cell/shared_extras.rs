@@ -115,9 +115,17 @@ struct Colder {
 struct Family {
     /// Keyed by incarnation, which gives spawn order and fast removal among many children.
     children: BTreeMap<u64, AnyRef>,
+    /// How many have left `children`, but have yet to notify their watchers.
+    leaving: usize,
     strategy: Strategy,
     /// Whether the parent waits for the last one to end.
     awaited: bool,
+}
+
+impl Family {
+    fn have_all_ended(&self) -> bool {
+        self.children.is_empty() && self.leaving == 0
+    }
 }
 
 /// The action that a child's failure imposes on its siblings.
@@ -283,23 +291,27 @@ impl Base {
     pub(super) fn await_children(&self) -> bool {
         self.family_if_any().is_some_and(|family| {
             let mut family = family.lock();
-            family.awaited = !family.children.is_empty();
+            family.awaited = !family.have_all_ended();
             family.awaited
         })
     }
 
-    /// A child has ended. True if the actor waited for that.
-    pub(crate) fn child_ended(&self, uid: u64) -> bool {
-        let Some(family) = self.family_if_any() else {
-            return false;
-        };
-        let mut family = family.lock();
-        let ended = family.children.remove(&uid);
-        let last = family.children.is_empty() && std::mem::take(&mut family.awaited);
+    /// Stops listing a child that is terminating. The actor still waits for it, until
+    /// [`child_ended`](Self::child_ended).
+    pub(crate) fn child_leaves(&self, uid: u64) {
+        let mut family = self.family().lock();
+        let child = family.children.remove(&uid);
+        family.leaving += 1;
         drop(family);
         // Outside the lock: it may be the last reference.
-        drop(ended);
-        last
+        drop(child);
+    }
+
+    /// A child that has left has ended. True if the actor waited for that.
+    pub(crate) fn child_ended(&self) -> bool {
+        let mut family = self.family().lock();
+        family.leaving -= 1;
+        family.have_all_ended() && std::mem::take(&mut family.awaited)
     }
 
     /// Sets which siblings a child's failure affects.

@@ -325,6 +325,9 @@ impl<P: Protocol> ActorRef<P> {
     /// Waits for the actor to terminate and returns the reason. Completes immediately if it has
     /// already terminated, or if the reference is not to one actor, as with a grain or a router.
     ///
+    /// Once this returns for a local actor, its parent no longer lists it, and `Terminated` is in the
+    /// mailbox of each local actor that watched it.
+    ///
     /// # Cancellation
     /// Dropping the future does not affect the actor.
     pub async fn stopped(&self) -> Terminated {

@@ -268,8 +268,8 @@ impl AnyRef {
     }
 
     /// Notes that a child has ended.
-    pub(crate) fn child_ended(&self, uid: u64) {
-        if self.0.base().child_ended(uid) {
+    pub(crate) fn child_ended(&self) {
+        if self.0.base().child_ended() {
             self.wake();
         }
     }

@@ -297,6 +297,16 @@ fn threads_lose_nothing_and_keep_each_senders_order() {
 }
 
 #[test]
+fn the_stack_closes_only_once_it_is_empty() {
+    let stack = Stack::new();
+    assert_eq!(stack.push(1), Ok(()));
+    assert!(!stack.close_if_empty());
+    assert_eq!(stack.take().collect::<Vec<_>>(), [1]);
+    assert!(stack.close_if_empty());
+    assert_eq!(stack.push(2), Err(2));
+}
+
+#[test]
 fn the_stack_keeps_order_and_closes() {
     let stack = Stack::new();
     assert_eq!(stack.push(1), Ok(()));

@@ -46,6 +46,29 @@ fn shuttle_every_watcher_is_notified_once() {
 }
 
 #[test]
+fn shuttle_parent_and_watcher_know_of_a_termination_once_stopped_returns() {
+    check(|system| async move {
+        let log = Log::default();
+        let parent = system.spawn(Clerk::new(&log)).await.unwrap();
+        let child = parent.child().await.unwrap().unwrap();
+        // The watch, and then the wait, may begin at any point of the termination.
+        let stops_first = either();
+        if stops_first {
+            child.stop();
+        }
+        parent.watch(child.clone()).await.unwrap();
+        if !stops_first {
+            child.stop();
+        }
+        child.stopped().await;
+        assert_eq!(parent.local().unwrap().child_count(), 0);
+        parent.note(child.uid(), 1).tell().unwrap();
+        log.reaches(2).await;
+        assert_eq!(log.of(child.uid()), [0, 1]);
+    });
+}
+
+#[test]
 fn shuttle_panicking_actor_restarts_and_continues() {
     check(|system| async move {
         let log = Log::default();

@@ -192,11 +192,18 @@ impl Turn {
         )
     }
 
-    /// Frees the name, then tells watchers.
-    fn tell_watchers(&mut self, mut watchers: Option<Watchers>, reason: StopReason) {
+    /// Frees the name, leaves the parent's list of children, and then tells the watchers.
+    ///
+    /// Whoever has waited for the termination may send a message next, which must follow every
+    /// watcher's `Terminated`. A wait ends at once if the system queue is closed, so the queue is
+    /// closed only after the last actor has been told, and the futures come after that.
+    fn tell_watchers(&self, mut watchers: Option<Watchers>, reason: StopReason) {
         let base = self.base();
         if let Some(path) = base.named() {
             base.services().release(path, base.uid);
+        }
+        if let Some(parent) = &base.parent {
+            parent.base().child_leaves(base.uid);
         }
         // A thread that finds the system queue closed reads the reason.
         base.reason.store(reason.code(), Ordering::Relaxed);
@@ -206,11 +213,28 @@ impl Turn {
         let processed = base.processed();
         base.services()
             .tally(base.uid, Tally::Ended { reason, processed });
-        for message in base.system.close() {
+        let mut terminated = None;
+        loop {
+            self.take_last_watchers(&mut watchers);
+            if let Some(watchers) = watchers.as_mut().filter(|watchers| !watchers.is_empty()) {
+                watchers.notify_actors(terminated.get_or_insert_with(|| base.terminated()));
+            }
+            if base.system.close_if_empty() {
+                break;
+            }
+        }
+        if let Some((watchers, terminated)) = watchers.zip(terminated) {
+            watchers.notify_futures(&terminated);
+        }
+    }
+
+    /// Applies the requests to watch and unwatch in the system queue, and drops the rest.
+    fn take_last_watchers(&self, watchers: &mut Option<Watchers>) {
+        for message in self.base().system.take() {
             match message {
                 SystemMessage::Watch(watcher) => watchers.get_or_insert_default().add(watcher),
                 SystemMessage::Unwatch { watcher } => {
-                    if let Some(watchers) = &mut watchers {
+                    if let Some(watchers) = watchers {
                         watchers.forget(watcher);
                     }
                 }
@@ -237,16 +261,13 @@ impl Turn {
                 SystemMessage::Run(job) => drop(contain(|| drop(job))),
             }
         }
-        if let Some(watchers) = watchers.filter(|watchers| !watchers.is_empty()) {
-            watchers.notify(&base.terminated());
-        }
     }
 
-    /// Removes the actor from its parent or system.
+    /// Lets the parent or the system stop.
     fn leave_parent(&self) {
         let base = self.base();
         match &base.parent {
-            Some(parent) => parent.child_ended(base.uid),
+            Some(parent) => parent.child_ended(),
             None => base.services().orphan(base.place()),
         }
     }

@@ -57,11 +57,16 @@ impl Watchers {
         !self.actors.is_empty() || self.futures.iter().any(|reply| !reply.is_abandoned())
     }
 
-    /// Notifies all watchers.
-    pub(in crate::actor::cell) fn notify(self, terminated: &Terminated) {
-        for actor in self.actors.into_values() {
+    /// Notifies and forgets the actors.
+    pub(in crate::actor::cell) fn notify_actors(&mut self, terminated: &Terminated) {
+        for actor in std::mem::take(&mut self.actors).into_values() {
             notify(Watcher::Actor(actor), terminated.clone());
         }
+    }
+
+    /// Notifies the futures, which must come last.
+    pub(in crate::actor::cell) fn notify_futures(self, terminated: &Terminated) {
+        debug_assert!(self.actors.is_empty(), "the actors have been notified");
         for reply in self.futures {
             notify(Watcher::Future(reply), terminated.clone());
         }
