@@ -35,6 +35,12 @@ pub(crate) fn cpu_now() -> std::time::Instant {
     std::time::Instant::now()
 }
 
+/// Returns `true` once virtual time has run well ahead of the real clock.
+#[cfg(feature = "cluster")]
+pub(crate) fn is_virtual() -> bool {
+    now().into_std().saturating_duration_since(cpu_now()) > Duration::from_secs(1)
+}
+
 /// Returns the time elapsed since a reading of [`cpu_now`].
 pub(crate) fn cpu_since(start: std::time::Instant) -> Duration {
     cpu_now().saturating_duration_since(start)

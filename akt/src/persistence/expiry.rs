@@ -6,6 +6,7 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{join, select};
@@ -13,11 +14,11 @@ use futures_util::future::{join, select};
 use super::format;
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
 use super::key_record::{KeyPages, KeyRecord, Retention, latest_key};
+use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
 use super::store::{DueBy, EntityId, IndexedStore, Record, RecordId};
 use super::{FailedCall, StoreError, StoreErrorKind, generations, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
-use crate::base::time;
 use crate::dispatch::task;
 use crate::system::ActorSystem;
 
@@ -176,23 +177,29 @@ impl Journal {
 }
 
 async fn run(journal: &Journal, system: &ActorSystem) {
+    let mut timer = PollTimer::default();
+    let mut idle_time = Duration::ZERO;
     loop {
-        time::sleep(EXPIRY_POLL_INTERVAL).await;
+        timer.wait(journal, EXPIRY_POLL_INTERVAL, idle_time).await;
+        let result = run_due(journal, unix_millis(system.wall_time())).await;
         // A failed task stays in the store, and is claimed again.
-        if let Err(error) = run_due(journal, unix_millis(system.wall_time())).await {
+        idle_time = result.unwrap_or_else(|error| {
             tracing::debug!(%error, "failed to delete expired records");
-        }
+            Duration::ZERO
+        });
     }
 }
 
-async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
+/// Returns the time until the next task is due.
+async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
     let store = &journal.connect().await?.store;
     let Some(indexed) = store.indexed() else {
-        return Ok(());
+        return Ok(Duration::ZERO);
     };
     let until = now + millis(EXPIRY_CLAIM);
     let claim = bounded(store.claim(KIND, now, until, STORE_PAGE));
-    let mut kinds = polling::merged(journal.poll_slack(), claim).await?.keys;
+    let claimed = polling::merged(journal.poll_slack(), claim).await?;
+    let mut kinds = claimed.keys;
     kinds.sort_unstable();
     kinds.dedup();
     for kind in kinds {
@@ -218,7 +225,7 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
             delete_cleared(indexed, &EntityId::new(format::SUSPENDED_SAGAS_KIND, kind)).await?;
         }
     }
-    Ok(())
+    Ok(time_until(claimed.next, now))
 }
 
 /// The data of an entry that may be deleted. Every release lists a saga with other data, so `remove`

@@ -9,18 +9,18 @@
 //! expiry tasks that it does not know.
 
 use std::mem::take;
+use std::time::Duration;
 
-use bytes::Bytes;
 
 use super::format::{self, GENERATIONS_KIND as KIND};
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
+use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
 use super::store::{
     ENTRY_PREFIX, EntityId, EntryStore, PageLimit, RangeRemoval, Record, RecordRange,
 };
 use super::{Store, StoreError, StoreErrorKind, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, STORE_PAGE};
-use crate::base::time;
 use crate::system::ActorSystem;
 
 /// The length of a generation's prefix: [`ENTRY_PREFIX`] and an ID.
@@ -104,23 +104,29 @@ pub(super) async fn deletion_tasks(
 
 /// Runs due tasks until the future is dropped.
 pub(super) async fn run(journal: &Journal, system: &ActorSystem) {
+    let mut timer = PollTimer::default();
+    let mut idle_time = Duration::ZERO;
     loop {
-        time::sleep(EXPIRY_POLL_INTERVAL).await;
+        timer.wait(journal, EXPIRY_POLL_INTERVAL, idle_time).await;
+        let result = run_due(journal, unix_millis(system.wall_time())).await;
         // A failed task stays in the store, and is claimed again.
-        if let Err(error) = run_due(journal, unix_millis(system.wall_time())).await {
+        idle_time = result.unwrap_or_else(|error| {
             tracing::debug!(%error, "failed to delete the entries of cleared collections");
-        }
+            Duration::ZERO
+        });
     }
 }
 
-async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
+/// Returns the time until the next task is due.
+async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
     // Only names matter here, and they are not encrypted.
     let store = &*journal.connect().await?.unencrypted;
     let Some(entries) = store.entries() else {
-        return Ok(());
+        return Ok(Duration::ZERO);
     };
     let claim = bounded(store.claim(KIND, now, now + millis(EXPIRY_CLAIM), STORE_PAGE));
-    let mut kinds: Vec<Bytes> = polling::merged(journal.poll_slack(), claim).await?.keys;
+    let claimed = polling::merged(journal.poll_slack(), claim).await?;
+    let mut kinds = claimed.keys;
     kinds.sort_unstable();
     kinds.dedup();
     for kind in kinds {
@@ -141,7 +147,7 @@ async fn run_due(journal: &Journal, now: u64) -> Result<(), StoreError> {
             bounded(indexed(store)?.remove(tasks.records)).await?;
         }
     }
-    Ok(())
+    Ok(time_until(claimed.next, now))
 }
 
 /// Deletions that share a commit, so that a small generation does not cost one of its own.

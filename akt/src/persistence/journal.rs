@@ -248,6 +248,11 @@ impl Journal {
         }
     }
 
+    /// Returns the store without its encryption, if it is open.
+    pub(super) fn open_store(&self) -> Option<&dyn Store> {
+        Some(&*self.connection.get()?.unencrypted)
+    }
+
     /// Returns `true` if the store is open and is an [`IndexedStore`].
     pub(crate) fn is_indexed(&self) -> bool {
         let connection = self.connection.get();

@@ -44,6 +44,7 @@ mod keyed;
 pub(crate) mod listing;
 mod measures;
 mod ordered;
+pub(crate) mod poll_timer;
 pub(crate) mod polling;
 pub(crate) mod record_kind;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
 
 use super::StoreError;
 use super::journal::{Journal, bounded};
@@ -58,6 +59,7 @@ impl CommittedRow {
 pub(super) struct RestoreDetector {
     samples: Mutex<Samples>,
     restores: AtomicU32,
+    reported: Notify,
 }
 
 #[derive(Default)]
@@ -116,6 +118,16 @@ impl RestoreDetector {
         self.restores.load(Ordering::Acquire)
     }
 
+    /// Waits until there have been more than `known` restores.
+    #[cfg(feature = "cluster")]
+    pub(super) async fn restored(&self, known: u32) {
+        // Created before the check, so that it misses no report.
+        let reported = self.reported.notified();
+        if self.restores() == known {
+            reported.await;
+        }
+    }
+
     /// Reports a restore, unless one was reported since [`restores`](Self::restores) returned `known`.
     /// Every activation then verifies its state before its next message.
     pub(super) fn report(&self, system: &ActorSystem, known: u32) {
@@ -126,6 +138,7 @@ impl RestoreDetector {
         *samples = Samples::default();
         self.restores.fetch_add(1, Ordering::AcqRel);
         drop(samples);
+        self.reported.notify_waiters();
         tracing::error!(
             "the store went back in time and lost committed changes, as after a restore or a \
              failover to a lagging replica; reloading the affected entities"
@@ -186,20 +199,28 @@ impl Journal {
     }
 
     /// Reports a restore if the store has lost one of the samples.
-    pub(crate) async fn check_for_restore(&self, system: &ActorSystem) {
+    pub(crate) async fn check_for_restore(&self, system: &ActorSystem) -> Result<(), StoreError> {
         let detector = &self.restore_detector;
         let restores = detector.restores();
         let samples = detector.samples.lock().rows.clone();
         let mut verified = None;
+        let mut result = Ok(());
         for sample in samples {
             match self.has_lost(&sample.row).await {
                 Ok(false) => verified = Some(sample.taken),
-                Ok(true) => return detector.report(system, restores),
-                Err(_) => break,
+                Ok(true) => {
+                    detector.report(system, restores);
+                    return Ok(());
+                }
+                Err(error) => {
+                    result = Err(error);
+                    break;
+                }
             }
         }
         // The last verified sample stays, because a later restore may lose nothing newer.
         let is_needed = |sample: &Sample| verified.is_none_or(|last| sample.taken >= last);
         detector.samples.lock().rows.retain(is_needed);
+        result
     }
 }

@@ -88,6 +88,15 @@ impl Sharing {
         });
     }
 
+    /// Counts the last read as one that began at `time`, because the store reports any change before then.
+    pub(crate) fn assume_read_at(&self, time: Instant) {
+        if let State::Listed(listed) = &mut *self.state.write() {
+            debug_assert!(listed.shared.is_empty(), "no other cluster is listed");
+            listed.read = time;
+            listed.valid_until = time + VALIDITY;
+        }
+    }
+
     /// Records that a read of the list has failed or is overdue.
     pub(crate) fn note_unreadable(&self) {
         if let State::Listed(listed) = &mut *self.state.write()

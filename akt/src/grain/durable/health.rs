@@ -13,6 +13,7 @@ use crate::base::time::{self, Pulse};
 use crate::grain::proto::Contest;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
+use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
 use crate::persistence::polling;
 use crate::system::ActorSystem;
 
@@ -105,10 +106,17 @@ pub(super) async fn watch_for_restores(system: ActorSystem) {
     // An encrypted store reads a row, and then the generation of its key.
     let slack = journal.poll_slack() * 2;
     let mut waited = Duration::ZERO;
+    let mut timer = PollTimer::default();
+    let mut idle_time = Duration::ZERO;
     loop {
-        time::sleep(RESTORE_CHECK_INTERVAL - waited).await;
+        let interval = RESTORE_CHECK_INTERVAL - waited;
+        timer.wait(&journal, interval, idle_time).await;
         let began = time::now();
-        polling::merged(slack, Box::pin(journal.check_for_restore(&system))).await;
+        let check = Box::pin(journal.check_for_restore(&system));
+        idle_time = match polling::merged(slack, check).await {
+            Ok(()) => SKIP_LIMIT,
+            Err(_) => Duration::ZERO,
+        };
         waited = slack.min(time::now() - began);
     }
 }

@@ -3,6 +3,7 @@
 //! Every host of a kind scans it. A claim only keeps the other hosts from repeating the wakeup for
 //! a while, so no record depends on one node staying alive.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::format::OnDone;
 use crate::persistence::journal::{DurableGrains, Journal, bounded, millis};
+use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
 use crate::persistence::polling;
 
 /// Bounds the query rate, for example while another node has the due records locked.
@@ -25,14 +27,19 @@ const MIN_INTERVAL: Duration = Duration::from_millis(5);
 pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
     let cluster = &service.coordinator().cluster;
     let journal = Journal::of(cluster.system());
+    let mut timer = PollTimer::default();
     while durable.verified().await.is_ok() {
         durable.next_scan.store(u64::MAX, Ordering::Release);
         // A withdrawn node's claim would hide a record from an owner that it cannot wake.
         let is_withdrawn = cluster.snapshot().exclusion.is_withdrawn;
+        let mut is_complete = !is_withdrawn;
         for kind in durable.kinds.iter().filter(|_| !is_withdrawn) {
             match scan(&service, &journal, kind).await {
                 Ok(next) => drop(durable.next_scan.fetch_min(next, Ordering::AcqRel)),
-                Err(error) => tracing::debug!(%error, "failed to scan for due reminders"),
+                Err(error) => {
+                    tracing::debug!(%error, "failed to scan for due reminders");
+                    is_complete = false;
+                }
             }
         }
         if !journal.poll_slack().is_zero() {
@@ -46,7 +53,7 @@ pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
                     .next_scan
                     .load(Ordering::Acquire)
                     .saturating_sub(now(&service));
-                let left = Duration::from_millis(left).clamp(MIN_INTERVAL, REMINDER_POLL_INTERVAL);
+                let left = Duration::from_millis(left).clamp(MIN_INTERVAL, SKIP_LIMIT);
                 if time::within(left, durable.rescheduled.notified())
                     .await
                     .is_none()
@@ -55,7 +62,13 @@ pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
                 }
             }
         };
-        time::within(REMINDER_POLL_INTERVAL, due).await;
+        let idle_time = if is_complete {
+            SKIP_LIMIT
+        } else {
+            Duration::ZERO
+        };
+        let next_poll = timer.wait(&journal, REMINDER_POLL_INTERVAL, idle_time);
+        select(pin!(due), pin!(next_poll)).await;
     }
 }
 

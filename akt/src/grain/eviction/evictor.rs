@@ -22,6 +22,9 @@ use crate::system::{ActorSystem, Eviction};
 /// The length of a tick while no grain is activated and no limit is exceeded.
 const QUIET_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The length of a tick while the node has no grain to evict.
+const EMPTY_INTERVAL: Duration = Duration::from_secs(60);
+
 /// How long an exempt grain is left alone, so that many of them do not keep the node busy.
 const EXEMPT_RETRY: Duration = Duration::from_secs(10);
 
@@ -312,7 +315,15 @@ impl Evictor {
     }
 
     fn quiet_time(&self) -> Duration {
-        let quiet = QUIET_INTERVAL.saturating_sub(GRAIN_EVICTION_INTERVAL);
+        // A new entry wakes the evictor. Until then, ticks only refresh the reported memory pressure.
+        let is_empty = |kind: &Kind| kind.host.active() == 0 && kind.host.entries().is_empty();
+        let needs_readings = self.monitor.is_some() && !time::is_virtual();
+        let interval = if !needs_readings && self.kinds.iter().all(is_empty) {
+            EMPTY_INTERVAL
+        } else {
+            QUIET_INTERVAL
+        };
+        let quiet = interval.saturating_sub(GRAIN_EVICTION_INTERVAL);
         self.policy.as_ref().map_or(quiet, |policy| {
             quiet.min(policy.next_sweep.saturating_duration_since(time::now()))
         })

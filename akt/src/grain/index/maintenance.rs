@@ -251,16 +251,11 @@ impl Maintainer {
 
     /// Waits for a change of the hosts, a restore, or a query or claim that finds the index incomplete.
     async fn triggered(&self, restores: u32) {
-        let restored = async {
-            while self.index.kind.restores() == restores {
-                time::sleep(CHECK_INTERVAL).await;
-            }
-        };
         tokio::select! {
             biased;
             () = self.service.coordinator().changed(self.epoch) => {}
             () = self.index.wanted.notified() => {}
-            () = restored => {}
+            () = self.index.kind.restored(restores) => {}
         }
     }
 

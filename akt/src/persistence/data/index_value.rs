@@ -24,6 +24,11 @@ impl StoredKind {
     pub(crate) fn restores(&self) -> u32 {
         self.journal.restore_detector.restores()
     }
+
+    /// Waits until there have been more than `known` restores.
+    pub(crate) async fn restored(&self, known: u32) {
+        self.journal.restore_detector.restored(known).await;
+    }
 }
 
 impl StoredEntity {

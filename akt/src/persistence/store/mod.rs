@@ -96,6 +96,12 @@ pub trait Store: Send + Sync + 'static {
         None
     }
 
+    /// Returns this store if it is a memory store, which reports its changes. Not a public API.
+    #[doc(hidden)]
+    fn as_memory(&self) -> Option<&super::MemoryStore> {
+        None
+    }
+
     /// Durably increments the epoch of each entity, creating it if necessary, and then reads it.
     /// The entities are distinct, and the results are in the same order.
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>>;

@@ -14,6 +14,7 @@ use crate::base::limits::STORE_RETRY;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::journal::{Journal, bounded, indexed};
+use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
 use crate::persistence::polling;
 use crate::persistence::store::{Record, Store};
 use crate::wire::KindId;
@@ -91,6 +92,7 @@ impl Monitor {
         if store.indexed().is_none() || store.inspectable().is_none() {
             return journal.sharing.turn_off();
         }
+        let mut timer = PollTimer::default();
         loop {
             let mut round = Box::pin(bounded(self.round(store)));
             let result = loop {
@@ -100,6 +102,9 @@ impl Monitor {
                 }
             };
             drop(round);
+            // Otherwise, the next round depends on more than the store.
+            let is_alone =
+                result.is_ok() && self.others.is_empty() && self.cluster.remote().is_none();
             if let Err(error) = result {
                 tracing::debug!(%error, "failed to update the store's list of hosts");
                 journal.sharing.note_unreadable();
@@ -109,6 +114,14 @@ impl Monitor {
                 }
             }
             time::sleep(READ_INTERVAL - journal.poll_slack()).await;
+            if is_alone && timer.can_skip() {
+                // Another cluster would end the wait by listing itself, well before it may write.
+                journal.sharing.assume_read_at(time::now() + SKIP_LIMIT);
+                timer.skip(&journal, READ_INTERVAL, SKIP_LIMIT).await;
+                journal.sharing.assume_read_at(time::now());
+            } else {
+                timer.skip(&journal, READ_INTERVAL, Duration::ZERO).await;
+            }
         }
     }
 

@@ -42,7 +42,7 @@ impl IndexedStore for MemoryStore {
     }
 
     fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>> {
-        self.run(move |data| {
+        self.query(move |data| {
             let find = |id: &RecordId| data.entities.get(&id.entity)?.records.get(&id.name);
             let found = records.iter().filter_map(find);
             found.map(|stored| stored.record.clone()).collect()
@@ -56,7 +56,7 @@ impl IndexedStore for MemoryStore {
         before: &'a [u8],
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>> {
-        self.run(move |data| {
+        self.query(move |data| {
             let entity = data.entities.get(entity).into_iter();
             entity
                 .flat_map(|entity| {
@@ -77,7 +77,7 @@ impl IndexedStore for MemoryStore {
     }
 
     fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
-        self.run(move |data| {
+        self.query(move |data| {
             let mut found = Vec::new();
             for DueBy { entity, now } in &queries {
                 let is_due =

@@ -30,7 +30,7 @@ fn size(value: &Bytes) -> u64 {
 
 impl InspectableStore for MemoryStore {
     fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>> {
-        self.run(|data| {
+        self.query(|data| {
             let mut kinds = BTreeMap::<_, KindUsage>::new();
             for (id, stored) in &data.entities {
                 let usage = kinds.entry(&id.kind).or_default();
@@ -56,7 +56,7 @@ impl InspectableStore for MemoryStore {
     }
 
     fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
-        self.run(|data| {
+        self.query(|data| {
             let first_from = |kind: String| {
                 let mut entities = data.entities.range(EntityId::new(kind, Bytes::new())..);
                 let (id, _) = entities.find(|(_, stored)| stored.row.epoch > 0)?;
@@ -73,7 +73,7 @@ impl InspectableStore for MemoryStore {
         from: &'a [u8],
         limit: usize,
     ) -> StoreFuture<'a, Vec<ListedEntity>> {
-        self.run(move |data| {
+        self.query(move |data| {
             data.entities
                 .range(EntityId::new(kind, from.to_vec())..)
                 .take_while(|(id, _)| *id.kind == *kind)
@@ -85,7 +85,7 @@ impl InspectableStore for MemoryStore {
     }
 
     fn read<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, Option<Activation>> {
-        self.run(move |data| {
+        self.query(move |data| {
             let row = &data.entities.get(entity)?.row;
             // Other entities may have put records here.
             (row.epoch > 0).then(|| row.clone())
@@ -118,7 +118,7 @@ impl InspectableStore for MemoryStore {
     }
 
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
-        self.run(move |data| {
+        self.query(move |data| {
             data.entities
                 .range(after.entity.clone()..)
                 .take_while(|(id, _)| id.kind == after.entity.kind)

@@ -35,6 +35,8 @@ pub struct MemoryStore {
     id: u64,
     data: Arc<Mutex<Data>>,
     fault: watch::Sender<Option<Fault>>,
+    /// Signals that a read may have another result, because of a write or a fault.
+    changes: watch::Sender<()>,
 }
 
 /// A failure that a [`MemoryStore`] simulates.
@@ -121,6 +123,7 @@ impl MemoryStore {
             id: Rng::from_os().next_u64(),
             data: Arc::default(),
             fault: watch::Sender::default(),
+            changes: watch::Sender::default(),
         }
     }
 
@@ -144,11 +147,13 @@ impl MemoryStore {
     /// Simulates `fault` until the next call to this method or to [`heal`](Self::heal).
     pub fn inject(&self, fault: Fault) {
         self.fault.send_replace(Some(fault));
+        self.changes.send_replace(());
     }
 
     /// Ends the current fault.
     pub fn heal(&self) {
         self.fault.send_replace(None);
+        self.changes.send_replace(());
     }
 
     /// Returns an independent copy of the data, with the same ID and without faults.
@@ -158,6 +163,7 @@ impl MemoryStore {
             id: self.id,
             data: Arc::new(Mutex::new(self.data.lock().clone())),
             fault: watch::Sender::default(),
+            changes: watch::Sender::default(),
         }
     }
 
@@ -168,6 +174,7 @@ impl MemoryStore {
         let mut data = self.data.lock();
         restored.timeline = data.timeline + 1;
         *data = restored;
+        self.changes.send_replace(());
     }
 
     /// Returns the number of write transactions so far, not counting activations, offsets and the
@@ -177,20 +184,48 @@ impl MemoryStore {
         self.data.lock().commits
     }
 
+    pub(in crate::persistence) fn changes(&self) -> watch::Receiver<()> {
+        self.changes.subscribe()
+    }
+
+    /// Waits until there is no such fault, and returns the one that there is then.
+    async fn outlast(&self, fault: Fault) -> Result<Option<Fault>, StoreError> {
+        let current = *self.fault.borrow();
+        if current != Some(fault) {
+            return Ok(current);
+        }
+        let mut faults = self.fault.subscribe();
+        let ended = faults.wait_for(|current| *current != Some(fault));
+        Ok(*ended.await.map_err(unavailable)?)
+    }
+
+    /// Applies the faults of every operation.
+    async fn reach(&self) -> Result<(), StoreError> {
+        match self.outlast(Fault::Unreachable).await? {
+            Some(Fault::Down) => return Err(unavailable("injected outage")),
+            Some(Fault::Slow(delay)) => time::sleep(delay).await,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Runs an operation that changes nothing.
+    fn query<'a, T>(&'a self, read: impl FnOnce(&Data) -> T + Send + 'a) -> StoreFuture<'a, T> {
+        Box::pin(async move {
+            self.reach().await?;
+            Ok(read(&self.data.lock()))
+        })
+    }
+
     fn run<'a, T>(
         &'a self,
         operation: impl FnOnce(&mut Data) -> T + Send + 'a,
     ) -> StoreFuture<'a, T> {
         Box::pin(async move {
-            let mut faults = self.fault.subscribe();
-            let reached = faults.wait_for(|fault| *fault != Some(Fault::Unreachable));
-            let fault = *reached.await.map_err(unavailable)?;
-            match fault {
-                Some(Fault::Down) => return Err(unavailable("injected outage")),
-                Some(Fault::Slow(delay)) => time::sleep(delay).await,
-                _ => {}
-            }
-            Ok(operation(&mut self.data.lock()))
+            self.reach().await?;
+            let result = operation(&mut self.data.lock());
+            self.changes.send_replace(());
+            Ok(result)
         })
     }
 
@@ -207,11 +242,7 @@ impl MemoryStore {
         change: impl FnOnce(&mut Data) -> T + Send + 'a,
     ) -> StoreFuture<'a, T> {
         Box::pin(async move {
-            let mut faults = self.fault.subscribe();
-            let fault = *faults
-                .wait_for(|fault| *fault != Some(Fault::Stalled))
-                .await
-                .map_err(unavailable)?;
+            let fault = self.outlast(Fault::Stalled).await?;
             if fault == Some(Fault::Full) {
                 return Err(unavailable("injected full disk"));
             }
@@ -342,6 +373,10 @@ impl Store for MemoryStore {
         self.id
     }
 
+    fn as_memory(&self) -> Option<&Self> {
+        Some(self)
+    }
+
     fn concurrent_commits(&self) -> usize {
         match *self.fault.borrow() {
             Some(Fault::SlowCommits(_)) => POSTGRES_POOL_SIZE,
@@ -422,7 +457,7 @@ impl Store for MemoryStore {
         after: u64,
         limit: PageLimit,
     ) -> StoreFuture<'a, Vec<Event>> {
-        self.run(move |data| {
+        self.query(move |data| {
             let entity = data.entities.get(entity).into_iter();
             let events = entity.flat_map(|entity| page(&entity.events, after, limit.count));
             limit.take(events, |event| event.data.len())
@@ -473,7 +508,7 @@ impl Store for MemoryStore {
         now: u64,
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>> {
-        self.run(move |data| {
+        self.query(move |data| {
             data.records(entity)
                 .map(|stored| &stored.record)
                 .filter(|record| record.due.is_some_and(|due| due <= now))
@@ -494,7 +529,9 @@ impl Store for MemoryStore {
         until: u64,
         limit: usize,
     ) -> StoreFuture<'a, Claimed> {
-        self.run(move |data| {
+        Box::pin(async move {
+            self.reach().await?;
+            let data = &mut *self.data.lock();
             let at = |time| (Arc::<str>::from(kind), time, Bytes::new(), Bytes::new());
             let due: Vec<_> = data
                 .wakes
@@ -515,7 +552,10 @@ impl Store for MemoryStore {
                 .range(at(0)..at(u64::MAX))
                 .next()
                 .map(|wake| wake.1);
-            Claimed { keys, next }
+            if !keys.is_empty() {
+                self.changes.send_replace(());
+            }
+            Ok(Claimed { keys, next })
         })
     }
 }

@@ -90,7 +90,7 @@ impl ProjectionStore for MemoryStore {
     }
 
     fn load<'a>(&'a self, name: Option<&'a str>) -> StoreFuture<'a, Vec<StoredProjection>> {
-        self.run(move |data| {
+        self.query(move |data| {
             let all = data.projections.values();
             all.filter(|stored| name.is_none_or(|name| stored.name == name))
                 .cloned()
@@ -103,7 +103,7 @@ impl ProjectionStore for MemoryStore {
     }
 
     fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
-        self.run(|data| Some(data.timeline))
+        self.query(|data| Some(data.timeline))
     }
 
     fn save_on_timeline(

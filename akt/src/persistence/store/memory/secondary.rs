@@ -112,7 +112,7 @@ impl Indexes {
 
 impl SecondaryIndexStore for MemoryStore {
     fn indexes<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Vec<StoredIndex>> {
-        self.run(move |data| {
+        self.query(move |data| {
             let of_kind = data.indexes.0.iter().filter(|(id, _)| &*id.kind == kind);
             of_kind
                 .map(|(id, index)| StoredIndex {
@@ -126,7 +126,7 @@ impl SecondaryIndexStore for MemoryStore {
     }
 
     fn scan_index(&self, scan: IndexScan) -> StoreFuture<'_, ScannedIndex> {
-        self.run(move |data| {
+        self.query(move |data| {
             let Some(index) = data.indexes.0.get(&scan.index) else {
                 return ScannedIndex::default();
             };
