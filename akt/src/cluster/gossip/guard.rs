@@ -18,7 +18,7 @@
 //! message is accepted, so a cluster at its limit keeps working.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use chitchat::{ChitchatId, Deserializable, NodeState, Serializable};
 use parking_lot::Mutex;
@@ -79,7 +79,7 @@ pub(super) struct Guard {
 #[derive(Debug, Default)]
 struct Known {
     me: Option<ChitchatId>,
-    nodes: HashSet<ChitchatId>,
+    nodes: BTreeSet<ChitchatId>,
     digest_bytes: usize,
     state_bytes: usize,
     /// The nodes in the last admitted message, which chitchat may not have processed yet.
@@ -100,11 +100,17 @@ impl Guard {
     pub(super) fn observed(&self, me: &ChitchatId, states: &BTreeMap<ChitchatId, NodeState>) {
         let mut known = self.known.lock();
         let latest = std::mem::take(&mut known.latest);
+        // This runs at every tick, and the set rarely changes.
+        let nodes = if known.nodes.iter().eq(states.keys()) {
+            std::mem::take(&mut known.nodes)
+        } else {
+            states.keys().cloned().collect()
+        };
         *known = Known {
             me: Some(me.clone()),
             digest_bytes: states.keys().map(digest_len).sum(),
             state_bytes: states.values().map(state_len).sum(),
-            nodes: states.keys().cloned().collect(),
+            nodes,
             latest: Vec::new(),
         };
         for node in &latest {

@@ -218,12 +218,14 @@ impl Monitor {
         let reporting = neighbors
             .iter()
             .filter(|neighbor| neighbor.health.is_some());
-        let mut links = BTreeMap::new();
-        for neighbor in reporting {
-            let mut link = self.links.remove(&neighbor.node).unwrap_or_default();
+        let mut links = std::mem::take(&mut self.links);
+        for neighbor in reporting.clone() {
+            let link = links.entry(neighbor.node).or_default();
             link.heard = self.heard.get(&neighbor.node.addr).copied().or(link.heard);
-            self.judge(&mut link, neighbor, now, elapsed);
-            links.insert(neighbor.node, link);
+            self.judge(link, neighbor, now, elapsed);
+        }
+        if links.len() > reporting.clone().count() {
+            links.retain(|node, _| reporting.clone().any(|neighbor| neighbor.node == *node));
         }
         self.links = links;
         let broken = self.links.iter().filter(|(_, link)| link.is_broken.get());
@@ -269,8 +271,11 @@ impl Monitor {
         let others = neighbors
             .iter()
             .filter_map(|other| Some((other.node, other.health?)));
-        let reports: BTreeMap<_, _> = others.clone().chain([(self.me, &self.health)]).collect();
-        let must_withdraw = withdrawals(&reports).contains(&self.me);
+        let reports = others.clone().chain([(self.me, &self.health)]);
+        let has_broken_link = reports
+            .clone()
+            .any(|(_, health)| !health.unreachable.is_empty());
+        let must_withdraw = has_broken_link && withdrawals(&reports.collect()).contains(&self.me);
         self.is_withdrawn
             .update(must_withdraw, elapsed, LINK_SETTLE, LINK_SETTLE);
 

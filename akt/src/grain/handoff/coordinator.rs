@@ -319,20 +319,22 @@ impl Coordinator {
 
     /// Derives the view from the roster. Its history still has to be revised.
     fn next_view(&self, roster: &Roster, old: &View, is_closed: bool, now: Duration) -> View {
-        let layout = self.layout(roster);
+        let layout = roster.changed_layout(&old.layout);
+        let is_legacy = layout.as_ref().unwrap_or(&old.layout).is_legacy();
         let hosts = roster.hosts();
-        let is_shared = layout.is_legacy() || (hosts.len() > 1 && hosts.contains(&self.me));
+        let is_shared = is_legacy || (hosts.len() > 1 && hosts.contains(&self.me));
         let peers = roster.participants().into_keys();
         let mut view = View {
             generation: self.fence.renew(is_shared && !is_closed),
             is_provisional: roster.is_provisional(now),
-            is_unordered: is_closed || layout.is_legacy() || roster.status == Status::Gone,
+            is_unordered: is_closed || is_legacy || roster.status == Status::Gone,
             is_withdrawn: roster.is_withdrawn(self.me),
             peers: peers.filter(|node| *node != self.me).collect(),
             contacts: roster.contacts().into(),
             ..old.clone()
         };
-        if layout.digest != old.layout.digest {
+        if let Some(layout) = layout {
+            let layout = self.with_stateless(roster, layout);
             view.other_hosts = self.other_hosts(&layout);
             view.layout = Arc::new(layout);
             view.remember(&old.layout);
@@ -373,8 +375,7 @@ impl Coordinator {
         }
     }
 
-    fn layout(&self, roster: &Roster) -> Layout {
-        let mut layout = roster.layout();
+    fn with_stateless(&self, roster: &Roster, mut layout: Layout) -> Layout {
         if matches!(roster.status, Status::Ready(_)) {
             layout
                 .local

@@ -55,18 +55,27 @@ impl Layout {
         if kinds.all(reads_slice_markers) {
             placements.apply_slice_markers(&hosts);
         }
-        // An incarnation's durable kinds never change either. Without exclusions, this is the digest
-        // of version 0.1.1.
-        let states = participants.iter().map(|(node, status)| {
-            let excluded = if without_store(node).is_some() { 4 } else { 0 };
-            (*node, u8::from(is_ready(status)) | excluded)
-        });
         Self {
-            digest: digest(states),
+            digest: Self::digest_of(participants, exclusions),
             placements: Arc::new(placements),
             legacy: None,
             local: BTreeMap::new(),
         }
+    }
+
+    /// Returns the digest that [`new`](Self::new) would give a layout, without placing anything.
+    pub(super) fn digest_of(
+        participants: &BTreeMap<NodeId, &Status>,
+        exclusions: &BTreeMap<NodeId, Exclusion>,
+    ) -> u64 {
+        // An incarnation's durable kinds never change either. Without exclusions, this is the digest
+        // of version 0.1.1.
+        digest(participants.iter().map(|(node, status)| {
+            let is_ready = matches!(status, Status::Ready(_));
+            let exclusion = exclusions.get(node);
+            let lacks_store = exclusion.is_some_and(|it| it.without_store.is_some());
+            (*node, u8::from(is_ready) | if lacks_store { 4 } else { 0 })
+        }))
     }
 
     /// Places every kind on every member, as version 0.1.0 does.

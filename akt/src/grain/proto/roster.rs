@@ -284,9 +284,23 @@ impl Roster {
         })
     }
 
+    fn has_legacy_member(&self) -> bool {
+        self.present()
+            .any(|(_, peer)| peer.status == Some(Status::Legacy))
+    }
+
+    /// Returns the layout, unless it still has the digest of `old`.
+    pub(in crate::grain) fn changed_layout(&self, old: &Layout) -> Option<Layout> {
+        // This runs several times a second, and the digest is much cheaper than the placements.
+        let digest = || Layout::digest_of(&self.participants(), &self.exclusions);
+        if !self.has_legacy_member() && digest() == old.digest {
+            return None;
+        }
+        Some(self.layout()).filter(|layout| layout.digest != old.digest)
+    }
+
     pub(in crate::grain) fn layout(&self) -> Layout {
-        let is_legacy = |(_, peer): (_, &Peer)| peer.status == Some(Status::Legacy);
-        if self.present().any(is_legacy) {
+        if self.has_legacy_member() {
             Layout::legacy(&self.members, self.me)
         } else {
             Layout::new(&self.participants(), &self.exclusions)
