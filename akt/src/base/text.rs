@@ -3,6 +3,8 @@
 use std::cell::Cell;
 use std::fmt::{self, Debug, Display, Write};
 
+const PIECE_BYTES: usize = 256;
+
 thread_local! {
     /// This thread is formatting a [`Sanitized`] value.
     static IS_REDACTING: Cell<bool> = const { Cell::new(false) };
@@ -37,7 +39,19 @@ impl Drop for RedactionScope {
 struct Escaper<'a>(&'a mut dyn Write);
 
 impl Write for Escaper<'_> {
+    /// Writes in pieces, so that a writer with a limit ends the scan of a long text.
     fn write_str(&mut self, mut text: &str) -> fmt::Result {
+        while !text.is_empty() {
+            let (piece, rest) = text.split_at(text.floor_char_boundary(PIECE_BYTES));
+            self.write_piece(piece)?;
+            text = rest;
+        }
+        Ok(())
+    }
+}
+
+impl Escaper<'_> {
+    fn write_piece(&mut self, mut text: &str) -> fmt::Result {
         while let Some((index, found)) = text.match_indices(needs_escape).next() {
             write!(self.0, "{}{}", &text[..index], found.escape_default())?;
             text = &text[index + found.len()..];
