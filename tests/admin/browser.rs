@@ -5,6 +5,7 @@ use std::time::Duration;
 use akt::admin::Admin;
 use akt::remote::Identity;
 use akt_tests::nodes::Node;
+use akt_tests::support::Wait;
 
 use crate::admin::fixtures::{MARKUP, Parent, TOKEN, carts, enable, fill_cart};
 use crate::admin::http::eventually;
@@ -95,7 +96,7 @@ fn shows_a_cluster_and_renders_markup_as_text() {
         .seeds([one.addr()])
         .cluster(|cluster| cluster.gossip_interval(Duration::from_millis(50)))
         .identity(Identity::development("a phrase that the tests share").unwrap());
-    let _two = runtime.block_on(two.start()).unwrap();
+    let _two = runtime.wait(two.start()).unwrap();
     browser.click("nav a[href='#overview']");
     browser.expect("#members", NAME);
     browser.expect("#members", "admin is not enabled");

@@ -6,7 +6,7 @@ use akt::admin::Admin;
 use akt::node::NodeBuilder;
 use akt::remote::Identity;
 use akt_tests::nodes::{Node, three};
-use akt_tests::support::threads;
+use akt_tests::support::{Wait, threads};
 use serde_json::{Value, json};
 
 use crate::admin::fixtures::{Api, Cart, MARKUP, TOKEN, carts, column, enable, fill_cart, serve};
@@ -147,7 +147,7 @@ fn reports_application_versions() {
     let runtime = threads(2);
     let start = |name, version, seed| {
         let node = versioned(version, seed).node_name(name);
-        runtime.block_on(node.start()).unwrap()
+        runtime.wait(node.start()).unwrap()
     };
     let first = start("a", Some("2.1 \"beta\""), None);
     let second = start("b", None, Some(first.cluster().local_node().addr));
@@ -169,7 +169,7 @@ fn reports_application_versions() {
 #[test]
 fn rejects_an_invalid_application_version() {
     let runtime = threads(1);
-    let start = |version: &str| runtime.block_on(versioned(Some(version), None).start());
+    let start = |version: &str| runtime.wait(versioned(Some(version), None).start());
     for version in ["", "1.0\n", &"1".repeat(129)] {
         let error = start(version).unwrap_err().to_string();
         assert!(

@@ -9,7 +9,7 @@ use akt::prelude::*;
 use akt::projection::{Feed, OnError, Projection};
 use akt::saga::{Saga, SagaCtx};
 use akt::wire::KeyBytes;
-use akt_tests::support::Warnings;
+use akt_tests::support::{Wait, Warnings};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
@@ -158,7 +158,7 @@ fn shop(admin: AdminBuilder) -> Shop {
     let builder = node(&store, admin)
         .saga::<Refund>()
         .projection(stock.on_error(OnError::Halt { retries: 0 }));
-    let node = runtime.block_on(async {
+    let node = runtime.wait(async {
         let node = builder.start().await.unwrap();
         for number in 1..=3 {
             let order = node.grain::<Order>(format!("order-{number}"));
@@ -229,7 +229,7 @@ fn data_needs_its_own_tokens() {
 
     let start = |admin: AdminBuilder| {
         let admin = admin.without_listener().token(TOKEN);
-        shop.runtime.block_on(admin.start(shop.node.system()))
+        shop.runtime.wait(admin.start(shop.node.system()))
     };
     let shared = start(Admin::builder().data_read_token(TOKEN));
     assert!(matches!(shared, Err(AdminError::SharedToken)));
@@ -271,7 +271,7 @@ fn pages_and_rejects_bad_requests() {
 #[test]
 fn page_of_large_events_ends_early() {
     let shop = shop(with_tokens());
-    shop.runtime.block_on(async {
+    shop.runtime.wait(async {
         let order = shop.node.grain::<Order>("large".into());
         for _ in 0..8 {
             order.add("x".repeat(200_000), 1).await.unwrap();
@@ -324,7 +324,7 @@ async fn logs_each_change_with_its_outcome() {
 fn abandons_a_damaged_saga() {
     let shop = shop(with_tokens());
     shop.await_attention(json!(["shop.Order", "stock", "shop.Refund"]));
-    shop.runtime.block_on(async {
+    shop.runtime.wait(async {
         let key = KeyBytes::of(&"r-7".to_owned()).unwrap();
         let id = EntityId::new("shop.Refund", key.as_slice().to_vec());
         let row = shop
@@ -465,7 +465,7 @@ fn retry_button_asks_for_the_write_token_and_sends_a_failed_call_again() {
 fn saga_page_signals_cancels_and_links_to_children() {
     let browser = Browser::start();
     let runtime = Runtime::new().unwrap();
-    let node = runtime.block_on(async {
+    let node = runtime.wait(async {
         let node = node(&MemoryStore::new(), with_tokens())
             .saga::<Review>()
             .start()
@@ -524,7 +524,7 @@ fn catalog() -> Shop {
     let runtime = akt_tests::support::threads(1);
     let store = MemoryStore::new();
     let builder = node(&store, with_tokens()).grain::<Catalog>();
-    let node = runtime.block_on(async {
+    let node = runtime.wait(async {
         let node = builder.start().await.unwrap();
         node.grain::<Catalog>(1).fill().await.unwrap();
         node

@@ -7,7 +7,7 @@ use akt::admin::{Admin, AdminError};
 use akt::node::NodeError;
 use akt::remote::Identity;
 use akt::system::Phase;
-use akt_tests::support::{Latch, threads};
+use akt_tests::support::{Latch, Wait, threads};
 
 use crate::admin::fixtures::{Api, TOKEN};
 use crate::admin::http::{eventually, send};
@@ -46,20 +46,20 @@ fn probes_follow_joining_draining_and_shutdown() {
     expect(first, "200 live, 503 starting, 503 starting");
     assert_eq!(Api(first).try_get("tables/members").status, 503);
     assert_eq!(send(first, "GET /metrics", &[], "").unwrap().status, 200);
-    let [one, two] = [joining, start(22)].map(|node| runtime.block_on(node).unwrap().unwrap());
+    let [one, two] = [joining, start(22)].map(|node| runtime.wait(node).unwrap().unwrap());
     expect(first, "200 live, 200 started, 200 ready");
     assert_eq!(one.admin().unwrap().local_addr(), Some(first));
 
     let taken = Node::builder("shop")
         .read_env(false)
         .admin(Admin::builder().listen(first));
-    let taken = runtime.block_on(taken.start());
+    let taken = runtime.wait(taken.start());
     assert!(
         matches!(taken, Err(NodeError::Admin(AdminError::Bind { .. }))),
         "{taken:?}"
     );
 
-    runtime.block_on(two.cluster().leave());
+    runtime.wait(two.cluster().leave());
     assert_eq!(
         probes(second).unwrap(),
         "200 live, 200 started, 503 draining"
@@ -71,15 +71,15 @@ fn probes_follow_joining_draining_and_shutdown() {
         .on_shutdown(Phase::BEFORE_STOP, "hold", async move || held.wait().await)
         .unwrap();
     let stopping = runtime.spawn(async move { one.shutdown().await });
-    runtime.block_on(latch.reached());
+    runtime.wait(latch.reached());
     assert_eq!(
         probes(first).unwrap(),
         "200 live, 200 started, 503 draining"
     );
     latch.open(1);
-    runtime.block_on(stopping).unwrap();
+    runtime.wait(stopping).unwrap();
     assert_eq!(probes(first), None);
-    runtime.block_on(two.shutdown());
+    runtime.wait(two.shutdown());
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn idle_connections_make_way_for_a_probe() {
     let runtime = threads(2);
     let node = Node::builder("shop").read_env(false).handle_signals(false);
     let node = node.admin(Admin::builder().listen("127.0.0.1:0"));
-    let node = runtime.block_on(node.start()).unwrap();
+    let node = runtime.wait(node.start()).unwrap();
     let address = node.admin().unwrap().local_addr().unwrap();
     let connect = |_| std::net::TcpStream::connect(address).unwrap();
     let idle: Vec<_> = (0..akt::base::limits::ADMIN_CONNECTIONS)
@@ -102,5 +102,5 @@ fn idle_connections_make_way_for_a_probe() {
             .is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
     };
     assert!(idle.iter().filter(is_open).count() > idle.len() / 2);
-    runtime.block_on(node.shutdown());
+    runtime.wait(node.shutdown());
 }

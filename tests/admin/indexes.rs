@@ -4,6 +4,7 @@ use akt::admin::Admin;
 use akt::persistence::MemoryStore;
 use akt::persistence::store::{EntityId, Snapshot, Store, Write};
 use akt::prelude::*;
+use akt_tests::support::Wait;
 use serde_json::json;
 
 use crate::admin::fixtures::{Api, TOKEN, column};
@@ -33,12 +34,12 @@ fn blocked_index_needs_attention() {
         .store(store.clone())
         .grain::<Tag>()
         .admin(Admin::builder().listen("127.0.0.1:0").token(TOKEN));
-    let node = runtime.block_on(node.start()).unwrap();
+    let node = runtime.wait(node.start()).unwrap();
     let api = Api(node.admin().unwrap().local_addr().unwrap());
     let states = || column(&api.get("tables/indexes")["rows"], "state");
     assert_eq!(states(), json!(["ready"]));
 
-    runtime.block_on(async {
+    runtime.wait(async {
         let id = EntityId::new("Tag", vec![1_u8]);
         let rows = store.activate(vec![id.clone()]).await.unwrap();
         let mut write = Write::new(id, rows[0].epoch, rows[0].sequence);

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use akt::prelude::*;
 use akt_tests::nodes::until;
-use akt_tests::support::{one_thread, soon, threads};
+use akt_tests::support::{Wait, one_thread, soon, threads};
 
 use crate::cluster::grains::Counter;
 
@@ -23,8 +23,8 @@ async fn listen(addr: impl ToString) -> (ActorSystem, Remote) {
 fn restarted_node_resets_old_connections_and_lost_tells_are_counted() {
     let runtime = threads(1);
     let doomed = one_thread();
-    let (_system, caller) = runtime.block_on(listen("127.0.0.1:0"));
-    let (addr, counter) = doomed.block_on(async {
+    let (_system, caller) = runtime.wait(listen("127.0.0.1:0"));
+    let (addr, counter) = doomed.wait(async {
         let (system, remote) = listen("127.0.0.1:0").await;
         system
             .spawn(Counter::default())
@@ -46,7 +46,7 @@ fn restarted_node_resets_old_connections_and_lost_tells_are_counted() {
     until("the tells are written", || {
         caller.stats().messages_sent >= sent + 1000
     });
-    runtime.block_on(soon(async {
+    runtime.wait(soon(async {
         let _restarted = listen(addr).await;
         let began = Instant::now();
         while caller.ping(addr).await.is_err() {}

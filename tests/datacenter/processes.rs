@@ -11,6 +11,7 @@ use akt::Node;
 use akt::datacenter::DatacenterConfig;
 use akt::integration::etcd::{EtcdConfig, EtcdControlPlane};
 use akt_tests::harness::Harness;
+use akt_tests::support::Wait;
 
 use crate::datacenter::fixtures::{Account, all, home, hosting};
 use crate::datacenter::providers::{ETCD_READY, start_etcd};
@@ -93,7 +94,7 @@ fn expect_all(harness: &mut Harness, text: &str) {
 fn faults_never_repeat_a_message() {
     let mut harness = Harness::new(run);
     let runtime = akt_tests::support::one_thread();
-    let (mut etcd, url) = runtime.block_on(start_etcd());
+    let (mut etcd, url) = runtime.wait(start_etcd());
     let url: &str = url.leak();
     harness.delay(&[3, 4, 5], ROUND_TRIP / 2);
     for (node, local) in ["eu", "eu", "eu", "us", "us", "us"].into_iter().enumerate() {
@@ -113,7 +114,7 @@ fn faults_never_repeat_a_message() {
     expect_all(&mut harness, "control plane down");
     wait_for_traffic(&mut harness, &SURVIVORS);
     std::fs::remove_dir_all(etcd.path("data")).unwrap();
-    runtime.block_on(etcd.start(ETCD_READY));
+    runtime.wait(etcd.start(ETCD_READY));
     expect_all(&mut harness, "control plane up");
 
     let seconds = env::var("DATACENTER_CUT_SECONDS")

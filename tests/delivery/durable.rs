@@ -12,7 +12,7 @@ use akt::pattern::delivery::{
 use akt::prelude::*;
 use akt::wire::EncodeError;
 use akt_tests::support::{
-    Latch, in_virtual_time, one_thread, quiet_planned_panics, settle, soon, task,
+    Latch, Wait, in_virtual_time, one_thread, quiet_planned_panics, settle, soon, task,
 };
 
 use super::{Parcel, Plan, RETRY, depot, parcel};
@@ -38,7 +38,7 @@ impl Drop for File {
 /// Runs `body` on its own runtime and system, like a separate process.
 fn process<F: Future<Output = ()>>(body: impl FnOnce(ActorSystem) -> F) {
     quiet_planned_panics();
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let system = ActorSystem::new("process").unwrap();
         soon(body(system)).await;
         // No shutdown: the runtime is dropped with everything in it.

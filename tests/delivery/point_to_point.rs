@@ -7,8 +7,8 @@ use akt::pattern::delivery::{Delivery, DeliveryFault, DeliveryStartError};
 use akt::pattern::router::Router;
 use akt::prelude::*;
 use akt_tests::support::{
-    Latch, Log, Warnings, in_virtual_time, on_every_runtime, one_thread, outside, settle, soon,
-    task, thread, until,
+    Latch, Log, Wait, Warnings, in_virtual_time, on_every_runtime, one_thread, outside, settle,
+    soon, task, thread, until,
 };
 use tokio::sync::mpsc;
 
@@ -299,7 +299,7 @@ fn stop_reports_unconfirmed_count() {
 
 #[test]
 fn a_delivery_of_a_runtime_that_has_ended_does_not_start() {
-    let (system, depot) = one_thread().block_on(async {
+    let (system, depot) = one_thread().wait(async {
         let system = ActorSystem::new("gone").unwrap();
         let depot = depot(&system, &Plan::new()).await;
         (system, depot)

@@ -7,7 +7,7 @@ use akt::base::limits::{DELIVERY_MEMORY, DELIVERY_WINDOW_MAX};
 use akt::pattern::delivery::{Delivery, DeliveryFault, Producer};
 use akt::prelude::*;
 use akt_tests::support::{
-    Latch, in_virtual_time, on_every_runtime, one_thread, outside, soon, thread, virtual_time,
+    Latch, Wait, in_virtual_time, on_every_runtime, one_thread, outside, soon, thread, virtual_time,
 };
 
 use super::{DepotRef, Parcel, Plan, depot, parcel};
@@ -54,7 +54,7 @@ fn superseded_producer_is_notified_after_successor_stops() {
 #[test]
 fn a_delivery_whose_runtime_has_ended_did_not_panic() {
     let runtime = one_thread();
-    let parcels = runtime.block_on(async {
+    let parcels = runtime.wait(async {
         let system = ActorSystem::new("gone").unwrap();
         let depot = depot(&system, &Plan::new()).await;
         run(&system, &depot).await
@@ -73,7 +73,7 @@ fn a_delivery_whose_runtime_has_ended_did_not_panic() {
 fn idle_producer_never_wakes() {
     let (done, is_done) = channel();
     thread(move || {
-        virtual_time().block_on(async {
+        virtual_time().wait(async {
             let system = ActorSystem::new("idle").unwrap();
             let plan = Plan::new();
             let depot = depot(&system, &plan).await;

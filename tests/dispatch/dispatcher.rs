@@ -7,8 +7,8 @@ use std::time::Duration;
 use akt::prelude::*;
 use akt::system::{SystemError, block_on};
 use akt_tests::support::{
-    Latch, Log, OnDrop, on_every_runtime, one_thread, outside, settle, soon, task, thread, threads,
-    until,
+    Latch, Log, OnDrop, Wait, on_every_runtime, one_thread, outside, settle, soon, task, thread,
+    threads, until,
 };
 
 /// An actor without hooks.
@@ -170,7 +170,7 @@ fn flooded_actors_starve_neither_others_nor_foreign_tasks() {
 #[test]
 fn timers_fire_while_actors_are_flooded() {
     for runtime in [threads(1), threads(2)] {
-        runtime.block_on(async {
+        runtime.wait(async {
             let system = ActorSystem::new("flood").unwrap();
             let flood = system.spawn(plain()).await.unwrap();
             flood.again().tell().unwrap();
@@ -190,7 +190,7 @@ fn timers_fire_while_actors_are_flooded() {
 
 #[test]
 fn long_queue_does_not_starve_short_one() {
-    one_thread().block_on(async {
+    one_thread().wait(async {
         const FLOOD: u64 = 200_000;
         let system = ActorSystem::new("fair").unwrap();
         let flooded = plain();
@@ -210,7 +210,7 @@ fn long_queue_does_not_starve_short_one() {
 
 #[test]
 fn computing_handler_blocks_only_one_worker() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("busy").unwrap();
         let go = Arc::new(AtomicBool::new(false));
         let busy = system.spawn(plain()).await.unwrap();
@@ -253,7 +253,7 @@ impl Slow {
 
 #[test]
 fn overloaded_worker_wakes_parked_worker() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("pair").unwrap();
         let now = Arc::default();
         let most = Arc::<AtomicU64>::default();
@@ -317,7 +317,7 @@ fn two_systems_share_a_runtime_and_talk() {
 #[test]
 fn a_system_needs_a_runtime_and_a_name() {
     assert_eq!(ActorSystem::new("it").unwrap_err(), SystemError::NoRuntime);
-    one_thread().block_on(async {
+    one_thread().wait(async {
         for name in ["", "a/b", "$"] {
             let refused = ActorSystem::new(name).unwrap_err();
             assert_eq!(refused, SystemError::NameInvalid(name.to_owned()));
@@ -331,7 +331,7 @@ fn a_system_needs_a_runtime_and_a_name() {
             soon(system.shutdown()).await;
         }
     });
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let system = ActorSystem::new("it").unwrap();
         assert_eq!(system.workers(), 3, "one for each thread of the runtime");
     });
@@ -383,7 +383,7 @@ async fn castaways() -> Castaways {
 fn runtime_shutdown_terminates_actors_and_fails_outside_asks() {
     akt_tests::support::quiet_planned_panics();
     for runtime in [one_thread(), threads(1), threads(2)] {
-        let island = runtime.block_on(castaways());
+        let island = runtime.wait(castaways());
         let caller = |actor: &PlainRef| {
             let ask = actor.count().into_future();
             thread(move || outside(ask))
@@ -429,7 +429,7 @@ fn runtime_shutdown_races_sends_and_spawns() {
     let rounds = if cfg!(akt_sanitize) { 5 } else { 40 };
     for round in 0..rounds {
         let runtime = threads(1 + round % 2);
-        let system = runtime.block_on(async { ActorSystem::new("short").unwrap() });
+        let system = runtime.wait(async { ActorSystem::new("short").unwrap() });
         let go = Arc::new(AtomicBool::new(true));
         let outsiders: Vec<_> = (0..2)
             .map(|_| {
@@ -468,7 +468,7 @@ fn runtime_shutdown_races_sends_and_spawns() {
 fn deep_actor_tree_is_supported() {
     let depth = if cfg!(akt_sanitize) { 2_000 } else { 30_000 };
     for runtime in [one_thread(), threads(2)] {
-        runtime.block_on(async {
+        runtime.wait(async {
             let system = ActorSystem::new("deep").unwrap();
             let root = system.spawn(plain()).await.unwrap();
             let mut last = root.clone();
@@ -490,7 +490,7 @@ fn deep_actor_tree_is_supported() {
 fn a_parent_may_have_very_many_children() {
     let count = if cfg!(akt_sanitize) { 2_000 } else { 100_000 };
     for runtime in [one_thread(), threads(2)] {
-        runtime.block_on(async {
+        runtime.wait(async {
             let system = ActorSystem::new("wide").unwrap();
             let root = system.spawn(plain()).await.unwrap();
             soon(root.children(count)).await.unwrap();
@@ -505,7 +505,7 @@ fn self_waking_future_yields_thread() {
     let (done, ended) = std::sync::mpsc::channel();
     // Use a separate thread, because a timeout cannot fire on a thread that never yields.
     let polling = move || {
-        one_thread().block_on(async {
+        one_thread().wait(async {
             let system = ActorSystem::new("selfish").unwrap();
             let actor = system.spawn(plain()).await.unwrap();
             let flag = Arc::new(AtomicBool::new(false));

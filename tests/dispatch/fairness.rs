@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use akt::actor::MailboxKind;
 use akt::prelude::*;
-use akt_tests::support::{one_thread, soon, task, threads};
+use akt_tests::support::{Wait, one_thread, soon, task, threads};
 use tokio::time::Instant;
 
 /// Forwards a flag, or waits for one without yielding.
@@ -99,7 +99,7 @@ fn caller_resumes_before_next_slow_handler() {
 
 fn who_was_answered_goes_on(mailbox: MailboxKind) {
     let log = Arc::new(Mutex::new(Vec::new()));
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let system = ActorSystem::new("answered").unwrap();
         let member = system.spawn(Member).mailbox(mailbox).await.unwrap();
         let answer = member.get().into_future();
@@ -117,7 +117,7 @@ fn who_was_answered_goes_on(mailbox: MailboxKind) {
 
 #[test]
 fn recipient_of_busy_handler_runs_on_another_worker() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("long").unwrap();
         let busy = system.spawn(Member).await.unwrap();
         let other = system.spawn(Member).await.unwrap();
@@ -143,7 +143,7 @@ fn recipient_of_busy_handler_runs_on_another_worker() {
 /// The woken caller may block the thread of the worker that replied.
 #[test]
 fn work_scheduled_by_handler_does_not_wait_for_resumed_caller() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("kept").unwrap();
         let member = system.spawn(Member).await.unwrap();
         let other = system.spawn(Member).await.unwrap();
@@ -170,7 +170,7 @@ fn work_scheduled_by_handler_does_not_wait_for_resumed_caller() {
 #[test]
 fn timers_fire_while_handler_blocks_driver_thread() {
     const MOMENT: Duration = Duration::from_millis(20);
-    threads(4).block_on(async {
+    threads(4).wait(async {
         let system = ActorSystem::new("timers").unwrap();
         let member = system.spawn(Member).await.unwrap();
         for _ in 0..5 {
@@ -199,7 +199,7 @@ fn timers_fire_while_handler_blocks_driver_thread() {
 
 #[test]
 fn actors_run_while_all_workers_are_blocked() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("kept").unwrap();
         let flag = Arc::new(AtomicBool::new(false));
         let mut kept = Vec::new();
@@ -241,7 +241,7 @@ async fn usual(member: &MemberRef, asks: usize) -> Duration {
 fn flooded_actor_keeps_other_replies_under_a_millisecond() {
     // Sanitizers slow everything down.
     let limit = Duration::from_millis(if cfg!(akt_sanitize) { 100 } else { 1 });
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("flood").unwrap();
         // One for each worker.
         let flooded = [

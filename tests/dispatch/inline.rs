@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use akt::actor::{ActorPath, ActorRef, RefTarget, StopKind, Unsent};
 use akt::prelude::*;
-use akt_tests::support::{outside, soon, task, threads};
+use akt_tests::support::{Wait, outside, soon, task, threads};
 use tokio::sync::oneshot;
 
 const ASKS: u32 = 200;
@@ -167,7 +167,7 @@ async fn spawn(system: &ActorSystem) -> QuickRef {
 
 #[test]
 fn a_caller_runs_an_inline_handler_of_an_idle_actor() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("helping").unwrap();
         let actor = spawn(&system).await;
         let asks = task(async move {
@@ -196,7 +196,7 @@ fn a_caller_runs_an_inline_handler_of_an_idle_actor() {
 
 #[test]
 fn concurrent_asks_run_in_parallel() {
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let system = ActorSystem::new("beside").unwrap();
         let one = spawn(&system).await;
         let two = spawn(&system).await;
@@ -221,7 +221,7 @@ fn concurrent_asks_run_in_parallel() {
 
 #[test]
 fn unpolled_ask_does_not_delay_actor() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("first").unwrap();
         let actor = spawn(&system).await;
         let asks = task(async move {
@@ -255,7 +255,7 @@ fn unpolled_ask_does_not_delay_actor() {
 #[test]
 fn endless_ask_loop_yields() {
     // With one thread, an actor that never yields would starve all others.
-    threads(1).block_on(async {
+    threads(1).wait(async {
         let system = ActorSystem::new("endless").unwrap();
         let actor = spawn(&system).await;
         let caller = spawn(&system).await;
@@ -296,7 +296,7 @@ fn endless_ask_loop_yields() {
 /// The watchdog is disabled because it would mask the failure.
 #[test]
 fn non_yielding_sender_does_not_starve_actor() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::builder("flood").watchdog(None);
         let system = system.start().unwrap();
         let actor = spawn(&system).await;
@@ -314,7 +314,7 @@ fn non_yielding_sender_does_not_starve_actor() {
 
 #[test]
 fn busy_sender_task_does_not_starve_the_recipient() {
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let system = ActorSystem::new("computes").unwrap();
         let actor = spawn(&system).await;
         for _ in 0..5 {
@@ -332,7 +332,7 @@ fn busy_sender_task_does_not_starve_the_recipient() {
 
 #[test]
 fn caller_runs_only_its_own_ask_inline() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("own").unwrap();
         let actor = spawn(&system).await;
         let asks = task(async move {
@@ -384,7 +384,7 @@ impl RefTarget<<Quick as Actor>::Protocol> for Audited {
 
 #[test]
 fn caller_does_not_run_intermediate_actors_inline() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("audit").unwrap();
         let actor = spawn(&system).await;
         let audit = spawn(&system).await;
@@ -414,7 +414,7 @@ fn caller_does_not_run_intermediate_actors_inline() {
 
 #[test]
 fn caller_that_computes_between_asks_yields() {
-    threads(1).block_on(async {
+    threads(1).wait(async {
         let system = ActorSystem::new("steps").unwrap();
         let caller = spawn(&system).await;
         let other = spawn(&system).await;
@@ -439,7 +439,7 @@ fn caller_that_computes_between_asks_yields() {
 
 #[test]
 fn nested_inline_asks_leave_stack_space() {
-    threads(1).block_on(async {
+    threads(1).wait(async {
         let system = ActorSystem::new("deep").unwrap();
         let mut all = Vec::new();
         for _ in 0..8 {
@@ -478,7 +478,7 @@ fn small_stack_disables_nested_inline_asks() {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let runtime = builder.worker_threads(2).thread_stack_size(1 << 20);
     let runtime = runtime.enable_all().build().unwrap();
-    runtime.block_on(async {
+    runtime.wait(async {
         let system = ActorSystem::new("small").unwrap();
         let mut first = system.spawn(Link(None)).await.unwrap();
         for _ in 0..5 {
@@ -497,7 +497,7 @@ fn small_stack_disables_nested_inline_asks() {
 /// The watchdog is disabled because it would mask the failure.
 #[test]
 fn handler_blocking_on_ask_does_not_block_callee() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::builder("blocks").watchdog(None);
         let system = system.start().unwrap();
         let caller = spawn(&system).await;
@@ -512,7 +512,7 @@ fn handler_blocking_on_ask_does_not_block_callee() {
 
 #[test]
 fn inline_handlers_use_runtime_of_their_system() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let own = tokio::runtime::Handle::current().id();
         let system = ActorSystem::new("runtime").unwrap();
         let actor = spawn(&system).await;
@@ -536,7 +536,7 @@ fn inline_handlers_use_runtime_of_their_system() {
 #[test]
 fn ask_from_another_runtime_does_not_run_inline() {
     let runtime = threads(2);
-    let (system, actor) = runtime.block_on(async {
+    let (system, actor) = runtime.wait(async {
         let system = ActorSystem::new("outside").unwrap();
         let actor = spawn(&system).await;
         (system, actor)
@@ -547,5 +547,5 @@ fn ask_from_another_runtime_does_not_run_inline() {
             assert_ne!(actor.place().await, Ok(thread::current().id()));
         }
     });
-    runtime.block_on(soon(system.shutdown()));
+    runtime.wait(soon(system.shutdown()));
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use akt::prelude::*;
-use akt_tests::support::{threads, until};
+use akt_tests::support::{Wait, threads, until};
 
 /// One of a chain of actors, each spawned once the previous one has started.
 #[actor]
@@ -88,7 +88,7 @@ async fn parent(system: &ActorSystem) -> (ParentRef, Arc<AtomicUsize>, Arc<Atomi
 
 #[test]
 fn endless_spawn_chain_does_not_starve_new_actors() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::builder("chain").workers(1).start().unwrap();
         let (parent, started, over) = parent(&system).await;
         parent.begin_chain().tell().unwrap();
@@ -103,7 +103,7 @@ fn endless_spawn_chain_does_not_starve_new_actors() {
 
 #[test]
 fn spawning_many_children_waits_for_their_starts() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::builder("births").workers(1).start().unwrap();
         let (parent, started, over) = parent(&system).await;
         parent.bear(0, 0).tell().unwrap();

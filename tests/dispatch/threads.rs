@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use akt::prelude::*;
 use akt::system::{DispatcherConfig, Subscribe, WorkerBlocked};
-use akt_tests::support::{Log, one_thread, outside, soon, thread, threads, until};
+use akt_tests::support::{Log, Wait, one_thread, outside, soon, thread, threads, until};
 
 /// Blocks a thread until it is opened.
 #[derive(Clone, Default)]
@@ -108,7 +108,7 @@ fn in_system(
     test: impl AsyncFnOnce(ActorSystem),
     build: impl FnOnce(akt::system::ActorSystemBuilder) -> akt::system::ActorSystemBuilder,
 ) {
-    threads(threads_).block_on(async {
+    threads(threads_).wait(async {
         let system = build(ActorSystem::builder("test")).start().unwrap();
         soon(test(system.clone())).await;
         assert_eq!(soon(system.shutdown()).await.stuck, 0);
@@ -323,7 +323,7 @@ async fn most_in_a_row(busy: &[BusyRef], handled: &AtomicU32, each: u32, time: D
 
 #[test]
 fn slow_handlers_yield_to_tasks_from_first_slice() {
-    one_thread().block_on(soon(async {
+    one_thread().wait(soon(async {
         let system = ActorSystem::new("test").unwrap();
         let handled = Arc::new(AtomicU32::new(0));
         let mut busy = Vec::new();
@@ -370,7 +370,7 @@ fn queued_blocking_handler_is_dropped_on_runtime_shutdown() {
         .build()
         .expect("a runtime");
     let gate = Gate::default();
-    let (first, second) = runtime.block_on(async {
+    let (first, second) = runtime.wait(async {
         let system = ActorSystem::new("test").unwrap();
         let (blocks, log) = worker();
         let first = system.spawn(blocks).await.unwrap();

@@ -9,6 +9,7 @@ use akt::persistence::backup::{self, BackupError, ExportReader, ExportWriter};
 use akt::persistence::encryption::SqliteKeyStore;
 use akt::persistence::store::EntityId;
 use akt::persistence::{KindRename, StoreSource};
+use akt_tests::support::Wait;
 use rusqlite::Connection;
 use rusqlite::types::Value;
 use tokio::sync::Notify;
@@ -298,7 +299,7 @@ async fn large_copy_through_postgres_is_atomic_and_consistent() {
     // The copy pauses meanwhile, for longer than the timeouts of a node's connections.
     let slow_delete = format!("{DELETE_EVENTS}; SELECT pg_sleep(7)");
     let runtime = tokio::runtime::Handle::current();
-    let delete = || runtime.block_on(client.batch_execute(&slow_delete));
+    let delete = || runtime.wait(client.batch_execute(&slow_delete));
     let write = || std::thread::scope(|scope| scope.spawn(delete).join().unwrap().unwrap());
     check_interrupted_and_live(&via, &last, entities(), write).await;
 }

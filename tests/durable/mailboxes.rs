@@ -7,6 +7,23 @@ use crate::durable::fixtures::*;
 /// Several pages of the store, and more than any of these mailboxes holds.
 const SENDS: u64 = 2000;
 
+/// Describes a sequence that should count up from 0. Each step would store all of a list again.
+#[message]
+#[derive(Default, Clone)]
+pub struct Received {
+    count: u64,
+    misplaced: Vec<u64>,
+}
+
+impl Received {
+    fn add(&mut self, item: u64) {
+        if item != self.count {
+            self.misplaced.push(item);
+        }
+        self.count += 1;
+    }
+}
+
 macro_rules! cases {
     ($module:ident, $($mailbox:tt)+) => {
         mod $module {
@@ -14,18 +31,18 @@ macro_rules! cases {
 
             #[grain(key = u64, durable, reentrancy = exclusive, mailbox = $($mailbox)+)]
             #[derive(Default)]
-            struct Recipient(Vec<u64>);
+            struct Recipient(Received);
 
             #[handlers]
             impl Recipient {
                 #[handler]
                 pub async fn push(&mut self, item: u64) {
-                    self.0.push(item);
+                    self.0.add(item);
                     tokio::time::sleep(Duration::from_millis(1)).await;
                 }
 
                 #[handler]
-                pub fn items(&self) -> Vec<u64> {
+                pub fn items(&self) -> Received {
                     self.0.clone()
                 }
 
@@ -71,7 +88,9 @@ macro_rules! cases {
                     (0..50).for_each(|_| drop(recipient.items().tell()));
                 }
                 pass(60).await;
-                assert_eq!(recipient.items().await, Ok(Vec::from_iter(0..SENDS)));
+                let received = recipient.items().await.unwrap();
+                assert!(received.misplaced.is_empty(), "{:?}", received.misplaced);
+                assert_eq!(received.count, SENDS);
             }
         }
     };

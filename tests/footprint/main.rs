@@ -16,7 +16,7 @@
 #![cfg(target_os = "linux")]
 
 use akt::prelude::*;
-use akt_tests::support::until;
+use akt_tests::support::{Wait, until};
 
 const ACTORS: usize = 200_000;
 
@@ -149,7 +149,7 @@ fn an_idle_actor_is_small() {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build();
-    runtime.expect("a runtime").block_on(async {
+    runtime.expect("a runtime").wait(async {
         let system = ActorSystem::new("footprint").expect("a system");
         let unnamed = bytes_of_each(async |number| system.spawn(Idle(number, number)).await).await;
         let named = bytes_of_each(async |number| {

@@ -14,7 +14,7 @@ use akt::cluster::Cluster;
 use akt::grain::{Grains, GrainsBuilder, GrainsError};
 use akt::prelude::*;
 use akt_tests::nodes::PATIENCE;
-use akt_tests::support::{one_thread, pass, soon, until, virtual_time};
+use akt_tests::support::{Wait, one_thread, pass, soon, until, virtual_time};
 
 #[grain(key = u64, name = "it.Notebook")]
 #[derive(Default)]
@@ -357,14 +357,14 @@ async fn idle_grain_is_passivated_and_reactivated_with_fresh_state() {
 #[test]
 fn grains_passivate_after_their_starting_runtime_is_gone() {
     let runtime = virtual_time();
-    let system = runtime.block_on(async { ActorSystem::new("solo").unwrap() });
+    let system = runtime.wait(async { ActorSystem::new("solo").unwrap() });
     let start = async || {
         Grains::builder(&Cluster::single_node(&system))
             .register::<Napper>()
             .start()
     };
-    let grains = one_thread().block_on(start()).unwrap();
-    runtime.block_on(async {
+    let grains = one_thread().wait(start()).unwrap();
+    runtime.wait(async {
         assert_eq!(system.grain::<Napper>("a".to_owned()).call().await, Ok(1));
         let left = async {
             while grains.count() > 0 {

@@ -10,7 +10,7 @@ use akt::prelude::*;
 use akt::saga::{Saga, SagaCtx};
 use akt::system::Eviction;
 use akt::telemetry::Metrics;
-use akt_tests::support::{soon, threads, virtual_time};
+use akt_tests::support::{Wait, soon, threads, virtual_time};
 use futures_util::future::join_all;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -136,7 +136,7 @@ fn policy(limit: usize) -> NodeBuilder {
 }
 
 fn run(builder: NodeBuilder, test: impl AsyncFnOnce(&Node)) {
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let node = builder.start().await.unwrap();
         // Turns metrics on.
         drop(Metrics::of(node.system()));
@@ -256,7 +256,7 @@ fn messages_during_an_eviction_reach_the_next_activation() {
 
 #[test]
 fn calls_that_race_with_evictions_are_handled_once() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let builder = limited(0).grains(|grains| grains.eviction_min_idle(Duration::ZERO));
         let node = builder.start().await.unwrap();
         drop(Metrics::of(node.system()));
@@ -423,7 +423,7 @@ mod memory {
         }
         // On one thread, the node cannot fall behind the caller on a busy machine.
         let mut runtime = tokio::runtime::Builder::new_current_thread();
-        runtime.enable_all().build().unwrap().block_on(async {
+        runtime.enable_all().build().unwrap().wait(async {
             let builder = threshold(MemoryThreshold::Bytes(128 * MIB))
                 .grains(|grains| grains.eviction_min_idle(SECOND / 10))
                 .grain_kind(GrainKind::<Plain>::default().evictable(true));

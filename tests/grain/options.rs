@@ -7,7 +7,7 @@ use akt::base::limits::START_TIMEOUT;
 use akt::cluster::Cluster;
 use akt::grain::Grains;
 use akt::prelude::*;
-use akt_tests::support::{in_virtual_time, pass, settle, soon, virtual_time};
+use akt_tests::support::{Wait, in_virtual_time, pass, settle, soon, virtual_time};
 
 /// Depends on a currency and has a long idle timeout.
 #[grain(key = u64, name = "it.Biller", idle = "100h")]
@@ -60,7 +60,7 @@ fn grains(system: &ActorSystem) -> Grains {
 
 #[test]
 fn activation_uses_system_dependencies_and_declared_passivation() {
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::builder("test").extension("EUR".to_owned());
         let system = system.start().unwrap();
         let grains = grains(&system);

@@ -11,7 +11,7 @@ use akt::remote::{ActorKind, Permissions, RemoteBuilder, Spawnable};
 use akt::testkit::TestKit;
 use akt::{Client, Node};
 use akt_tests::nodes::PATIENCE;
-use akt_tests::support::{Warnings, eventually};
+use akt_tests::support::{Wait, Warnings, eventually};
 use serde_json::json;
 
 use crate::http::client::{problem, reply};
@@ -103,10 +103,8 @@ fn router_refuses_before_it_activates() {
 #[test]
 fn caller_reaches_the_owner_and_no_further() {
     let runtime = runtime();
-    let owner = runtime.block_on(member(host(), None).start()).unwrap();
-    let entry = runtime
-        .block_on(member(bare(), Some(&owner)).start())
-        .unwrap();
+    let owner = runtime.wait(member(host(), None).start()).unwrap();
+    let entry = runtime.wait(member(bare(), Some(&owner)).start()).unwrap();
     for node in [owner, entry] {
         let router = api(node.system()).authorize(authenticate, policy);
         let server = Server::start(&runtime, node.system(), 0, router);
@@ -129,9 +127,7 @@ fn hook_precedes_the_stored_reply() {
     };
     let lock = |is_locked| {
         let vault = server.system.grain::<Vault>("ada".into());
-        server
-            .runtime
-            .block_on(async { vault.lock(is_locked).await })
+        server.runtime.wait(async { vault.lock(is_locked).await })
     };
     problem(&open("bob"), 403, "forbidden");
     problem(
@@ -403,12 +399,12 @@ fn only_a_delegate_names_its_users() {
             false => peer.default_permissions(),
         })
     });
-    let node = runtime.block_on(node.start()).unwrap();
+    let node = runtime.wait(node.start()).unwrap();
     for (name, seen, status) in [
         ("web", "-/-/web", 403),
         ("gateway", "ada/customer/gateway", 200),
     ] {
-        let client = runtime.block_on(client(name, &node));
+        let client = runtime.wait(client(name, &node));
         let router = api(client.system()).authorize(authenticate, |_| true);
         let server = Server::start(&runtime, client.system(), 0, router);
         assert_eq!(

@@ -4,6 +4,7 @@ use akt::actor::{AskError, StoreErrorKind};
 use akt::http::Api;
 use akt::prelude::*;
 use akt::testkit::TestKit;
+use akt_tests::support::Wait;
 use serde_json::{Value, json};
 
 use crate::http::client::{JSON, problem, reply};
@@ -217,7 +218,7 @@ fn outcomes_have_distinct_statuses() {
     assert!(!crashed.body.contains("secret"));
 
     let runtime = runtime();
-    let node = runtime.block_on(bare().start()).unwrap();
+    let node = runtime.wait(bare().start()).unwrap();
     let without_host = Server::start(&runtime, node.system(), 0, api(node.system()).public());
     let response = without_host.get("/Account/a/balance");
     problem(&response, 503, "not-delivered");

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use akt::admin::Admin;
-use akt_tests::support::threads;
+use akt_tests::support::{Wait, threads};
 use axum::Extension;
 use axum::Router;
 use axum::http::StatusCode;
@@ -20,7 +20,7 @@ use crate::http::fixtures::{Server, api, authenticate, host};
 
 /// Serves a router as an application does without `akt::http::serve`.
 pub fn serve_with_axum(runtime: &Runtime, app: Router) -> SocketAddr {
-    let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+    let listener = runtime.wait(TcpListener::bind("127.0.0.1:0")).unwrap();
     let address = listener.local_addr().unwrap();
     runtime.spawn(async move { axum::serve(listener, app).await.unwrap() });
     address
@@ -58,7 +58,7 @@ fn early_refusals_reach_a_client_that_is_still_sending() {
 fn admin_refusals_reach_a_client_that_is_still_sending() {
     let runtime = threads(2);
     let node = host().admin(Admin::builder().listen("127.0.0.1:0"));
-    let node = runtime.block_on(node.start()).unwrap();
+    let node = runtime.wait(node.start()).unwrap();
     let admin = node.admin().unwrap();
     let mounted = serve_with_axum(&runtime, admin.router());
     for to in [admin.local_addr().unwrap(), mounted] {
@@ -66,7 +66,7 @@ fn admin_refusals_reach_a_client_that_is_still_sending() {
         let status = upload(to, "POST /api/v1/data/repair", &[JSON]);
         assert!((400..500).contains(&status), "{status}");
     }
-    runtime.block_on(node.shutdown());
+    runtime.wait(node.shutdown());
 }
 
 #[test]

@@ -4,6 +4,7 @@ use akt::Node;
 use akt::actor::CallInfo;
 use akt::http::Api;
 use akt::prelude::*;
+use akt_tests::support::Wait;
 use serde_json::{Value, json};
 
 use crate::admin::http::{Response, eventually};
@@ -72,9 +73,9 @@ fn servers() -> [Server; 2] {
         .store(store.clone())
         .grain::<Room>()
         .grain::<Invitation>();
-    let host = runtime.block_on(member(host, None).start()).unwrap();
+    let host = runtime.wait(member(host, None).start()).unwrap();
     let other = runtime
-        .block_on(member(bare().store(store), Some(&host)).start())
+        .wait(member(bare().store(store), Some(&host)).start())
         .unwrap();
     [host, other].map(|node| Server::start(&runtime, node.system(), 0, router(&node)))
 }
@@ -114,7 +115,7 @@ fn hook_decides_on_any_node() {
 #[test]
 fn nothing_is_sent_without_the_hooks_decision() {
     let runtime = runtime();
-    let node = runtime.block_on(bare().start()).unwrap();
+    let node = runtime.wait(bare().start()).unwrap();
     let server = Server::start(&runtime, node.system(), 0, router(&node));
     problem(&read(&server, 0).response(), 503, "not-delivered");
 }

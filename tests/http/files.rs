@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use akt::admin::Admin;
-use akt_tests::support::rerun_test;
+use akt_tests::support::{Wait, rerun_test};
 
 use crate::admin::http::{eventually, send};
 use crate::http::client::{begin, problem};
@@ -24,7 +24,7 @@ const CONNECTIONS: usize = 192;
 fn run_node() {
     let runtime = runtime();
     let node = host().admin(Admin::builder().listen("127.0.0.1:0"));
-    let node = runtime.block_on(node.start()).unwrap();
+    let node = runtime.wait(node.start()).unwrap();
     let router = api(node.system())
         .timeout(Duration::from_secs(60))
         .events::<Account>()

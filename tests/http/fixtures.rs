@@ -13,6 +13,7 @@ use akt::http::Api;
 use akt::node::NodeBuilder;
 use akt::prelude::*;
 use akt::saga::{Saga, SagaCtx, SagaSignal};
+use akt_tests::support::Wait;
 use axum::Router;
 use axum::http::request::Parts;
 use serde_json::Value;
@@ -452,14 +453,14 @@ impl Server {
 
     pub fn single(finish: impl FnOnce(Api) -> Router) -> Self {
         let runtime = runtime();
-        let node = runtime.block_on(host().start()).unwrap();
+        let node = runtime.wait(host().start()).unwrap();
         let api = finish(api(node.system()).events::<Account>());
         Self::start(&runtime, node.system(), 0, api)
     }
 
     pub fn start(runtime: &Arc<Runtime>, system: &ActorSystem, port: u16, api: Router) -> Self {
         let listener = runtime
-            .block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, port)))
+            .wait(TcpListener::bind((Ipv4Addr::LOCALHOST, port)))
             .unwrap();
         let address = listener.local_addr().unwrap();
         let app = Router::new().nest("/api", api);
@@ -506,7 +507,7 @@ impl Server {
 
     /// Shuts the system down, and waits for the server to return.
     pub fn stop(self) {
-        self.runtime.block_on(async {
+        self.runtime.wait(async {
             assert!(self.system.shutdown().await.is_complete);
             self.serving.await.unwrap();
         });

@@ -1,6 +1,7 @@
 //! Requests as proxies and other clients write them, and the mistakes that are refused.
 
 use akt::prelude::*;
+use akt_tests::support::Wait;
 use serde_json::json;
 
 use crate::http::calls::ECHO;
@@ -175,7 +176,7 @@ fn quoted_idempotency_key_equals_the_plain_one_and_that_of_0_1_2() {
         let key = "akt.http/66472d59fc442905d8d80917816a6afc";
         server
             .runtime
-            .block_on(async { account.deposit(5).idempotency_key(key).await })
+            .wait(async { account.deposit(5).idempotency_key(key).await })
     };
     assert_eq!([deposit("a", PLAIN), deposit("a", QUOTED)], ["5", "5"]);
     assert_eq!([deposit("b", QUOTED), deposit("b", PLAIN)], ["5", "5"]);

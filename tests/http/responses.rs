@@ -6,6 +6,7 @@ use akt::grain::index::IndexError;
 use akt::http::{Api, Json, Problem};
 use akt::prelude::*;
 use akt::saga::SagaError;
+use akt_tests::support::Wait;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse;
 use axum::routing::post;
@@ -64,9 +65,7 @@ async fn transact(
 
 fn start() -> Server {
     let runtime = runtime();
-    let node = runtime
-        .block_on(bare().grain::<Turnstile>().start())
-        .unwrap();
+    let node = runtime.wait(bare().grain::<Turnstile>().start()).unwrap();
     let routes = Api::new(node.system())
         .grain::<Turnstile>()
         .public::<ActorSystem>()

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 
 use akt::projection::Feed;
 use akt_tests::nodes::until;
+use akt_tests::support::Wait;
 use axum::response::sse::{Event, Sse};
 use axum::routing::get;
 use futures_util::StreamExt;
@@ -17,10 +18,8 @@ use crate::http::fixtures::{Account, Server, api, bare, host, member, runtime};
 #[test]
 fn requests_finish_before_the_node_leaves() {
     let runtime = runtime();
-    let owner = runtime.block_on(member(host(), None).start()).unwrap();
-    let leaving = runtime
-        .block_on(member(bare(), Some(&owner)).start())
-        .unwrap();
+    let owner = runtime.wait(member(host(), None).start()).unwrap();
+    let leaving = runtime.wait(member(bare(), Some(&owner)).start()).unwrap();
     let server = Server::start(
         &runtime,
         leaving.system(),
@@ -56,14 +55,14 @@ fn requests_finish_before_the_node_leaves() {
     );
     server.stop();
 
-    let late = runtime.block_on(async { leaving.grain::<Account>("a".into()).balance().await });
+    let late = runtime.wait(async { leaving.grain::<Account>("a".into()).balance().await });
     assert!(late.is_err_and(|error| error.is_transient() && error.not_delivered()));
 }
 
 #[test]
 fn live_query_in_a_hand_written_route_ends() {
     let runtime = runtime();
-    let node = runtime.block_on(host().start()).unwrap();
+    let node = runtime.wait(host().start()).unwrap();
     let system = node.system().clone();
     let live = async move || {
         let events = Feed::events::<Account>().entity_live(&system, &"a".to_owned(), 0);
@@ -78,7 +77,7 @@ fn live_query_in_a_hand_written_route_ends() {
     assert_eq!(events.next().unwrap(), "data: 1");
     let _idle = TcpStream::connect(server.address).unwrap();
 
-    let report = runtime.block_on(node.shutdown());
+    let report = runtime.wait(node.shutdown());
     assert_eq!(events.next(), None);
     // Otherwise the server would have waited for its whole timeout, and then cut the connections.
     assert!(

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use akt_tests::nodes::until;
+use akt_tests::support::Wait;
 use serde_json::json;
 
 use crate::admin::http::eventually;
@@ -12,10 +13,8 @@ use crate::http::fixtures::{Account, Server, api, bare, host, member, runtime};
 #[test]
 fn streaming_reply_resumes_on_another_node() {
     let runtime = runtime();
-    let owner = runtime.block_on(member(host(), None).start()).unwrap();
-    let other = runtime
-        .block_on(member(bare(), Some(&owner)).start())
-        .unwrap();
+    let owner = runtime.wait(member(host(), None).start()).unwrap();
+    let other = runtime.wait(member(bare(), Some(&owner)).start()).unwrap();
     let [owner, other] = [owner, other]
         .map(|node| Server::start(&runtime, node.system(), 0, api(node.system()).public()));
     let path = "/Probe/1%2Fa/squares?until=4";
@@ -56,7 +55,7 @@ fn failures_are_not_taken_for_the_end() {
 
     // A browser gives up after any other status than 200.
     let runtime = runtime();
-    let node = runtime.block_on(bare().start()).unwrap();
+    let node = runtime.wait(bare().start()).unwrap();
     let server = Server::start(&runtime, node.system(), 0, api(node.system()).public());
     problem(&server.get("/Probe/1%2Fa/broken"), 503, "not-delivered");
     let pending = server.begin(

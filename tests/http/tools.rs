@@ -13,10 +13,11 @@ use crate::admin::webdriver::Browser;
 use crate::http::fixtures::{
     Account, Echo, Review, Server, Vault, authenticate, bare, host, member, runtime,
 };
+use akt_tests::support::Wait;
 
 fn server() -> Server {
     let runtime = runtime();
-    let node = runtime.block_on(host().start()).unwrap();
+    let node = runtime.wait(host().start()).unwrap();
     let api = akt::http::Api::new(node.system())
         .grain::<Account>()
         .grain::<Echo>()
@@ -129,11 +130,11 @@ fn event_source_misses_and_repeats_nothing_across_restarts() {
     let store = format!("sqlite:{}", directory.path().join("shop.db").display());
     let runtime = runtime();
     let writer = runtime
-        .block_on(member(host().store(store.as_str()), None).start())
+        .wait(member(host().store(store.as_str()), None).start())
         .unwrap();
     let serve = |port| {
         let node = runtime
-            .block_on(member(bare().store(store.as_str()), Some(&writer)).start())
+            .wait(member(bare().store(store.as_str()), Some(&writer)).start())
             .unwrap();
         let api = akt::http::Api::new(node.system())
             .events::<Account>()
@@ -150,7 +151,7 @@ fn event_source_misses_and_repeats_nothing_across_restarts() {
         let account = writer.grain::<Account>("a".into());
         for amount in amounts.by_ref().take(20) {
             runtime
-                .block_on(async { account.deposit(amount).await })
+                .wait(async { account.deposit(amount).await })
                 .unwrap();
         }
     };

@@ -6,6 +6,7 @@ use std::time::SystemTime;
 use akt::admin::Admin;
 use akt::http::Api;
 use akt::prelude::*;
+use akt_tests::support::Wait;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -97,7 +98,7 @@ impl Office {
             .token("the-token-of-the-admin")
             .data_write_token(TOKEN);
         let node = bare().grain::<Diary>().admin(admin);
-        let node = runtime.block_on(node.start()).unwrap();
+        let node = runtime.wait(node.start()).unwrap();
         let api = Api::new(node.system()).grain::<Diary>().public();
         let server = Server::start(&runtime, node.system(), 0, api);
         let booked = server.post("/Diary/1/book", json!({ "booking": booking() }));

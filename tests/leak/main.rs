@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use akt::actor::MailboxKind;
 use akt::prelude::*;
-use akt_tests::support::until;
+use akt_tests::support::{Wait, until};
 
 /// An actor that uses every feature that allocates.
 #[actor]
@@ -127,7 +127,7 @@ fn memory_does_not_grow_with_actors_that_have_ended() {
         .enable_all()
         .build()
         .expect("a runtime");
-    runtime.block_on(async {
+    runtime.wait(async {
         let system = ActorSystem::new("leak").expect("a system");
         let before = resident();
         for _ in 0..13 {

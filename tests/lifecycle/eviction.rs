@@ -5,7 +5,7 @@ use std::time::Duration;
 use akt::actor::{Passivation, StopReason};
 use akt::prelude::*;
 use akt::system::Eviction;
-use akt_tests::support::{Latch, pass, settle, soon, task, until, virtual_time};
+use akt_tests::support::{Latch, Wait, pass, settle, soon, task, until, virtual_time};
 
 const SWEEP: Duration = Duration::from_secs(1);
 
@@ -33,7 +33,7 @@ impl Page {
 
 /// Runs a test in virtual time with the given eviction policy.
 fn evicting<F: Future<Output = ()>>(eviction: Eviction, test: impl FnOnce(ActorSystem) -> F) {
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::builder("test")
             .eviction(eviction.every(SWEEP))
             .start()

@@ -9,7 +9,9 @@ use akt::actor::Lifecycle;
 use akt::prelude::*;
 use akt::supervision::DirectiveOnce;
 use akt::system::Subscribe;
-use akt_tests::support::{Latch, on_every_runtime, quiet_planned_panics, soon, threads, until};
+use akt_tests::support::{
+    Latch, Wait, on_every_runtime, quiet_planned_panics, soon, threads, until,
+};
 
 /// A reply that counts its drops and panics on drop.
 #[derive(Debug)]
@@ -198,7 +200,7 @@ fn panic_in_failure_display_loses_no_system_message() {
     quiet_planned_panics();
     // The parent blocks one thread. On the other, the child fails and the stopper then stops the
     // parent, which therefore receives both system messages in one batch.
-    threads(2).block_on(soon(async {
+    threads(2).wait(soon(async {
         let system = ActorSystem::new("test").unwrap();
         let events = system.events();
         let events = events.subscribe(Subscribe::<Lifecycle>::lagging(64));
@@ -286,7 +288,7 @@ impl Shelter {
 #[test]
 fn panic_in_an_error_drop_does_not_block_termination() {
     quiet_planned_panics();
-    threads(2).block_on(soon(async {
+    threads(2).wait(soon(async {
         let system = ActorSystem::new("test").unwrap();
         let blocks = Arc::new(AtomicBool::new(false));
         let gate = Gate::default();

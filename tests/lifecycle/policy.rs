@@ -12,8 +12,8 @@ use akt::supervision::{
     Directive, DirectiveOnce, Exhausted, Failure, Restart, Strategy, Supervision,
 };
 use akt_tests::support::{
-    Latch, Log, eventually, in_virtual_time, on_every_runtime, pass, quiet_planned_panics, settle,
-    soon, task, virtual_time,
+    Latch, Log, Wait, eventually, in_virtual_time, on_every_runtime, pass, quiet_planned_panics,
+    settle, soon, task, virtual_time,
 };
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -210,7 +210,7 @@ impl Modest {
 #[test]
 fn system_policy_is_the_default() {
     quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let supervision = Supervision::new()
             .restart(Restart::never())
             .decide(|failure| match failure {
@@ -496,7 +496,7 @@ fn a_failure_that_reaches_the_top_stops_its_actor() {
 #[test]
 fn a_failure_that_reaches_the_top_may_shut_the_system_down() {
     quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::builder("test")
             .on_top_failure(RootFailurePolicy::Shutdown)
             .start()

@@ -8,8 +8,8 @@ use akt::actor::{DeadLetterReason, Passivation, SpawnError};
 use akt::prelude::*;
 use akt::system::Eviction;
 use akt_tests::support::{
-    Latch, Log, in_virtual_time, on_every_runtime, pass, quiet_planned_panics, settle, soon, task,
-    thread, threads, until, virtual_time,
+    Latch, Log, Wait, in_virtual_time, on_every_runtime, pass, quiet_planned_panics, settle, soon,
+    task, thread, threads, until, virtual_time,
 };
 
 const LIMIT: Duration = Duration::from_secs(1);
@@ -175,7 +175,7 @@ fn reactivation_backlog_is_bounded_with_backpressure() {
 /// Fills the queue of an actor under construction. Its capacity is `set` or the default.
 fn bound_holds(set: Option<usize>) {
     let bound = set.unwrap_or(akt::base::limits::REACTIVATION_WAITING);
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let world = World::default();
         let (open, gate) = std::sync::mpsc::channel::<()>();
@@ -364,7 +364,7 @@ fn reactivation_requires_name_and_first_start() {
 
 #[test]
 fn evicted_actor_is_reactivated() {
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let eviction = Eviction::lru(0).fraction(1.0).every(LIMIT);
         let system = ActorSystem::builder("test")
             .eviction(eviction)
@@ -389,7 +389,7 @@ fn evicted_actor_is_reactivated() {
 
 #[test]
 fn shutdown_releases_reactivatable_actors() {
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::new("test").unwrap();
         let world = World::default();
         let held = Arc::clone(&world.made);
@@ -432,7 +432,7 @@ impl Counter {
 fn sends_racing_passivation_keep_order_without_loss() {
     const SENDERS: usize = 4;
     const ROUNDS: usize = if cfg!(akt_sanitize) { 500 } else { 5_000 };
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let next: Arc<Vec<AtomicUsize>> =
             Arc::new((0..SENDERS).map(|_| AtomicUsize::new(0)).collect());

@@ -7,7 +7,7 @@ use std::time::Duration;
 use akt::actor::{DeadLetter, Lifecycle, Overflow, Passivation};
 use akt::prelude::*;
 use akt::system::Subscribe;
-use akt_tests::support::{Latch, in_virtual_time, pass, settle, soon, threads, until};
+use akt_tests::support::{Latch, Wait, in_virtual_time, pass, settle, soon, threads, until};
 
 const LIMIT: Duration = Duration::from_secs(1);
 
@@ -122,7 +122,7 @@ impl Fleeting {
 
 #[test]
 fn short_lived_actor_is_not_found_after_termination() {
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let spawn = system.spawn_with(|| Fleeting).name("fleeting");
         let at_once = Passivation::Messages(1);
@@ -140,7 +140,7 @@ fn short_lived_actor_is_not_found_after_termination() {
 fn runtime_shutdown_fails_reactivation_backlog() {
     let latch = Latch::default();
     let runtime = akt_tests::support::virtual_time();
-    let (system, desk) = runtime.block_on(async {
+    let (system, desk) = runtime.wait(async {
         let system = ActorSystem::new("test").unwrap();
         let desk = desk(&system, &latch).await;
         leave().await;

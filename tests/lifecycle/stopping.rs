@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use akt::prelude::*;
-use akt_tests::support::{Latch, Log, OnDrop, on_every_runtime, settle, soon, task, thread, until};
+use akt_tests::support::{
+    Latch, Log, OnDrop, Wait, on_every_runtime, settle, soon, task, thread, until,
+};
 
 #[actor]
 struct Notes {
@@ -418,7 +420,7 @@ impl Busy {
 
 #[test]
 fn a_kill_does_not_interrupt_a_handler_that_computes() {
-    akt_tests::support::threads(2).block_on(async {
+    akt_tests::support::threads(2).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let go = Arc::new(AtomicBool::new(false));
         let done = Arc::default();

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use akt::actor::{AskError, SendFault};
 use akt::pattern::breaker::{Breaker, BreakerError, BreakerState, Verdict};
 use akt::prelude::*;
-use akt_tests::support::{Log, OnDrop, in_virtual_time, pass, settle, soon, task, threads};
+use akt_tests::support::{Log, OnDrop, Wait, in_virtual_time, pass, settle, soon, task, threads};
 
 use super::{MS, SECOND, gone, moody};
 
@@ -304,7 +304,7 @@ fn a_call_that_is_refused_is_never_begun() {
 #[test]
 fn calls_from_many_threads_are_all_counted() {
     const CALLS: u64 = 2000;
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let breaker = Breaker::builder("shared")
             .failure_rate(1.0)
             .build()

@@ -11,7 +11,7 @@ use akt::pattern::retry::{RetryError, RetryPolicy, RetryStopReason, retry};
 use akt::pattern::throttle::Throttle;
 use akt::prelude::*;
 use akt::testkit::TestKit;
-use akt_tests::support::{Log, OnDrop, in_virtual_time, settle, task, virtual_time};
+use akt_tests::support::{Log, OnDrop, Wait, in_virtual_time, settle, task, virtual_time};
 use tokio::time::Instant;
 
 use super::{MS, SECOND, gone, moody, since};
@@ -310,7 +310,7 @@ fn equal_seeds_of_a_test_give_equal_waits() {
 #[test]
 fn equal_seeds_of_a_system_give_equal_waits_in_its_handlers() {
     let waits = |seed| {
-        virtual_time().block_on(async {
+        virtual_time().wait(async {
             let builder = ActorSystem::builder("seeded").seed(seed);
             let system = builder.start().unwrap();
             let stubborn = system.spawn(Stubborn).await.unwrap();

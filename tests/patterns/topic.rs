@@ -7,7 +7,9 @@ use akt::actor::{DeadLetter, DeadLetterReason};
 use akt::base::limits::{TOPIC_PATTERNS, TOPICS};
 use akt::pattern::topic::{Topic, TopicError};
 use akt::prelude::*;
-use akt_tests::support::{Latch, Log, on_every_runtime, one_thread, soon, task, thread, until};
+use akt_tests::support::{
+    Latch, Log, Wait, on_every_runtime, one_thread, soon, task, thread, until,
+};
 
 #[message]
 #[derive(Debug, Clone, PartialEq)]
@@ -328,7 +330,7 @@ fn invalid_name_is_rejected() {
 
 #[test]
 fn topics_and_patterns_are_bounded() {
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let system = ActorSystem::new("test").unwrap();
         let (board, _) = board(&system).await;
         let names = 0..TOPICS;
@@ -355,7 +357,7 @@ fn topics_and_patterns_are_bounded() {
 
 #[test]
 fn topic_pattern_and_subscriber_limits_are_configurable() {
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let builder = ActorSystem::builder("test")
             .max_topics(2)
             .max_topic_patterns(0)

@@ -7,7 +7,9 @@ use std::sync::{Arc, Mutex};
 use akt::actor::{AnyRef, DeadLetter, DeadLetterReason};
 use akt::prelude::*;
 use akt::system::{Subscribe, Subscription};
-use akt_tests::support::{Seeded, Warnings, in_virtual_time, on_every_runtime, soon, task, until};
+use akt_tests::support::{
+    Seeded, Wait, Warnings, in_virtual_time, on_every_runtime, soon, task, until,
+};
 use futures_util::FutureExt;
 
 /// Iterations per race. Sanitizers are slower and need fewer to detect one.
@@ -471,7 +473,7 @@ fn dropping_the_runtime_during_a_shutdown_warns() {
     for waits in [true, false] {
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.enable_all().build().unwrap();
-        runtime.block_on(async {
+        runtime.wait(async {
             let system = ActorSystem::new("ends").unwrap();
             // One poll begins the shutdown, whose task cannot run until this one yields.
             assert!(system.shutdown().now_or_never().is_none());

@@ -10,7 +10,7 @@ use akt::prelude::*;
 use akt::supervision::{Directive, Failure, Restart};
 use akt::system::{DispatcherConfig, Eviction};
 use akt_tests::support::{
-    Latch, Log, in_virtual_time, on_every_runtime, pass, settle, soon, task, threads, until,
+    Latch, Log, Wait, in_virtual_time, on_every_runtime, pass, settle, soon, task, threads, until,
     virtual_time,
 };
 
@@ -253,7 +253,7 @@ fn children_keep_every_option_of_their_spawn() {
         pass(SECOND + SECOND / 10).await;
         assert_eq!((leaves.is_stopped(), plain.is_stopped()), (true, false));
     });
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let all = Eviction::lru(0).fraction(1.0).every(SECOND);
         let system = ActorSystem::builder("test").eviction(all).start().unwrap();
         let parent = system.spawn(Parent::default()).await.unwrap();
@@ -264,7 +264,7 @@ fn children_keep_every_option_of_their_spawn() {
         assert_eq!((evictable.is_stopped(), plain.is_stopped()), (true, false));
         soon(system.shutdown()).await;
     });
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::builder("test").dispatcher("aside", DispatcherConfig::new(1));
         let system = system.start().unwrap();
         let parent = system.spawn(Parent::default()).await.unwrap();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use akt::actor::{AskFault, ErrorChain, MessageContext, Owned, StopReason};
 use akt::prelude::*;
 use akt::wire::{AlignedBuffer, Wire};
-use akt_tests::support::{Log, in_virtual_time, on_every_runtime, pass, soon, task, threads};
+use akt_tests::support::{Log, Wait, in_virtual_time, on_every_runtime, pass, soon, task, threads};
 use anyhow::Context as _;
 use futures_util::FutureExt as _;
 
@@ -195,7 +195,7 @@ fn an_inline_ask_does_not_run_a_message_that_overtakes_it() {
 
 #[test]
 fn a_timeout_around_an_ask_fires_while_the_handler_blocks() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("timeout").unwrap();
         let service = spawn(&system).await;
         let other = spawn(&system).await;
@@ -224,7 +224,7 @@ fn an_actor_does_not_use_up_the_budget_of_another() {
 
 #[test]
 fn a_handler_that_awaits_ready_resources_still_yields() {
-    threads(1).block_on(async {
+    threads(1).wait(async {
         let system = ActorSystem::new("yields").unwrap();
         let log = Log::default();
         let service = spawn(&system).await;

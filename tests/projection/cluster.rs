@@ -1,5 +1,6 @@
 //! Slices move between nodes that talk over QUIC.
 
+use akt_tests::support::Wait;
 use tokio::runtime::Runtime;
 
 use crate::projection::fixtures::*;
@@ -26,7 +27,7 @@ fn join(url: &str, name: &str, seed: Option<&Node>, seen: &Seen) -> (Node, Runti
         None => builder.grain::<Account>(),
         Some(_) => builder,
     };
-    (runtime.block_on(builder.start()).unwrap(), runtime)
+    (runtime.wait(builder.start()).unwrap(), runtime)
 }
 
 fn check_handoffs(url: &str) {
@@ -34,7 +35,7 @@ fn check_handoffs(url: &str) {
     let (a, runtime) = join(url, "a", None, &seen);
     let divided = |expected: &[usize]| {
         for name in ["p", "recording"] {
-            runtime.block_on(status(&a.projection(name), |status| {
+            runtime.wait(status(&a.projection(name), |status| {
                 let mut shares: Vec<_> = status.nodes.values().copied().collect();
                 shares.sort_unstable();
                 shares == expected
@@ -58,15 +59,15 @@ fn check_handoffs(url: &str) {
     };
     let finish = |writing: tokio::task::JoinHandle<u64>| {
         is_done.store(true, SeqCst);
-        let next = runtime.block_on(writing).unwrap();
-        runtime.block_on(caught_up(&a.projection("recording")));
+        let next = runtime.wait(writing).unwrap();
+        runtime.wait(caught_up(&a.projection("recording")));
         next
     };
 
     let writing = write(100);
     let [b, c] = ["b", "c"].map(|name| join(url, name, Some(&a), &seen));
     divided(&[21, 21, 22]);
-    b.1.block_on(b.0.cluster().leave());
+    b.1.wait(b.0.cluster().leave());
     divided(&[32, 32]);
     let next = finish(writing);
     for key in 0..30 {
@@ -74,17 +75,17 @@ fn check_handoffs(url: &str) {
     }
 
     let writing = write(next);
-    runtime.block_on(a.projection("p").rebuild()).unwrap();
+    runtime.wait(a.projection("p").rebuild()).unwrap();
     divided(&[32, 32]);
     c.1.shutdown_background();
-    runtime.block_on(status(&a.projection("p"), |status| {
+    runtime.wait(status(&a.projection("p"), |status| {
         status.nodes.get("a") == Some(&64)
     }));
     let next = finish(writing);
     assert!((0..30).all(|key| seen.of(key).last() == Some(&(next - 1))));
     let expected = (100..next as i64).sum::<i64>() * 30;
     let events = (next as i64 - 100) * 30;
-    assert_eq!(runtime.block_on(totals(&a)), (expected, events));
+    assert_eq!(runtime.wait(totals(&a)), (expected, events));
 }
 
 #[test]

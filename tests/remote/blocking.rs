@@ -3,7 +3,7 @@
 use std::sync::mpsc;
 
 use akt::prelude::*;
-use akt_tests::support::{Log, one_thread, threads, until};
+use akt_tests::support::{Log, Wait, one_thread, threads, until};
 
 use crate::remote::{Account, TestResult, builder, soon, start};
 
@@ -30,15 +30,15 @@ fn blocked_handler_does_not_stall_other_remote_asks() -> TestResult {
     let log = Log::default();
     // Both actors share the only lane.
     let node = async || start(builder("a phrase for tests")?.lanes(1)).await;
-    let there = server.block_on(node())?;
-    let _account = server.block_on(there.account())?;
+    let there = server.wait(node())?;
+    let _account = server.wait(there.account())?;
     let blocker = Blocker {
         log: log.clone(),
         released,
     };
-    let _blocker = server.block_on(async { there.system.spawn(blocker).name("blocker").await })?;
+    let _blocker = server.wait(async { there.system.spawn(blocker).name("blocker").await })?;
 
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let here = node().await?;
         let account = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;
         let blocker = soon(here.remote.lookup::<Blocker>(there.addr(), "blocker")).await?;
@@ -59,10 +59,10 @@ fn blocked_handler_does_not_stall_other_remote_asks() -> TestResult {
 fn task_that_blocks_after_an_ask_does_not_stall_its_node() -> TestResult {
     let server = threads(2);
     let node = async || start(builder("a phrase for tests")?).await;
-    let there = server.block_on(node())?;
-    let _account = server.block_on(there.account())?;
+    let there = server.wait(node())?;
+    let _account = server.wait(there.account())?;
 
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let here = node().await?;
         let _account = here.account().await?;
         let asked_here = soon(here.remote.lookup::<Account>(there.addr(), "account")).await?;

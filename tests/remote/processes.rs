@@ -2,6 +2,7 @@
 
 use crate::remote::{builder, spawn, start};
 use akt::prelude::*;
+use akt_tests::support::Wait;
 use std::time::Duration;
 
 use akt::pattern::delivery::Delivery;
@@ -26,7 +27,7 @@ impl Sink {
 /// Node 0 receives. Node 1 sends tells, asks and reliable messages to it.
 fn process(_: &std::path::Path) {
     let var = |name| std::env::var(name).unwrap();
-    akt_tests::support::threads(2).block_on(async {
+    akt_tests::support::threads(2).wait(async {
         let second = Duration::from_secs(1);
         let node = start(
             builder("p")

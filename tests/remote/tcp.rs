@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use akt::remote::{LookupError, RefusalReason, RemoteBuilder, RemoteError, Transport};
-use akt_tests::support::one_thread;
+use akt_tests::support::{Wait, one_thread};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
@@ -137,7 +137,7 @@ async fn restart_of_the_connecting_node_is_noticed_before_the_idle_timeout() -> 
     let remote = survivor.remote.clone();
     // Dropping the runtime ends the node without a goodbye.
     let crashed = tokio::task::spawn_blocking(move || {
-        one_thread().block_on(async {
+        one_thread().wait(async {
             let node = start(patient()).await.unwrap();
             node.remote.ping(to).await.unwrap();
             remote.ping(node.addr()).await.unwrap();

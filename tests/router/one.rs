@@ -6,7 +6,7 @@ use std::task::Poll;
 use akt::actor::{NotRouted, SendFault};
 use akt::pattern::router::{Router, Routing};
 use akt::prelude::*;
-use akt_tests::support::{in_virtual_time, on_every_runtime, soon, task, threads};
+use akt_tests::support::{Wait, in_virtual_time, on_every_runtime, soon, task, threads};
 
 use super::{Parcel, Shop, Worker, hold_all, pool, routed};
 
@@ -27,7 +27,7 @@ fn round_robin_cycles_through_routees() {
 
 #[test]
 fn round_robin_is_exact_when_many_send_at_once() {
-    threads(4).block_on(async {
+    threads(4).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let shop = Shop::default();
         let workers = pool(&system, 5).spawn_with(shop.factory()).await.unwrap();

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use akt::pattern::router::Router;
 use akt::prelude::*;
-use akt_tests::support::{Seeded, soon, task, threads, until};
+use akt_tests::support::{Seeded, Wait, soon, task, threads, until};
 
 use super::{Shop, Worker, pool};
 
@@ -44,7 +44,7 @@ async fn while_sending(
 
 #[test]
 fn a_pool_that_grows_and_shrinks_under_load_loses_nothing() {
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let mut random = Seeded::new();
         let shop = Shop::default();
@@ -66,7 +66,7 @@ fn a_pool_that_grows_and_shrinks_under_load_loses_nothing() {
 
 #[test]
 fn killing_routees_accounts_for_every_message() {
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let mut random = Seeded::new();
         let shop = Shop::default();
@@ -98,7 +98,7 @@ fn killing_routees_accounts_for_every_message() {
 
 #[test]
 fn a_group_that_changes_under_load_loses_nothing() {
-    threads(3).block_on(async {
+    threads(3).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let shop = Shop::default();
         let group = Router::<Worker, _>::group(&system).random().build();

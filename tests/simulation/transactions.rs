@@ -15,6 +15,7 @@ use akt::persistence::{Fault, MemoryStore, Store, StoreSource};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 use akt_tests::harness::{Harness, History};
+use akt_tests::support::Wait;
 use porcupine_rs::{Model, Operation};
 use serde::{Deserialize, Serialize};
 
@@ -477,7 +478,7 @@ fn processes_are_linearizable_under_kills_pauses_partitions_and_restarts() {
     let mut harness = Harness::new(member);
     let url = std::env::var("AKT_TEST_POSTGRES").unwrap();
     let schema = format!("transactions_{}", seed());
-    tokio::runtime::Runtime::new().unwrap().block_on(async {
+    tokio::runtime::Runtime::new().unwrap().wait(async {
         let (client, connection) = tokio_postgres::connect(&url, tokio_postgres::NoTls)
             .await
             .unwrap();

@@ -50,6 +50,7 @@ use akt::base::backoff::Backoff;
 use akt::pattern::router::{Pool, Router};
 use akt::prelude::*;
 use akt::system::DeadLetterLog;
+use akt_tests::support::Wait;
 use cap::Cap;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
@@ -316,7 +317,7 @@ async fn soak(plan: Plan) -> String {
 fn run(runtime: std::io::Result<Runtime>, plan: Plan) -> String {
     let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
     quiet_planned_panics();
-    runtime.expect("a runtime").block_on(soak(plan))
+    runtime.expect("a runtime").wait(soak(plan))
 }
 
 fn run_in_virtual_time(plan: Plan) -> String {

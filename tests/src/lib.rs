@@ -1,6 +1,7 @@
 //! Shared test utilities.
 
 pub mod collisions;
+mod erased;
 pub mod harness;
 #[cfg(feature = "full")]
 pub mod ledger;

@@ -5,6 +5,7 @@ use std::future::Future;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::support::Wait;
 use akt::cluster::Cluster;
 use akt::grain::{Grains, GrainsBuilder};
 use akt::remote::{Identity, Remote};
@@ -64,7 +65,7 @@ impl Node {
             .enable_all()
             .build()
             .expect("a runtime starts");
-        let (system, remote, cluster, grains) = runtime.block_on(async {
+        let (system, remote, cluster, grains) = runtime.wait(async {
             let system = ActorSystem::new(name).expect("a system starts");
             let identity =
                 Identity::development("a phrase that the tests share").expect("an identity");
@@ -105,7 +106,7 @@ impl Node {
 
     /// Runs a future on this node.
     pub fn run<F: Future>(&self, future: F) -> F::Output {
-        self.runtime.block_on(future)
+        self.runtime.wait(future)
     }
 
     /// Spawns a task on this node.

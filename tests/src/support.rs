@@ -6,22 +6,13 @@ use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 use akt::prelude::*;
+use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 use tokio::sync::Semaphore;
 
-/// The timeout that detects hangs. Much longer than any test, even on a loaded machine.
-const DEADLINE: Duration = Duration::from_secs(60);
-
-/// Awaits a future with a timeout, so that a lost wakeup fails the test instead of hanging it.
-pub fn soon<F: IntoFuture>(future: F) -> impl Future<Output = F::Output> {
-    let future = future.into_future();
-    async {
-        match tokio::time::timeout(DEADLINE, future).await {
-            Ok(output) => output,
-            Err(_) => panic!("nothing happened for {DEADLINE:?}: a wake-up was lost"),
-        }
-    }
-}
+use crate::erased::DEADLINE;
+pub use crate::erased::{Wait, soon};
 
 /// Returns a command that runs the current test again, alone in a new process.
 pub fn rerun_test() -> Command {
@@ -66,14 +57,18 @@ pub fn threads(threads: usize) -> Runtime {
 
 /// Runs a future on a separate runtime on the current thread.
 pub fn outside<F: IntoFuture>(future: F) -> F::Output {
-    one_thread().block_on(soon(future))
+    one_thread().wait(soon(future))
 }
 
 /// Runs a test on each kind of runtime, with a new system each time.
 pub fn on_every_runtime<F: Future<Output = ()>>(test: impl Fn(ActorSystem) -> F) {
+    run_on_every_runtime(&|system| Box::pin(test(system)));
+}
+
+fn run_on_every_runtime<'a>(test: &dyn Fn(ActorSystem) -> LocalBoxFuture<'a, ()>) {
     quiet_planned_panics();
     for runtime in [one_thread(), threads(1), threads(3)] {
-        runtime.block_on(async {
+        runtime.wait(async {
             let system = ActorSystem::new("test").expect("a system");
             soon(test(system.clone())).await;
             let report = soon(system.shutdown()).await;
@@ -84,8 +79,12 @@ pub fn on_every_runtime<F: Future<Output = ()>>(test: impl Fn(ActorSystem) -> F)
 
 /// Runs a test on a runtime with one thread and virtual time.
 pub fn in_virtual_time<F: Future<Output = ()>>(test: impl FnOnce(ActorSystem) -> F) {
+    run_in_virtual_time(Box::new(|system| Box::pin(test(system))));
+}
+
+fn run_in_virtual_time<'a>(test: Box<dyn FnOnce(ActorSystem) -> LocalBoxFuture<'a, ()> + 'a>) {
     quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::new("test").expect("a system");
         soon(test(system.clone())).await;
         soon(system.shutdown()).await;
@@ -97,7 +96,8 @@ pub fn in_virtual_time<F: Future<Output = ()>>(test: impl FnOnce(ActorSystem) ->
 pub fn task<T: Send + 'static>(
     future: impl Future<Output = T> + Send + 'static,
 ) -> impl Future<Output = T> {
-    let task = tokio::spawn(future);
+    // Tasks with the same output then share tokio's code.
+    let task = tokio::spawn(future.boxed());
     async move { task.await.expect("the task does not panic") }
 }
 
@@ -113,17 +113,37 @@ pub fn thread<T: Send + 'static>(
 }
 
 /// Waits until `condition` holds, without advancing virtual time.
-#[allow(clippy::disallowed_methods, reason = "a deadline in real time")]
 pub async fn until(what: &str, condition: impl Fn() -> bool) {
-    const PAUSE: Duration = Duration::from_millis(5);
-    // Outside its tasks, a multi-threaded runtime does not need this thread, so a long wait need not spin.
-    let can_block = tokio::task::try_id().is_none()
-        && Handle::try_current()
-            .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
-    let start = std::time::Instant::now();
+    let wait = RealTimeWait::start(what);
     while !condition() {
-        assert!(start.elapsed() < DEADLINE, "still not so: {what}");
-        if can_block && start.elapsed() > PAUSE {
+        wait.pause().await;
+    }
+}
+
+struct RealTimeWait<'a> {
+    what: &'a str,
+    start: std::time::Instant,
+    can_block: bool,
+}
+
+impl<'a> RealTimeWait<'a> {
+    fn start(what: &'a str) -> Self {
+        // Outside its tasks, a multi-threaded runtime does not need this thread, so a long wait need not spin.
+        let can_block = tokio::task::try_id().is_none()
+            && Handle::try_current()
+                .is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
+        Self {
+            what,
+            start: std::time::Instant::now(),
+            can_block,
+        }
+    }
+
+    async fn pause(&self) {
+        const PAUSE: Duration = Duration::from_millis(5);
+        let elapsed = self.start.elapsed();
+        assert!(elapsed < DEADLINE, "still not so: {}", self.what);
+        if self.can_block && elapsed > PAUSE {
             std::thread::park_timeout(PAUSE);
         }
         tokio::task::yield_now().await;

@@ -6,7 +6,7 @@ use akt::base::backoff::Backoff;
 use akt::pattern::retry::RetryPolicy;
 use akt::stream::{Error, Flow, Overflow, Source, sink};
 use akt::system::ActorSystem;
-use akt_tests::support::{soon, threads, virtual_time};
+use akt_tests::support::{Wait, soon, threads, virtual_time};
 use futures_util::StreamExt;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -255,7 +255,7 @@ async fn verify(system: &ActorSystem, scenario: Scenario) {
 
 /// A failure prints the minimal scenario.
 fn matches_the_model(runtime: &Runtime) {
-    let system = runtime.block_on(async { ActorSystem::new("model").unwrap() });
+    let system = runtime.wait(async { ActorSystem::new("model").unwrap() });
     let config = Config {
         failure_persistence: None,
         max_shrink_time: 30_000,
@@ -263,11 +263,11 @@ fn matches_the_model(runtime: &Runtime) {
     };
     let mut runner = TestRunner::new(config);
     let result = runner.run(&scenarios(), |scenario| {
-        runtime.block_on(async { verify(&system, scenario).await });
+        runtime.wait(async { verify(&system, scenario).await });
         Ok(())
     });
     result.unwrap();
-    runtime.block_on(system.shutdown());
+    runtime.wait(system.shutdown());
 }
 
 #[test]

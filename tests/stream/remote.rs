@@ -9,7 +9,7 @@ use akt::base::limits::{REMOTE_STREAM_CLAIM, STREAM_BUFFER};
 use akt::prelude::*;
 use akt::stream::{ErrorKind, SinkRef, Source, sink};
 use akt_tests::nodes::{Node, until};
-use akt_tests::support::{outside, soon, threads};
+use akt_tests::support::{Wait, outside, soon, threads};
 use futures_util::TryStreamExt;
 use tokio::runtime::Runtime;
 
@@ -55,7 +55,7 @@ impl Host {
 
     fn bind(addr: &str) -> Self {
         let runtime = threads(1);
-        let (system, remote) = runtime.block_on(async {
+        let (system, remote) = runtime.wait(async {
             let system = ActorSystem::new("host").unwrap();
             let remote = Remote::builder()
                 .bind(addr)
@@ -77,7 +77,7 @@ impl Host {
         let (sink, uploaded) = SinkRef::channel(&self.system).unwrap();
         let exchange = Exchange(Some((source.into_streaming(&self.system), sink)));
         outside(self.system.spawn(exchange).name("exchange")).unwrap();
-        let (download, upload) = client.runtime.block_on(soon(async {
+        let (download, upload) = client.runtime.wait(soon(async {
             let exchange = client
                 .remote
                 .lookup::<Exchange>(self.remote.local_addr(), "exchange");
@@ -215,7 +215,7 @@ fn references_fail_when_a_process_ends_under_load() {
     let addr = server.addr;
     for (is_graceful, restarts) in [(false, true), (true, true), (false, false)] {
         let (output, echoed) = SinkRef::channel(&client.system).unwrap();
-        let (download, input) = client.runtime.block_on(soon(async {
+        let (download, input) = client.runtime.wait(soon(async {
             // The first attempts after a restart can still use the old connection.
             loop {
                 match client.remote.lookup::<Echo>(addr, "echo").await {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use akt::actor::{ActorPath, DeadLetter, DeadLetterReason, MailboxKind};
 use akt::prelude::*;
 use akt_tests::support::{
-    Latch, in_virtual_time, on_every_runtime, settle, soon, task, thread, threads,
+    Latch, Wait, in_virtual_time, on_every_runtime, settle, soon, task, thread, threads,
 };
 
 #[actor]
@@ -230,7 +230,7 @@ thread_local! {
 /// An exiting thread drops its thread-locals one at a time, including akt's.
 #[test]
 fn exiting_thread_can_tell_actors() {
-    threads(2).block_on(async {
+    threads(2).wait(async {
         let system = ActorSystem::new("ending").unwrap();
         let mut all = Vec::new();
         for mailbox in [

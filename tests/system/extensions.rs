@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use akt::actor::MailboxKind;
 use akt::prelude::*;
-use akt_tests::support::{Latch, Log, on_every_runtime, one_thread, settle, soon, until};
+use akt_tests::support::{Latch, Log, Wait, on_every_runtime, one_thread, settle, soon, until};
 
 #[derive(Debug, PartialEq)]
 struct Currency(&'static str);
@@ -98,7 +98,7 @@ fn extension_can_use_system_and_earlier_extensions() {
 
 #[test]
 fn extension_is_dropped_with_system() {
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let system = ActorSystem::builder("bank")
             .extension(Currency("EUR"))
             .start()
@@ -150,7 +150,7 @@ impl Hermit {
 
 #[test]
 fn extensions_are_dropped_outside_the_last_actor() {
-    one_thread().block_on(soon(async {
+    one_thread().wait(soon(async {
         let log = Log::default();
         let latch = Latch::default();
         let elsewhere = ActorSystem::new("elsewhere").unwrap();

@@ -8,8 +8,8 @@ use akt::actor::{MailboxKind, MetricsLevel, Passivation};
 use akt::prelude::*;
 use akt::system::SnapshotLimit;
 use akt_tests::support::{
-    Latch, in_virtual_time, on_every_runtime, one_thread, pass, quiet_planned_panics, settle, soon,
-    task, until,
+    Latch, Wait, in_virtual_time, on_every_runtime, one_thread, pass, quiet_planned_panics, settle,
+    soon, task, until,
 };
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
@@ -369,7 +369,7 @@ impl Subscriber for Spans {
 fn messages_have_spans_when_enabled() {
     let spans = Spans::default();
     let _guard = tracing::subscriber::set_default(spans.clone());
-    one_thread().block_on(async {
+    one_thread().wait(async {
         for on in [None, Some(false), Some(true)] {
             let mut builder = ActorSystem::builder("test");
             if let Some(on) = on {
@@ -425,7 +425,7 @@ fn panicking_debug_argument_only_skips_the_span() {
         }
     }
     quiet_planned_panics();
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let builder = ActorSystem::builder("test").message_spans(true);
         let system = builder.start().unwrap();
         let host = system.spawn(Host).mailbox(MailboxKind::bounded(1));

@@ -7,7 +7,7 @@ use akt::prelude::*;
 use akt::remote::{Identity, Remote};
 use akt::system::Phase;
 use akt_tests::nodes::{Node, until};
-use akt_tests::support::{one_thread, soon, threads};
+use akt_tests::support::{Wait, one_thread, soon, threads};
 use tokio::runtime::Runtime;
 
 /// Owned by a system and dropped with it.
@@ -50,7 +50,7 @@ impl Lodger {
 #[test]
 fn system_is_dropped_with_runtime() {
     for runtime in [one_thread(), threads(2)] {
-        let kept = runtime.block_on(soon(async {
+        let kept = runtime.wait(soon(async {
             let system = ActorSystem::new("short").unwrap();
             let held = system.clone();
             let hook = move || async move { drop(held) };
@@ -66,7 +66,7 @@ fn system_is_dropped_with_runtime() {
 #[test]
 fn reactivatable_actor_does_not_leak_system() {
     let runtime = one_thread();
-    let kept = runtime.block_on(soon(async {
+    let kept = runtime.wait(soon(async {
         let system = ActorSystem::new("short").unwrap();
         let host = system.clone();
         let guest = system.spawn_with(move || Guest(host.clone())).name("guest");
@@ -82,7 +82,7 @@ fn reactivatable_actor_does_not_leak_system() {
 #[test]
 fn interrupted_shutdown_leaks_nothing() {
     let runtime = one_thread();
-    let kept = runtime.block_on(soon(async {
+    let kept = runtime.wait(soon(async {
         let system = ActorSystem::new("short").unwrap();
         let held = system.clone();
         let hook = move || async move { drop(held) };
@@ -104,7 +104,7 @@ fn interrupted_shutdown_leaks_nothing() {
 }
 
 fn node(runtime: &Runtime) -> (ActorSystem, Remote) {
-    runtime.block_on(soon(async {
+    runtime.wait(soon(async {
         let system = ActorSystem::new("node").unwrap();
         let remote = Remote::builder()
             .bind("127.0.0.1:0")
@@ -124,8 +124,8 @@ fn remoting_does_not_keep_a_system_whose_runtime_has_gone() {
         let here = node(&one);
         let there = node(&other);
         let addr = there.1.local_addr();
-        let guest = one.block_on(soon(here.1.lookup::<Guest>(addr, "guest")));
-        let answer = one.block_on(soon(guest.unwrap().host()));
+        let guest = one.wait(soon(here.1.lookup::<Guest>(addr, "guest")));
+        let answer = one.wait(soon(guest.unwrap().host()));
         assert_eq!(answer, Ok("node".into()));
         [kept_by(&here.0), kept_by(&there.0)]
     };
@@ -142,7 +142,7 @@ fn remoting_does_not_keep_a_system_that_was_shut_down() {
     for hurried in [false, true] {
         let (system, remote) = node(&runtime);
         let kept = kept_by(&system);
-        runtime.block_on(soon(async {
+        runtime.wait(soon(async {
             match hurried {
                 true => system.shutdown_now().await,
                 false => system.shutdown().await,

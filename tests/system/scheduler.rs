@@ -8,8 +8,8 @@ use akt::prelude::*;
 use akt::system::{MissedTickPolicy, Schedule, ScheduleError, ScheduleKind};
 use akt::testkit;
 use akt_tests::support::{
-    Bomb, Latch, Log, in_virtual_time, one_thread, pass, quiet_planned_panics, settle, soon, until,
-    virtual_time,
+    Bomb, Latch, Log, Wait, in_virtual_time, one_thread, pass, quiet_planned_panics, settle, soon,
+    until, virtual_time,
 };
 use tokio::time::Instant;
 
@@ -85,7 +85,7 @@ impl Office {
 /// Runs a test in virtual time without the usual one-minute timeout.
 fn over_days<F: Future<Output = ()>>(start: SystemTime, test: impl FnOnce(ActorSystem) -> F) {
     quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let builder = ActorSystem::builder("test").wall_clock_from(start);
         let system = builder.start().unwrap();
         test(system.clone()).await;
@@ -383,7 +383,7 @@ fn jitter_makes_messages_later_and_never_earlier() {
 #[test]
 fn nothing_is_sent_after_the_shutdown_and_nothing_starts() {
     quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::new("test").unwrap();
         let office = Office::open(system.clone()).await;
         let letters = system.dead_letters(16);
@@ -410,7 +410,7 @@ fn runtime_shutdown_drops_schedules() {
         (alive, weak)
     };
     let runtime = one_thread();
-    runtime.block_on(async {
+    runtime.wait(async {
         let system = ActorSystem::new("test").unwrap();
         system.insert_extension(alive);
         let office = Office::open(system.clone()).await;
@@ -428,7 +428,7 @@ fn runtime_shutdown_drops_schedules() {
 
 #[test]
 fn schedule_fires_in_real_time() {
-    one_thread().block_on(soon(async {
+    one_thread().wait(soon(async {
         let system = ActorSystem::new("test").unwrap();
         let office = Office::open(system.clone()).await;
         let tick = office.every(Duration::from_millis(5), "tick");
@@ -525,7 +525,7 @@ fn cron_schedule_supports_seconds_pause_and_catch_up() {
 
 #[test]
 fn schedule_limit_is_configurable() {
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::builder("test").max_schedules(2);
         let office = Office::open(system.start().unwrap()).await;
         let hour = Duration::from_secs(3600);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use akt::prelude::*;
 use akt::system::{HookOutcome, Phase};
 use akt_tests::support::{
-    Latch, Log, OnDrop, in_virtual_time, on_every_runtime, outside, pass, settle, soon, task,
+    Latch, Log, OnDrop, Wait, in_virtual_time, on_every_runtime, outside, pass, settle, soon, task,
     thread, until, virtual_time,
 };
 
@@ -141,7 +141,7 @@ fn a_shutdown_can_be_asked_from_another_thread() {
 #[test]
 fn actor_exceeding_shutdown_timeout_is_killed() {
     akt_tests::support::quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::builder("slow")
             .shutdown_timeout(Duration::from_secs(3))
             .start()
@@ -163,7 +163,7 @@ fn actor_exceeding_shutdown_timeout_is_killed() {
 
 #[test]
 fn shutdown_without_timeout_waits_for_hooks_and_actors() {
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::builder("test")
             .shutdown_timeout(Duration::MAX)
             .start()
@@ -297,7 +297,7 @@ fn hooks_run_in_their_phases_in_reverse_order() {
 #[test]
 fn panicking_or_hanging_hook_does_not_block_shutdown() {
     akt_tests::support::quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let system = ActorSystem::builder("hooks")
             .shutdown_timeout(Duration::from_secs(2))
             .start()

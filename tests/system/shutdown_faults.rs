@@ -6,7 +6,9 @@ use std::time::Duration;
 use akt::pattern::delivery::Delivery;
 use akt::prelude::*;
 use akt::system::{HookOutcome, Phase, PhaseSpec, ShutdownHook, ShutdownReport};
-use akt_tests::support::{Bomb, Log, in_virtual_time, quiet_planned_panics, soon, virtual_time};
+use akt_tests::support::{
+    Bomb, Log, Wait, in_virtual_time, quiet_planned_panics, soon, virtual_time,
+};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
@@ -173,7 +175,7 @@ fn panic_aborts_only_its_phase() {
 #[test]
 fn maximum_deadlines_do_not_expire() {
     quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let endless = ActorSystem::builder("test").shutdown_timeout(Duration::MAX);
         let endless = endless.phase_deadline(Phase::DRAIN, Duration::MAX);
         let system = endless.start().unwrap();
@@ -185,7 +187,7 @@ fn maximum_deadlines_do_not_expire() {
 #[test]
 fn shutdown_interrupted_by_runtime_is_not_clean() {
     let runtime = virtual_time();
-    let system = runtime.block_on(async {
+    let system = runtime.wait(async {
         let system = ActorSystem::new("test").unwrap();
         let hangs = std::future::pending::<()>;
         system.on_shutdown(Phase::DRAIN, "hangs", hangs).unwrap();
@@ -194,7 +196,7 @@ fn shutdown_interrupted_by_runtime_is_not_clean() {
         system
     });
     drop(runtime);
-    let report = virtual_time().block_on(soon(system.terminated()));
+    let report = virtual_time().wait(soon(system.terminated()));
     assert!(!report.is_complete && !report.is_clean(), "{report}");
 }
 

@@ -10,7 +10,9 @@ use akt::system::{
     ShutdownReport, SystemError,
 };
 use akt_tests::is_pending;
-use akt_tests::support::{Latch, Log, quiet_planned_panics, settle, soon, task, virtual_time};
+use akt_tests::support::{
+    Latch, Log, Wait, quiet_planned_panics, settle, soon, task, virtual_time,
+};
 
 const CACHE: Phase = Phase::named("cache");
 const INDEX: Phase = Phase::named("index");
@@ -48,7 +50,7 @@ fn with<F: Future<Output = ()>>(
     test: impl FnOnce(ActorSystem) -> F,
 ) {
     quiet_planned_panics();
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let builder = ActorSystem::builder("test").shutdown_timeout(10 * SECOND);
         let system = options(builder).start().unwrap();
         soon(test(system)).await;

@@ -6,7 +6,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 
 use akt::prelude::*;
 use akt::system::Phase;
-use akt_tests::support::{one_thread, soon};
+use akt_tests::support::{Wait, one_thread, soon};
 
 /// The environment variable that selects the child's behavior.
 const ROLE: &str = "AKT_TEST_SIGNALS";
@@ -81,7 +81,7 @@ fn is_child() -> bool {
 
 /// Runs a system with a hook and an actor until it shuts down.
 fn child(stubborn: bool) {
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let system = ActorSystem::builder("child")
             .shutdown_timeout(std::time::Duration::from_secs(3600))
             .start()
@@ -127,7 +127,7 @@ fn a_second_signal_kills_at_once() {
 
 #[test]
 fn wired_signals_wait_for_a_shutdown_by_other_means() {
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let system = ActorSystem::new("test").unwrap();
         let first = system.shutdown_on_signals();
         let second = system.shutdown_on_signals();
@@ -144,7 +144,7 @@ fn a_runtime_without_io_is_an_error() {
         .build()
         .unwrap();
     akt_tests::support::quiet_planned_panics();
-    runtime.block_on(async {
+    runtime.wait(async {
         let system = ActorSystem::new("test").unwrap();
         let error = system.shutdown_on_signals().unwrap_err();
         assert!(error.to_string().contains("enable_all"), "{error}");

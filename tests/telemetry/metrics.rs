@@ -4,6 +4,7 @@ use akt::actor::MessageContext;
 use akt::base::limits::METRIC_INLINE_SCAN;
 use akt::prelude::*;
 use akt::telemetry::{Metrics, Value};
+use akt_tests::support::Wait;
 use akt_tests::support::*;
 
 use crate::ALLOCATOR;
@@ -126,7 +127,7 @@ fn metrics_do_not_enlarge_idle_actors() {
     if role().is_none() {
         return Process::start("measure", "", &[]).finish();
     }
-    virtual_time().block_on(async {
+    virtual_time().wait(async {
         let bytes_per_actor = async |has_metrics: bool| {
             let system = ActorSystem::new("test").unwrap();
             let _metrics = has_metrics.then(|| Metrics::of(&system));

@@ -8,7 +8,7 @@ use akt::Node;
 use akt::integration::otlp;
 use akt::node::{NodeBuilder, NodeError};
 use akt::telemetry::Metrics;
-use akt_tests::support::{one_thread, threads, until};
+use akt_tests::support::{Wait, one_thread, threads, until};
 use opentelemetry_proto::tonic::metrics::v1::{
     AggregationTemporality, HistogramDataPoint, metric, number_data_point,
 };
@@ -65,10 +65,10 @@ async fn run_node(role: &str) {
 #[test]
 fn one_trace_spans_three_nodes_and_a_commit() {
     if let Some(role) = role() {
-        return one_thread().block_on(run_node(&role));
+        return one_thread().wait(run_node(&role));
     }
     let runtime = threads(1);
-    let (url, received) = runtime.block_on(receiver::start());
+    let (url, received) = runtime.wait(receiver::start());
     let start = |role, seed: Option<&str>| {
         let mut variables = vec![
             ("OTEL_EXPORTER_OTLP_HEADERS", "x-tenant=acme"),
@@ -187,14 +187,14 @@ fn histograms_are_exported_as_histograms() {
     if role().is_some() {
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.enable_all().start_paused(true).build().unwrap();
-        return runtime.block_on(nap_twice());
+        return runtime.wait(nap_twice());
     }
     let runtime = threads(1);
     for (preference, temporality) in [
         ("cumulative", AggregationTemporality::Cumulative),
         ("Delta", AggregationTemporality::Delta),
     ] {
-        let (url, received) = runtime.block_on(receiver::start());
+        let (url, received) = runtime.wait(receiver::start());
         let variables = [
             (
                 "OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE",
@@ -204,7 +204,7 @@ fn histograms_are_exported_as_histograms() {
         ];
         let process = Process::start("node", &url, &variables);
         let points = || naps(&received.lock().unwrap(), temporality);
-        runtime.block_on(until("an export", || {
+        runtime.wait(until("an export", || {
             points().iter().any(|point| point.count > 0)
         }));
         process.finish();
@@ -236,14 +236,14 @@ fn an_installed_subscriber_is_kept() {
     if role().is_some() {
         let log = tracing_subscriber::fmt::layer().with_filter(LevelFilter::INFO);
         tracing::subscriber::set_global_default(tracing_subscriber::registry().with(log)).unwrap();
-        return one_thread().block_on(async {
+        return one_thread().wait(async {
             let node = exporting().start().await.unwrap();
             info_span!("own").in_scope(|| tracing::info!("still logging"));
             node.shutdown().await;
         });
     }
     let runtime = threads(1);
-    let (url, received) = runtime.block_on(receiver::start());
+    let (url, received) = runtime.wait(receiver::start());
     let process = Process::start("node", &url, &[]);
     process.expect("add `akt::integration::otlp::layer`");
     process.expect("still logging");
@@ -263,7 +263,7 @@ struct Outcome {
 
 /// Starts a node, and records a span.
 fn run_with_settings() {
-    one_thread().block_on(async {
+    one_thread().wait(async {
         match exporting().start().await {
             Ok(node) => {
                 info_span!("request").in_scope(|| ());
@@ -278,7 +278,7 @@ fn run_with_settings() {
 /// Runs the current test in a process with the settings `NAME=VALUE`, each without `OTEL_`.
 fn outcome_of(settings: &[&str]) -> Outcome {
     let runtime = threads(1);
-    let (url, received) = runtime.block_on(receiver::start());
+    let (url, received) = runtime.wait(receiver::start());
     let mut command = Process::command("node", &url);
     for setting in settings {
         let (name, value) = setting.split_once('=').unwrap();
@@ -408,7 +408,7 @@ fn a_dead_collector_costs_bounded_memory() {
         ];
         return Process::start("node", &url, &variables).finish();
     }
-    one_thread().block_on(async {
+    one_thread().wait(async {
         let node = exporting().start().await.unwrap();
         let desk = node.system().spawn(Desk::default()).await.unwrap();
         let allocated_after = async |calls| {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
+use futures_util::future::LocalBoxFuture;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::base::limits::{TEST_EXPECT_TIMEOUT, TEST_LIMIT};
@@ -19,6 +20,9 @@ use crate::testkit::inbox::Inbox;
 use crate::testkit::kit::{Shared, TestKit};
 use crate::testkit::logs::{Capture, Line};
 use crate::testkit::watchdog::{Horizon, guarded};
+
+/// A test without its type, so that the runtime's code is not compiled again for each test.
+type Test<'a> = Box<dyn FnOnce(TestKit) -> LocalBoxFuture<'a, ()> + 'a>;
 
 /// Changes the options of the test's system.
 type Configure = Arc<dyn Fn(ActorSystemBuilder) -> ActorSystemBuilder>;
@@ -187,20 +191,25 @@ impl TestKitBuilder {
     }
 
     fn run_seeded<R>(&self, seed: u64, test: impl AsyncFnOnce(TestKit) -> R) -> R {
+        let mut output = None;
+        let result = &mut output;
+        let test: Test<'_> = Box::new(|kit| Box::pin(async { *result = Some(test(kit).await) }));
+        self.run_erased(seed, test);
+        output.expect("the test has completed")
+    }
+
+    fn run_erased(&self, seed: u64, test: Test<'_>) {
         let _given = Given::seed(seed);
         let idle = Arc::new(IdleSignal::default());
         let runtime = self.runtime(&idle);
         let (capture, logs) = self.capture_logs.then(Capture::new).unzip();
         let _captured = capture.map(tracing::subscriber::set_default);
         let run = AssertUnwindSafe(|| runtime.block_on(self.run_inside(seed, idle, logs, test)));
-        match catch_unwind(run) {
-            Ok(output) => output,
-            Err(payload) => {
-                // Do not let a blocked thread delay reporting the failure.
-                runtime.shutdown_background();
-                tell_seed(seed);
-                resume_unwind(with_seed(payload, seed))
-            }
+        if let Err(payload) = catch_unwind(run) {
+            // Do not let a blocked thread delay reporting the failure.
+            runtime.shutdown_background();
+            tell_seed(seed);
+            resume_unwind(with_seed(payload, seed));
         }
     }
 
@@ -219,13 +228,13 @@ impl TestKitBuilder {
     }
 
     #[allow(clippy::panic, reason = "this is how a test fails")]
-    async fn run_inside<R>(
+    async fn run_inside(
         &self,
         seed: u64,
         idle: Arc<IdleSignal>,
         logs: Option<Arc<Inbox<Line>>>,
-        test: impl AsyncFnOnce(TestKit) -> R,
-    ) -> R {
+        test: Test<'_>,
+    ) {
         let builder = ActorSystem::builder(self.name.clone())
             .workers(self.workers)
             .watchdog(None)
@@ -266,14 +275,13 @@ impl TestKitBuilder {
         let through = async {
             #[cfg(feature = "cluster")]
             super::grains::start(&system, &self.kinds).await;
-            let output = test(kit.clone()).await;
+            test(kit.clone()).await;
             kit.resume();
             let report = system.shutdown().await;
             assert!(
                 report.stuck == 0,
                 "an actor could not be killed at the end of the test: {report:?}"
             );
-            output
         };
         guarded(
             through,
@@ -282,7 +290,7 @@ impl TestKitBuilder {
             self.limit,
             seed,
         )
-        .await
+        .await;
     }
 }
 

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use akt::grain::live::Broadcast;
 use akt::prelude::*;
+use akt_tests::support::Wait;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -56,7 +57,7 @@ impl Tally {
 
 fn server() -> Server {
     let runtime = runtime();
-    let node = runtime.block_on(host().grain::<Tally>().start()).unwrap();
+    let node = runtime.wait(host().grain::<Tally>().start()).unwrap();
     let router = api(node.system())
         .events::<Account>()
         .grain::<Tally>()
