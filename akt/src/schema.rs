@@ -33,6 +33,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 use crate::actor::{Actor, Contract, Crosses, Message, MethodInfo, WireProtocol, type_arguments};
+use crate::base::ordered::CompactSort;
 use crate::wire::{Wire, fingerprint};
 
 /// The environment variable that switches from checking the file to writing it.
@@ -102,7 +103,7 @@ impl SchemaLock {
     }
 
     fn methods(self, kind: &'static str, name: String, mut methods: Vec<MethodInfo>) -> Self {
-        methods.sort_by_key(|method| method.name);
+        methods.compact_sort_by_key(|method| method.name);
         let mut text = String::new();
         for method in methods {
             // Writing to a `String` cannot fail.

@@ -9,6 +9,7 @@ use crate::actor::{AskFault, SendFault};
 use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::query::Query;
 use crate::admin::state::State;
+use crate::base::ordered::CompactSort;
 use crate::base::{limits, time};
 use crate::cluster::{Member, MemberStatus};
 
@@ -114,7 +115,7 @@ pub(super) fn of_member(member: &Member, mut object: Value) -> Value {
 /// Returns the members sorted by name.
 pub(super) fn members(state: &State) -> ApiResult<Vec<Member>> {
     let mut members = state.cluster()?.members().to_vec();
-    members.sort_by(|left, right| left.name.cmp(&right.name));
+    members.compact_sort_by(|left, right| left.name.cmp(&right.name));
     Ok(members)
 }
 

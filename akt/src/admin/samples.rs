@@ -1,12 +1,13 @@
 //! The recent readings of the node's metrics, and the rates and quantiles between them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
 use crate::base::limits;
+use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::telemetry::{Family, Sample, Value};
 
@@ -59,15 +60,15 @@ impl Totals {
 pub(super) struct Reading {
     at: Instant,
     /// By kind and method.
-    handlers: BTreeMap<(String, String), Totals>,
+    handlers: OrderedMap<(String, String), Totals>,
     /// The live actors and the restarts of each kind.
-    kinds: BTreeMap<String, (f64, f64)>,
+    kinds: OrderedMap<String, (f64, f64)>,
 }
 
 impl Reading {
     pub(super) fn new(at: Instant, families: &[Family]) -> Self {
-        let mut handlers = BTreeMap::<_, Totals>::new();
-        let mut kinds = BTreeMap::<_, (f64, f64)>::new();
+        let mut handlers = OrderedMap::<_, Totals>::new();
+        let mut kinds = OrderedMap::<_, (f64, f64)>::new();
         for family in families {
             for sample in &family.samples {
                 let kind = || label(sample, "kind");

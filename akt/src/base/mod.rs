@@ -11,6 +11,7 @@ pub(crate) mod id;
 pub(crate) mod identity;
 pub mod limits;
 pub(crate) mod numbered;
+pub(crate) mod ordered;
 pub(crate) mod panic;
 pub(crate) mod rng;
 #[cfg(all(feature = "testkit", feature = "cluster"))]

@@ -6,7 +6,7 @@
 //! A node that only names others as its seeds never founds one. It says so in gossip, and is then
 //! passed over, because it and the founder would otherwise wait for each other.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::base::is_simulated;
+use crate::base::ordered::OrderedSet;
 use crate::base::rng::Rng;
 use crate::cluster::discovery::Discovered;
 use crate::cluster::error::JoinError;
@@ -49,7 +50,7 @@ pub(super) struct Contacts {
     ticks: usize,
     majority_since: Option<Duration>,
     /// The waiting nodes that count toward a majority.
-    waiting: BTreeSet<SocketAddr>,
+    waiting: OrderedSet<SocketAddr>,
     waiting_changed: Duration,
     /// The number of members, and when it last changed.
     members: (usize, Duration),
@@ -75,7 +76,7 @@ impl Contacts {
             former,
             ticks: 0,
             majority_since: None,
-            waiting: BTreeSet::new(),
+            waiting: OrderedSet::new(),
             waiting_changed: Duration::ZERO,
             members: (0, Duration::ZERO),
         }
@@ -107,7 +108,7 @@ impl Contacts {
         carrier: &dyn Carrier,
     ) -> Vec<SocketAddr> {
         self.ticks += 1;
-        let members: BTreeSet<_> = view
+        let members: OrderedSet<_> = view
             .peers()
             .map(|node| node.addr)
             .chain([self.me])
@@ -179,10 +180,10 @@ impl Contacts {
         now: Duration,
         view: &View,
         carrier: &dyn Carrier,
-    ) -> (BTreeSet<SocketAddr>, usize) {
+    ) -> (OrderedSet<SocketAddr>, usize) {
         let others = view.joining(now).map(|joiner| joiner.addr);
-        let waiting: BTreeSet<_> = others.chain([self.me]).collect();
-        let seeds: BTreeSet<_> = self
+        let waiting: OrderedSet<_> = others.chain([self.me]).collect();
+        let seeds: OrderedSet<_> = self
             .seeds()
             .into_iter()
             .map(|seed| carrier.canonical(seed))
@@ -196,7 +197,7 @@ impl Contacts {
         // behind a partition, so the others cannot found a cluster unless they remember one.
         match self.settings.seeds.first() {
             Some(first) if carrier.canonical(*first) == self.me => return ([self.me].into(), 1),
-            Some(_) if self.size() <= 1 => return (BTreeSet::new(), 1),
+            Some(_) if self.size() <= 1 => return (OrderedSet::new(), 1),
             _ => {}
         }
         (&waiting & &seeds, seed_count / 2 + 1)

@@ -2,7 +2,6 @@
 //!
 //! All decisions are made in `cluster::proto`.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -12,6 +11,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, info, warn};
 
+use crate::base::ordered::OrderedSet;
 use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::MemberEvent;
@@ -74,7 +74,7 @@ pub(super) struct Driver {
 
 /// A graceful leave in progress.
 struct Goodbye {
-    unheard: BTreeSet<SocketAddr>,
+    unheard: OrderedSet<SocketAddr>,
     deadline: Duration,
     done: Vec<oneshot::Sender<()>>,
 }

@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use xxhash_rust::const_xxh3::xxh3_64;
 
+use crate::base::ordered::CompactSort;
 use crate::cluster::slices::SliceOwners;
 use crate::remote::NodeId;
 use crate::wire::KindId;
@@ -107,7 +108,7 @@ impl Placement {
                 node,
             })
             .collect();
-        candidates.sort_unstable_by_key(|candidate| candidate.node);
+        candidates.compact_sort_by_key(|candidate| candidate.node);
         let first = candidates
             .first()
             .map_or(fallback, |candidate| candidate.node);
@@ -240,10 +241,10 @@ fn seed_of(node: NodeId) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
     use std::net::SocketAddr;
 
     use super::{NodeId, Placement};
+    use crate::base::ordered::OrderedMap;
     use crate::remote::hash_of;
 
     const KEYS: u64 = 100_000;
@@ -279,7 +280,7 @@ mod tests {
     fn keys_spread_evenly() {
         for nodes in [3, 5, 10] {
             let placement = placement(0..nodes);
-            let mut counts = BTreeMap::<NodeId, u64>::new();
+            let mut counts = OrderedMap::<NodeId, u64>::new();
             for key in 0..KEYS {
                 *counts.entry(owner(&placement, key)).or_default() += 1;
             }

@@ -20,6 +20,7 @@
 use std::cmp::Reverse;
 
 use crate::base::limits::SHARDS;
+use crate::base::ordered::CompactSort;
 use crate::cluster::placement::{Candidate, weigh};
 use crate::remote::NodeId;
 
@@ -76,7 +77,7 @@ impl SliceOwners {
                 host,
             }));
         }
-        pairs.sort_unstable();
+        pairs.compact_sort();
         for pair in pairs {
             if let Some(owner) = owners.get_mut(pair.part)
                 && owner.is_none()

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::join;
 
 use crate::actor::meter::Measure;
+use crate::base::ordered::CompactSort;
 use crate::cluster::Cluster;
 use crate::cluster::service::Host;
 use crate::crdt::builder::ReplicatorBuilder;
@@ -255,7 +256,7 @@ impl Replicator {
         self.host.refresh();
         let mut nodes: Vec<_> = self.driver.core.lock().replica.roster.nodes().collect();
         nodes.extend((!self.is_client()).then(|| self.driver.cluster.local_node()));
-        nodes.sort();
+        nodes.compact_sort();
         nodes
     }
 

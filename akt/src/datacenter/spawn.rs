@@ -7,6 +7,7 @@ use futures_core::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::actor::{AskFault, TypedRef};
+use crate::base::ordered::CompactSort;
 use crate::datacenter::driver::Driver;
 use crate::datacenter::{Record, State};
 use crate::grain::named::Order;
@@ -105,7 +106,7 @@ impl Driver {
         Box::pin(async move {
             let mut candidates = self.table().datacenters;
             candidates.retain(|info| info.is_trusted && filter.matches(&info.record));
-            candidates.sort_by_key(|info| !info.is_local);
+            candidates.compact_sort_by_key(|info| !info.is_local);
             let mut failure = OperationError::NoDatacenter;
             for candidate in candidates {
                 let placed = self.place_in(&candidate.record.name, &order).await;

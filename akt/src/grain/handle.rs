@@ -1,6 +1,6 @@
 //! The public handle and builder of a node's grain service.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,6 +8,7 @@ use std::time::Duration;
 use thiserror::Error;
 
 use crate::actor::{ActorPath, Ctx, TypedRef, WireNameTaken, WireProtocol};
+use crate::base::ordered::{CompactSort, OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, shard_of, strict_kind};
 use crate::grain::client::{Home, Links};
@@ -40,7 +41,7 @@ impl Grains {
             #[cfg(feature = "persistence")]
             kinds_of_other_roles: Vec::new(),
             actors: ActorKinds::default(),
-            homes: BTreeMap::new(),
+            homes: OrderedMap::new(),
             hosting: Hosting {
                 weight: 1,
                 reactivation_rate: limits::GRAIN_REACTIVATION_RATE,
@@ -181,7 +182,7 @@ pub struct GrainsBuilder {
     #[cfg(feature = "persistence")]
     pub(super) kinds_of_other_roles: Vec<Arc<Registration>>,
     actors: ActorKinds,
-    homes: BTreeMap<KindId, Home>,
+    homes: OrderedMap<KindId, Home>,
     hosting: Hosting,
     eviction: eviction::Settings,
     pub(super) invalid: Option<GrainsError>,
@@ -390,7 +391,7 @@ impl GrainsBuilder {
         if !(1..=limits::NODE_WEIGHT_MAX).contains(&weight) {
             return Err(GrainsError::InvalidWeight { weight });
         }
-        self.hosting.kinds.sort_unstable();
+        self.hosting.kinds.compact_sort();
         self.hosting.kinds.dedup();
         let system = self.cluster.system();
         let durable = self.kinds.iter().filter(|kind| kind.vtable.is_durable);
@@ -399,7 +400,7 @@ impl GrainsBuilder {
             .flat_map(|id| [id, strict_kind(id)])
             .chain(self.hosting.durable_actors.iter().copied())
             .collect();
-        let mut ids = BTreeSet::new();
+        let mut ids = OrderedSet::new();
         for kind in &self.kinds {
             (kind.declare)(system)?;
             if !ids.insert(kind.name().kind_id()) {

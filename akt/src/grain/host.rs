@@ -17,6 +17,7 @@ use crate::actor::cell::EvictionScope;
 use crate::actor::meter::Measure;
 use crate::actor::refs::target::Activations;
 use crate::actor::{SendFault, SpawnError, StopKind, StopReason, WireName};
+use crate::base::ordered::CompactSort;
 use crate::base::panic::catch;
 use crate::base::{is_simulated, limits};
 use crate::cluster::control::Shard;
@@ -387,7 +388,7 @@ impl Host {
             .map(|entry| Arc::clone(&entry))
             .collect();
         if is_simulated() {
-            all.sort_unstable_by_key(|entry| entry.hash);
+            all.compact_sort_by_key(|entry| entry.hash);
         }
         all.extend(self.workers.iter().flat_map(|host| host.entries()));
         all

@@ -4,7 +4,6 @@
 //! store like any other. Every host keeps a copy of the list, and activates the grains on it that it
 //! owns. So once a host has the list, it needs no quorum to replace a lost node.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::actor::{Actor, Ctx};
 use crate::base::identity::Identity;
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::time;
 use crate::cluster::control::state::{Job, Op, Timing};
 use crate::grain::handle::Grains;
@@ -39,9 +39,9 @@ pub(super) struct KeptKeys(RwLock<Keys>);
 
 #[derive(Default)]
 struct Keys {
-    listed: BTreeSet<Bytes>,
+    listed: OrderedSet<Bytes>,
     /// What this node has set since the last read began. It takes precedence.
-    recent: BTreeMap<Bytes, bool>,
+    recent: OrderedMap<Bytes, bool>,
 }
 
 impl Keys {

@@ -1,6 +1,5 @@
 //! [`Api`], the builder of the generated router.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -17,6 +16,7 @@ use super::socket::{self, View};
 use super::{HttpHandlers, Problem, client, events, grain, openapi};
 use crate::actor::{CallInfo, Caller, WireProtocol};
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
+use crate::base::ordered::OrderedMap;
 use crate::grain::Grain;
 use crate::persistence::EventSourced;
 use crate::system::ActorSystem;
@@ -36,7 +36,7 @@ use crate::wire::{GrainKey, WireType};
 pub struct Api {
     pub(super) system: ActorSystem,
     pub(super) shapes: Shapes,
-    pub(super) kinds: BTreeMap<&'static str, Kind>,
+    pub(super) kinds: OrderedMap<&'static str, Kind>,
     pub(super) has_query_keys: bool,
     pub(super) has_websocket: bool,
     pub(super) reauthenticate_after: Duration,
@@ -57,7 +57,7 @@ impl Api {
         Self {
             system: system.clone(),
             shapes: Shapes::default(),
-            kinds: BTreeMap::new(),
+            kinds: OrderedMap::new(),
             has_query_keys: false,
             has_websocket: false,
             reauthenticate_after: socket::REAUTHENTICATE_AFTER,
@@ -242,7 +242,7 @@ impl Api {
 impl fmt::Debug for Api {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Api")
-            .field("kinds", &self.kinds.keys())
+            .field("kinds", &Vec::from_iter(self.kinds.keys()))
             .finish_non_exhaustive()
     }
 }

@@ -1,6 +1,5 @@
 //! The routes of an API with their Rust types erased, from which it is both served and documented.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,6 +12,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::problem::Problem;
 use super::socket::{Broadcast, Locate, View};
 use crate::actor::MessageContext;
+use crate::base::ordered::OrderedMap;
 use crate::grain::EarlyRefusal;
 use crate::system::ActorSystem;
 use crate::wire::json::{Fields, Integer, Shape};
@@ -37,11 +37,11 @@ pub(super) struct Kind {
     pub(super) key: Shape,
     /// Checks a key, and returns the one spelling that a policy sees.
     pub(super) canonical_key: fn(&str) -> Option<String>,
-    pub(super) operations: BTreeMap<Arc<str>, Operation>,
+    pub(super) operations: OrderedMap<Arc<str>, Operation>,
     /// The operations that a socket can also watch.
-    pub(super) views: BTreeMap<Arc<str>, View>,
+    pub(super) views: OrderedMap<Arc<str>, View>,
     /// By method, which is `broadcasts/{name}`. Only a socket serves them.
-    pub(super) broadcasts: BTreeMap<Arc<str>, Broadcast>,
+    pub(super) broadcasts: OrderedMap<Arc<str>, Broadcast>,
     /// `None` for a saga.
     pub(super) locate: Option<Locate>,
     /// `None` unless the kind serves its events and has a call hook.
@@ -66,9 +66,9 @@ impl Kind {
             name,
             key,
             canonical_key,
-            operations: BTreeMap::new(),
-            views: BTreeMap::new(),
-            broadcasts: BTreeMap::new(),
+            operations: OrderedMap::new(),
+            views: OrderedMap::new(),
+            broadcasts: OrderedMap::new(),
             locate: None,
             authorize_events: None,
         }

@@ -9,6 +9,7 @@ use futures_core::future::BoxFuture;
 use futures_util::future::select_ok;
 
 use crate::actor::RemoteFacet;
+use crate::base::ordered::CompactSort;
 use crate::grain::client::Members;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
@@ -244,7 +245,7 @@ impl Client {
         };
         members.rotate_left(start);
         if self.balancing == Balancing::LeastLoad {
-            members.sort_by_key(|(_, load)| *load);
+            members.compact_sort_by_key(|(_, load)| *load);
         }
         members.into_iter().map(|(addr, _)| addr).collect()
     }

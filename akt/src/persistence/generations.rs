@@ -11,7 +11,6 @@
 use std::mem::take;
 use std::time::Duration;
 
-
 use super::format::{self, GENERATIONS_KIND as KIND};
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
 use super::poll_timer::{PollTimer, time_until};
@@ -21,6 +20,7 @@ use super::store::{
 };
 use super::{Store, StoreError, StoreErrorKind, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, STORE_PAGE};
+use crate::base::ordered::CompactSort;
 use crate::system::ActorSystem;
 
 /// The length of a generation's prefix: [`ENTRY_PREFIX`] and an ID.
@@ -127,7 +127,7 @@ async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
     let claim = bounded(store.claim(KIND, now, now + millis(EXPIRY_CLAIM), STORE_PAGE));
     let claimed = polling::merged(journal.poll_slack(), claim).await?;
     let mut kinds = claimed.keys;
-    kinds.sort_unstable();
+    kinds.compact_sort();
     kinds.dedup();
     for kind in kinds {
         // A single pass keeps a kind that adds tasks all the time from holding up the others.

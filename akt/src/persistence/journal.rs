@@ -1,6 +1,5 @@
 //! A system's connection to its store, shared by all of its durable actors.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Once, OnceLock};
@@ -29,6 +28,7 @@ use crate::actor::admission::Admission;
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES, STORE_TIMEOUT,
 };
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::time::{self, Pulse};
 use crate::system::ActorSystem;
 
@@ -54,11 +54,11 @@ pub(crate) struct Journal {
     pub(super) rename_checks: RenameChecks,
     pub(crate) sharing: Sharing,
     /// By kind.
-    write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
+    write_watchers: RwLock<OrderedMap<&'static str, Arc<Notify>>>,
     /// The name of each kind, and the initial state of its first entity. Entities share both.
-    kinds: RwLock<BTreeMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
+    kinds: RwLock<OrderedMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
     /// The handlers that left a stored call's work in memory, by kind and method ID.
-    pub(super) unstored_work: Mutex<BTreeSet<(Arc<str>, u32)>>,
+    pub(super) unstored_work: Mutex<OrderedSet<(Arc<str>, u32)>>,
 }
 
 pub(crate) struct Connection {
@@ -111,7 +111,7 @@ fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_,
     Box::pin(async move {
         let ids = groups.iter().flatten().cloned().collect();
         let found = indexed(store)?.find(ids).await?.into_iter();
-        let mut found: BTreeMap<_, _> = found.map(|record| (record.id(), record)).collect();
+        let mut found: OrderedMap<_, _> = found.map(|record| (record.id(), record)).collect();
         let take = |group: &Vec<RecordId>| group.iter().filter_map(|id| found.remove(id)).collect();
         Ok(groups.iter().map(take).collect())
     })

@@ -3,7 +3,6 @@
 //! Unlike grains, durable actors are not registered, so a node cannot tell at its start that a
 //! stored kind is unused. The path stays the same in a rename, which makes it the only evidence.
 
-use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -13,6 +12,7 @@ use parking_lot::Mutex;
 use super::StoreError;
 use super::journal::{Journal, bounded};
 use super::store::EntityId;
+use crate::base::ordered::OrderedMap;
 use crate::dispatch::task;
 use crate::system::ActorSystem;
 
@@ -22,7 +22,7 @@ const CHECKS_PER_KIND: usize = 16;
 
 /// The number of checks so far, by kind.
 #[derive(Default)]
-pub(super) struct RenameChecks(Mutex<BTreeMap<Arc<str>, usize>>);
+pub(super) struct RenameChecks(Mutex<OrderedMap<Arc<str>, usize>>);
 
 impl RenameChecks {
     fn admit(&self, kind: &Arc<str>) -> bool {

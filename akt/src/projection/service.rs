@@ -2,7 +2,6 @@
 
 #![cfg_attr(not(feature = "metrics"), allow(dead_code))]
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
@@ -22,6 +21,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{
     PROJECTION_BATCH, PROJECTION_NAME_BYTES, PROJECTION_PURGE_INTERVAL, PROJECTION_STOP_TIMEOUT,
 };
+use crate::base::ordered::OrderedMap;
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::cluster::Cluster;
@@ -34,7 +34,7 @@ use crate::system::{ActorSystem, Phase};
 /// The projections that a system runs.
 #[derive(Default)]
 pub(super) struct Service {
-    running: Mutex<BTreeMap<&'static str, Running>>,
+    running: Mutex<OrderedMap<&'static str, Running>>,
     /// Makes the runners reload their records.
     pub(super) signal: watch::Sender<()>,
 }

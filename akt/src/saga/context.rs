@@ -1,6 +1,5 @@
 //! The context of a saga's function, which replays the journal.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt::{self, Debug};
 use std::future::pending;
@@ -20,6 +19,7 @@ use super::step::{Action, EncodedCall, Step};
 use super::{Saga, SagaError, SagaSignal, StepError, StepFailure, StepPolicy, payload, shortened};
 use crate::actor::{Call, WireProtocol};
 use crate::base::limits::{SAGA_PARALLEL_BYTES, SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
+use crate::base::ordered::OrderedMap;
 use crate::grain::transaction::EncodedTransaction;
 use crate::grain::{Calls, Grain, GrainExt, TransactionError};
 use crate::persistence::format;
@@ -40,7 +40,7 @@ pub struct SagaCtx {
     /// Whether no code has gone beyond the recorded steps, so that a patch can still apply there.
     can_add_patches: bool,
     /// The answer to each patch that the function has reached, by its ID.
-    patches: BTreeMap<u64, bool>,
+    patches: OrderedMap<u64, bool>,
     policy: StepPolicy,
     pub(super) progress: Option<String>,
     /// The recorded steps, and how many of them the function has repeated.
@@ -65,7 +65,7 @@ impl SagaCtx {
             compares_arguments: kind.compares_arguments,
             checks_fields: journal.checks_fields,
             can_add_patches: journal.pending.is_none() && journal.cause.is_none(),
-            patches: BTreeMap::new(),
+            patches: OrderedMap::new(),
             policy: StepPolicy::new(),
             progress: None,
             entries: std::mem::take(&mut journal.steps),

@@ -1,6 +1,5 @@
 //! Tells operators what has become of a saga, once that is committed.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::journal::State;
@@ -9,6 +8,7 @@ use super::{SagaStatus, index};
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::durable::{Gate, OutputGate};
 use crate::actor::meter::Measure;
+use crate::base::ordered::OrderedSet;
 use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
 use crate::system::ActorSystem;
@@ -70,7 +70,7 @@ pub(super) fn report_unread(
         return;
     }
     let count: usize = signals.iter().map(Buffered::count).sum();
-    let names: BTreeSet<_> = signals.iter().map(|signal| signal.name.clone()).collect();
+    let names: OrderedSet<_> = signals.iter().map(|signal| signal.name.clone()).collect();
     let kind = Arc::clone(&entity.id.kind);
     let system = system.clone();
     let id = id.to_owned();

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::state::{Catalog, Command};
 use super::{Announcement, Control, KNOWN, Known, LeaderChanged, LogId, Served, Term};
 use crate::actor::grant::Epoch;
+use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::cluster::disk::{Change, DiskError, VoterId};
 use crate::dispatch::task;
@@ -171,7 +172,7 @@ impl Control {
             .filter(|member| member.voter_id().is_some())
             .map(|member| member.node)
             .collect();
-        nodes.sort_by_key(|node| node.incarnation);
+        nodes.compact_sort_by_key(|node| node.incarnation);
         nodes
     }
 

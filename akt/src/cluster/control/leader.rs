@@ -9,7 +9,6 @@
 //! 3. That leader counts from when it first sees the session in its own term, which is later still.
 //! 4. An expiry takes effect only in the term that decided it, in which it is never reversed.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -30,6 +29,7 @@ use super::schedules::Targets;
 use super::state::{Command, Job, Outcome};
 use super::voters::Voters;
 use super::{Control, LogId, Quorum, RETRY, Served};
+use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::disk::DiskError;
 use crate::remote::{NodeId, Request};
@@ -96,7 +96,7 @@ pub(super) struct Leader {
     pub(super) replica: Arc<Replica>,
     pub(super) term: TermNumber,
     pub(super) voters: Voters,
-    leases: Mutex<BTreeMap<SessionId, LeaseState>>,
+    leases: Mutex<OrderedMap<SessionId, LeaseState>>,
 }
 
 /// What a leader knows about a session's lease.
@@ -120,7 +120,7 @@ pub(super) fn run(
             && replica.raft.is_initialized().await == Ok(false)
             && let Err(error) = replica
                 .raft
-                .initialize(BTreeSet::from([control.disk.id]))
+                .initialize(std::collections::BTreeSet::from([control.disk.id]))
                 .await
         {
             tracing::error!(%error, "failed to initialize the control log");

@@ -1,6 +1,5 @@
 //! A chitchat instance that publishes this node's state and collects the state of the others.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +13,7 @@ use tracing::{debug, warn};
 
 use super::Wire;
 use crate::base::is_simulated;
+use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::member::Metadata;
 use crate::cluster::proto::{Founding, Health, Heartbeat, Observation, Phase};
@@ -52,7 +52,7 @@ pub(in crate::cluster) struct AgentConfig {
 }
 
 /// The parsed metadata of other nodes, which never changes.
-type Known = BTreeMap<ChitchatId, Metadata>;
+type Known = OrderedMap<ChitchatId, Metadata>;
 
 /// A running chitchat.
 pub(in crate::cluster) struct Agent {
@@ -194,7 +194,7 @@ impl Agent {
         ];
         self.wire
             .guard
-            .observed(&chitchat.chitchat_id, &BTreeMap::new());
+            .observed(&chitchat.chitchat_id, &Default::default());
         // Keys arrive in the order they were set, so a node's metadata is complete before its phase.
         let metadata = config
             .metadata
@@ -246,7 +246,7 @@ fn observations(chitchat: &Chitchat, me: SocketAddr, known: &mut Known) -> Vec<O
     if known.len() > chitchat.node_states().len() {
         known.clear();
     }
-    let mut newest: BTreeMap<NodeId, Observation> = BTreeMap::new();
+    let mut newest: OrderedMap<NodeId, Observation> = OrderedMap::new();
     for (id, state) in chitchat.node_states() {
         if id.gossip_advertise_addr == me {
             continue;

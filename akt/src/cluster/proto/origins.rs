@@ -8,6 +8,7 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::health::Health;
+use crate::base::ordered::CompactSort;
 use crate::remote::NodeId;
 
 /// Keeps a report small. Only a merge adds an origin.
@@ -39,7 +40,7 @@ impl Origins {
                 None => all.push(UNKNOWN_FOUNDER),
             }
         }
-        all.sort_unstable();
+        all.compact_sort();
         all.dedup();
         all.truncate(ORIGINS_MAX);
         Self(all.into())

@@ -13,11 +13,12 @@
 //! the state of nodes that died minutes ago. `Left` is final for an incarnation. A newer
 //! incarnation immediately marks the older one at its address down.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::cluster::event::MemberEvent;
 use crate::cluster::member::{Exclusion, Member, MemberStatus, Metadata, VOTER_ID};
 use crate::cluster::proto::detector::{Detection, Judgement, Silence};
@@ -147,7 +148,7 @@ pub(crate) struct View {
     exclusion: Exclusion,
     origins: Origins,
     detection: Detection,
-    peers: BTreeMap<NodeId, Peer>,
+    peers: OrderedMap<NodeId, Peer>,
     last_tick: Duration,
     events: VecDeque<MemberEvent>,
     changed: bool,
@@ -161,7 +162,7 @@ impl View {
             name,
             phase: Phase::Joining,
             detection,
-            peers: BTreeMap::new(),
+            peers: OrderedMap::new(),
             metadata: Arc::default(),
             exclusion: Exclusion::default(),
             origins: Origins::default(),
@@ -313,7 +314,7 @@ impl View {
                 self.observe(now, observation);
             }
         }
-        let shown: BTreeSet<NodeId> = observations
+        let shown: OrderedSet<NodeId> = observations
             .iter()
             .map(|observation| observation.node)
             .collect();

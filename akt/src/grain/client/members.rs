@@ -1,8 +1,6 @@
 //! A view of a cluster's members from a client or from another datacenter. It connects to each
 //! member, and long-polls it for changes.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,6 +14,7 @@ use tokio::sync::{Notify, watch};
 use super::routes::{Agreed, Routes};
 use super::{FlushForwarded, Gateway, Leaving, REFRESH, WatchTopology};
 use crate::actor::{InboundCall, SendFault};
+use crate::base::ordered::{Entry, OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::Hosts;
 use crate::dispatch::task;
@@ -49,7 +48,7 @@ pub(crate) struct Members {
     pub(super) is_stale: AtomicBool,
     /// Why a contact point last could not be used.
     pub(super) failure: Mutex<Option<String>>,
-    reachable: Mutex<BTreeMap<SocketAddr, Report>>,
+    reachable: Mutex<OrderedMap<SocketAddr, Report>>,
     /// The members in the latest report, which are still dialed when none is reachable.
     last_reported: Mutex<Vec<NodeId>>,
     /// Follows the reports, one change at a time.
@@ -242,10 +241,10 @@ impl Members {
             let reachable = reports.keys().copied().collect();
             // Alternating between two members' views would reorder calls. An outdated view only
             // costs a hop.
-            let mut views = reports.values().filter_map(|report| report.hosts.as_ref());
-            let hosts = views
-                .next()
-                .filter(|first| views.all(|view| view == *first))
+            let views = || reports.values().filter_map(|report| report.hosts.as_ref());
+            let first = views().next();
+            let hosts = first
+                .filter(|first| views().all(|view| view == *first))
                 .cloned();
             // An older member that hosts nothing does not report this.
             let uses_markers = reports.values().any(|report| report.uses_markers);
@@ -268,7 +267,7 @@ impl Members {
         }
     }
 
-    fn known(&self) -> BTreeSet<SocketAddr> {
+    fn known(&self) -> OrderedSet<SocketAddr> {
         let reachable = self.reachable.lock();
         reachable
             .values()
@@ -322,7 +321,7 @@ impl Members {
     }
 
     async fn follow_all(self: Arc<Self>) {
-        let mut tasks = BTreeMap::new();
+        let mut tasks = OrderedMap::new();
         loop {
             let known = self.known();
             tasks.retain(|addr, _| known.contains(addr));

@@ -17,7 +17,6 @@ mod schema;
 mod store_clock;
 mod stored;
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
@@ -35,6 +34,7 @@ use super::service::Service;
 use super::transaction::Transactions;
 use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
+use crate::base::ordered::OrderedSet;
 use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle};
 use crate::persistence::data::StoredKind;
@@ -58,7 +58,7 @@ struct DurableService {
     next_scan: AtomicU64,
     rescheduled: Notify,
     /// The grains to wake. One commit often has many records for the same grain.
-    waking: Mutex<BTreeSet<EntityId>>,
+    waking: Mutex<OrderedSet<EntityId>>,
     transactions: Arc<Transactions>,
 }
 

@@ -10,6 +10,7 @@ use futures_util::{StreamExt, TryStreamExt, future};
 
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::{Durability, StoredSchema, StoredState};
+use crate::base::ordered::CompactSort;
 use crate::grain::kind::{Registration, unbox};
 use crate::grain::spec::{Shown, kind_of};
 use crate::grain::{Grain, Grains};
@@ -195,7 +196,7 @@ impl Grains {
     #[cfg(feature = "metrics")]
     pub(crate) fn hosted_stored_kinds(&self) -> Vec<StoredKind> {
         let mut kinds = super::stored_kinds(&self.service);
-        kinds.sort_unstable_by_key(|kind| kind.types.name());
+        kinds.compact_sort_by_key(|kind| kind.types.name());
         kinds
     }
 }

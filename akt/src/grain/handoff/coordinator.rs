@@ -10,6 +10,7 @@ use slab::Slab;
 use tokio::sync::{Notify, watch};
 
 use crate::actor::{SendFault, WireName};
+use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::cluster::control::Sessions;
 use crate::cluster::{
@@ -113,7 +114,7 @@ impl Hosting {
         kinds.extend(&self.index_markers);
         let groups = self.groups.iter();
         kinds.extend(groups.map(|group| group_marker(group.kind.kind_id(), group.field)));
-        kinds.sort_unstable();
+        kinds.compact_sort();
         kinds
     }
 

@@ -2,7 +2,6 @@
 //!
 //! A link never retries. After any failure it closes its inboxes, whose holders subscribe again.
 
-use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,6 +21,7 @@ use super::target::Via;
 use super::{Payload, Target};
 use crate::actor::remoting::transport::SUBSCRIBE;
 use crate::actor::{AskFault, Caller};
+use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::remote::{NodeId, Remote, Request, cbor};
@@ -35,9 +35,9 @@ struct Links {
     process: ProcessId,
     next_id: AtomicU64,
     /// An inbox is listed before its call is sent, because its first event can overtake the reply.
-    opening: Mutex<BTreeMap<SubscriptionId, Arc<Inbox>>>,
+    opening: Mutex<OrderedMap<SubscriptionId, Arc<Inbox>>>,
     /// Each value is set when its link ends.
-    running: Mutex<BTreeMap<SessionId, Arc<SetOnce<()>>>>,
+    running: Mutex<OrderedMap<SessionId, Arc<SetOnce<()>>>>,
 }
 
 impl Links {
@@ -76,7 +76,7 @@ impl Links {
         let link = Link {
             links: Arc::clone(self),
             session,
-            feeds: BTreeMap::new(),
+            feeds: OrderedMap::new(),
             unsubscribe,
         };
         task::spawn_on(
@@ -180,7 +180,7 @@ async fn send<R: Request>(remote: &Remote, session: SessionId, request: R) -> Op
 struct Link {
     links: Arc<Links>,
     session: SessionId,
-    feeds: BTreeMap<FeedId, BTreeMap<SubscriptionId, Arc<Inbox>>>,
+    feeds: OrderedMap<FeedId, OrderedMap<SubscriptionId, Arc<Inbox>>>,
     unsubscribe: UnboundedSender<SubscriptionId>,
 }
 
@@ -248,7 +248,10 @@ impl Link {
     }
 
     fn inboxes(&self, feed: FeedId) -> impl Iterator<Item = &Arc<Inbox>> {
-        self.feeds.get(&feed).into_iter().flat_map(BTreeMap::values)
+        self.feeds
+            .get(&feed)
+            .into_iter()
+            .flat_map(OrderedMap::values)
     }
 }
 
@@ -258,7 +261,7 @@ impl Drop for Link {
         if let Some(ended) = ended {
             let _ = ended.set(());
         }
-        for inbox in self.feeds.values().flat_map(BTreeMap::values) {
+        for inbox in self.feeds.values().flat_map(OrderedMap::values) {
             inbox.close(Ending::Interrupted);
         }
     }

@@ -1,6 +1,6 @@
 //! The subscriptions to the grains of one kind, on the node that hosts them.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -16,6 +16,7 @@ use crate::actor::cell::subscribers::{Permits, Subscribers};
 #[cfg(feature = "persistence")]
 use crate::actor::durable::{output::Output, ticket::Ticket};
 use crate::actor::{AskFault, CallInfo, Caller, InboundCall, SendFault};
+use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::grain::entry::Entry;
@@ -196,7 +197,7 @@ struct Feed {
     id: FeedId,
     session: Arc<Session>,
     method: String,
-    members: BTreeMap<SubscriptionId, Member>,
+    members: OrderedMap<SubscriptionId, Member>,
 }
 
 struct Member {
@@ -252,7 +253,7 @@ impl Feeds {
                 id: FeedId(id),
                 session: Arc::clone(session),
                 method,
-                members: BTreeMap::from([(id, member)]),
+                members: OrderedMap::from([(id, member)]),
             }),
         }
         Ok(())
@@ -427,7 +428,7 @@ impl Subscribers for Feeds {
         let mut callers: Vec<_> = confirmed
             .map(|member| member.call.caller().clone())
             .collect();
-        callers.sort_by(|left, right| left.credentials().cmp(&right.credentials()));
+        callers.compact_sort_by(|left, right| left.credentials().cmp(&right.credentials()));
         callers.dedup();
         state.viewers = Some(callers.clone());
         callers

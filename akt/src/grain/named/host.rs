@@ -1,6 +1,5 @@
 //! Runs a named actor on this node, from taking its name to giving it up.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use tokio::sync::watch;
 use super::{Directory, actor_kind};
 use crate::actor::grant::Grant;
 use crate::actor::{AnyRef, AskFault, StopKind, TypedRef, WireProtocol};
+use crate::base::ordered::OrderedMap;
 use crate::base::panic::contain;
 use crate::base::{limits, time};
 use crate::cluster::control::Session;
@@ -27,7 +27,7 @@ type Start = dyn Fn(&Directory, &[u8], Option<(&str, Arc<Grant>)>) -> Result<Sta
     + Sync;
 
 #[derive(Default)]
-pub(in crate::grain) struct ActorKinds(BTreeMap<&'static str, Box<Start>>);
+pub(in crate::grain) struct ActorKinds(OrderedMap<&'static str, Box<Start>>);
 
 impl ActorKinds {
     pub(super) fn is_empty(&self) -> bool {

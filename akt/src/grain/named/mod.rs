@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use self::host::Hosted;
 use self::routing::Route;
 use crate::actor::AnyRef;
+use crate::base::ordered::CompactSort;
 use crate::base::{limits, time};
 use crate::grain::handoff::Coordinator;
 use crate::grain::router::Router;
@@ -95,7 +96,7 @@ impl Directory {
             .map(|hosted| (hosted.grant.scope, hosted.actor.clone()))
             .collect();
         // A simulation needs a repeatable order.
-        actors.sort_unstable_by_key(|(scope, _)| *scope);
+        actors.compact_sort_by_key(|(scope, _)| *scope);
         actors.iter().for_each(|(_, actor)| actor.wake());
     }
 

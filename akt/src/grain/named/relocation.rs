@@ -1,6 +1,5 @@
 //! Finds new hosts for relocatable actors. Runs on the control log's leader.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +9,7 @@ use super::host::HostActor;
 use super::{Directory, Placement};
 use crate::actor::meter::Measure;
 use crate::base::backoff::Backoff;
+use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
@@ -29,7 +29,7 @@ pub(in crate::grain) async fn relocate(directory: Arc<Directory>) {
         .control()
         .while_leading(|mut applied| async move {
             // Each name has its own task, so one that keeps failing does not delay the others.
-            let mut tasks = BTreeMap::<String, TaskHandle>::new();
+            let mut tasks = OrderedMap::<String, TaskHandle>::new();
             loop {
                 tasks.retain(|_, task| !task.is_over());
                 let watcher = applied.clone();

@@ -1,6 +1,5 @@
 //! Spawning an actor on a node that a placement strategy selects.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -14,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::host::HostActor;
 use super::{Directory, actor_kind};
 use crate::actor::{ActorPath, SpawnError, TypedRef, WireProtocol};
+use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::{limits, time};
 use crate::cluster::MemberStatus;
 use crate::cluster::control::state::NameSpec;
@@ -252,7 +252,7 @@ impl Directory {
             Placement::Random => nodes.sort_by_cached_key(|_| self.router.system().random()),
             Placement::Local => nodes.retain(|node| *node == coordinator.me),
             Placement::Node(wanted) => nodes.retain(|node| *node == wanted),
-            Placement::NameHash => nodes.sort_by_key(|node| {
+            Placement::NameHash => nodes.compact_sort_by_key(|node| {
                 xxhash_rust::xxh3::xxh3_64_with_seed(
                     name.as_bytes(),
                     crate::cluster::Placement::seed(*node),
@@ -266,17 +266,17 @@ impl Directory {
                             .map(|node| time::within(LOAD_TIMEOUT, remote.describe(node.addr))),
                     )
                     .await;
-                    let loads: BTreeMap<_, _> = reports
+                    let loads: OrderedMap<_, _> = reports
                         .into_iter()
                         .flatten()
                         .flatten()
                         .map(|info| (info.node, info.load))
                         .collect();
-                    nodes.sort_by_key(|node| loads.get(node).copied().unwrap_or(u64::MAX));
+                    nodes.compact_sort_by_key(|node| loads.get(node).copied().unwrap_or(u64::MAX));
                 }
             }
         }
-        nodes.sort_by_key(|node| {
+        nodes.compact_sort_by_key(|node| {
             find(node).is_some_and(|member| member.status == MemberStatus::Suspected)
         });
         nodes

@@ -1,7 +1,6 @@
 //! Queues a node's attempts, finds a node for each task that has none, and drains on shutdown.
 
 use std::any::TypeId;
-use std::collections::BTreeMap;
 use std::future::{pending, ready};
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
@@ -19,6 +18,7 @@ use super::Outcome;
 use super::attempt::Attempt;
 use crate::actor::{AskFault, SendFault};
 use crate::base::limits::{TASK_CHECK_INTERVAL, TASK_QUEUE, TASK_RESULT_GRACE};
+use crate::base::ordered::OrderedMap;
 use crate::base::panic::discard;
 use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
@@ -99,7 +99,7 @@ struct Spawned {
 pub(super) struct Runner {
     kinds: RwLock<Vec<Arc<Kind>>>,
     /// The attempts that wait or run. Removing one aborts it.
-    jobs: Mutex<BTreeMap<Job, Spawned>>,
+    jobs: Mutex<OrderedMap<Job, Spawned>>,
     is_stopping: watch::Sender<bool>,
 }
 

@@ -2,10 +2,9 @@
 //!
 //! Messages are in the namespace `types`, so that one named `Error` or `Response` hides nothing from the runtime.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::names::{Scope, documented, pascal_case, property, quoted};
 use super::routes::{ClientKind, Mode, Route};
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::http::operation::{Input, Operation};
 use crate::wire::json::{Body, Field, Fields, Shape, Shapes, Variant};
 
@@ -13,7 +12,7 @@ pub(super) fn write(shapes: &Shapes, kinds: &[ClientKind<'_>]) -> String {
     let mut writer = Writer {
         shapes,
         scope: Scope::default(),
-        names: BTreeMap::new(),
+        names: OrderedMap::new(),
         types: Vec::new(),
     };
     let mut scope = Scope::default();
@@ -65,7 +64,7 @@ struct MessageType {
 struct Writer<'a> {
     shapes: &'a Shapes,
     scope: Scope,
-    names: BTreeMap<MessageType, String>,
+    names: OrderedMap<MessageType, String>,
     types: Vec<String>,
 }
 
@@ -214,7 +213,7 @@ impl Writer<'_> {
     fn message(&mut self, index: usize, wanted: Direction) -> String {
         let shapes = self.shapes;
         let needs_input_type = wanted == Direction::Input
-            && has_optional_field(shapes, &Shape::Message(index), &mut BTreeSet::new());
+            && has_optional_field(shapes, &Shape::Message(index), &mut OrderedSet::new());
         let direction = if needs_input_type {
             Direction::Input
         } else {
@@ -249,7 +248,7 @@ impl Writer<'_> {
 }
 
 /// Returns `true` if a request may omit a field at any depth. It skips the messages in `seen`.
-fn has_optional_field(shapes: &Shapes, shape: &Shape, seen: &mut BTreeSet<usize>) -> bool {
+fn has_optional_field(shapes: &Shapes, shape: &Shape, seen: &mut OrderedSet<usize>) -> bool {
     if let Shape::Message(index) = shape
         && !seen.insert(*index)
     {

@@ -1,12 +1,12 @@
 //! Turns names and doc comments into valid TypeScript.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
+
+use crate::base::ordered::OrderedSet;
 
 /// The names that are taken in one scope.
 #[derive(Default)]
-pub(super) struct Scope(BTreeSet<String>);
+pub(super) struct Scope(OrderedSet<String>);
 
 impl Scope {
     /// Takes `wanted`, with a number appended if it is in use.

@@ -1,10 +1,9 @@
 //! Writes the `Schema` of `runtime.ts`, which tells the client how to convert values and when to retry.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
 
 use super::routes::{ClientKind, Mode, Route};
+use crate::base::ordered::OrderedMap;
 use crate::http::Api;
 use crate::http::operation::{Input, KeyUse};
 use crate::wire::json::{Body, Fields, Shape, Variant};
@@ -12,7 +11,7 @@ use crate::wire::json::{Body, Fields, Shape, Variant};
 pub(super) fn schema(api: &Api, kinds: &[ClientKind<'_>]) -> Value {
     let mut table = Table {
         api,
-        positions: BTreeMap::new(),
+        positions: OrderedMap::new(),
         messages: Vec::new(),
     };
     let kinds: Vec<_> = kinds.iter().map(|kind| table.kind(kind)).collect();
@@ -43,7 +42,7 @@ fn repeat(mode: Mode<'_>) -> &'static str {
 struct Table<'a> {
     api: &'a Api,
     /// Maps the index of a message in the API's shapes to its position in `messages`.
-    positions: BTreeMap<usize, usize>,
+    positions: OrderedMap<usize, usize>,
     messages: Vec<Value>,
 }
 

@@ -1,10 +1,9 @@
 //! JSON Schemas for shapes. They state the ranges that the server checks.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
 
 use super::Object;
+use crate::base::ordered::OrderedMap;
 use crate::wire::json::{Body, Field, Fields, Integer, SAFE_INTEGER, Shape, Shapes, Variant};
 
 const PROBLEM: &str = "Problem";
@@ -22,7 +21,7 @@ pub(super) enum Direction {
 /// Collects the named schemas of a document.
 pub(super) struct Schemas<'a> {
     shapes: &'a Shapes,
-    names: BTreeMap<(usize, Direction), String>,
+    names: OrderedMap<(usize, Direction), String>,
     components: Object,
 }
 
@@ -42,7 +41,7 @@ impl<'a> Schemas<'a> {
         });
         Self {
             shapes,
-            names: BTreeMap::new(),
+            names: OrderedMap::new(),
             components: Object::from_iter([(PROBLEM.to_owned(), problem)]),
         }
     }

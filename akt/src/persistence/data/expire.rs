@@ -8,7 +8,6 @@
 //! numbers of a paused former owner, so its epoch starts above a *floor*, which is the `last_event` of
 //! that entity. A row is removed only if an earlier sweep has raised the floor to its epoch.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,6 +16,7 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 use super::deletion::RETIRED_UNTIL;
 use super::{DataError, StoredEntity, StoredKind, read};
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
+use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::persistence::format::{self, SWEEP_KIND as KIND};
@@ -219,7 +219,7 @@ impl StoredKind {
         let ids = ids.collect();
         let notes = read(self.indexed().await?.find(ids)).await?;
         let notes = notes.into_iter().map(|note| (note.name, note.data));
-        let notes: BTreeMap<_, _> = notes.collect();
+        let notes: OrderedMap<_, _> = notes.collect();
         let is_written = |row: &&ListedEntity| {
             let note = notes
                 .get(&note_name(&row.key))
@@ -278,9 +278,9 @@ impl StoredKind {
     }
 
     /// Returns the latest writes that did not change these entities, by key.
-    async fn unchanged(&self, keys: Vec<Bytes>) -> Result<BTreeMap<Bytes, Unchanged>, DataError> {
+    async fn unchanged(&self, keys: Vec<Bytes>) -> Result<OrderedMap<Bytes, Unchanged>, DataError> {
         if keys.is_empty() {
-            return Ok(BTreeMap::new());
+            return Ok(OrderedMap::new());
         }
         let ids = keys
             .into_iter()

@@ -1,12 +1,13 @@
 //! The encrypted store's operations on single records.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 use bytes::Bytes;
 
 use super::cipher::Place;
 use super::keyring::Keys;
 use super::store::{Encrypted, Reader, generation_of, key_of, or_reason};
+use crate::base::ordered::OrderedSet;
 use crate::persistence::StoreError;
 use crate::persistence::journal::indexed;
 use crate::persistence::store::{
@@ -46,7 +47,7 @@ impl IndexedStore for Encrypted {
             // gets no key either.
             let mut found = indexed(&*self.inner)?.load(entities.clone()).await?;
             let pairs = entities.iter().zip(&found);
-            let existing: BTreeSet<_> = pairs
+            let existing: OrderedSet<_> = pairs
                 .filter(|(_, loaded)| loaded.is_some())
                 .map(|(entity, _)| entity.clone())
                 .collect();

@@ -9,7 +9,6 @@
 //!
 //! A value that cannot be decrypted is replaced by the reason, which fails only its own entity.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -20,6 +19,7 @@ use super::cipher::{Cipher, DataKey, Nonces, Place, is_encrypted};
 use super::keyring::Keys;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX};
+use crate::base::ordered::OrderedSet;
 use crate::base::rng::Rng;
 use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
@@ -215,7 +215,7 @@ impl Encrypted {
         &self,
         writes: impl IntoIterator<Item = &'a Write>,
     ) -> Result<Keys, StoreError> {
-        let mut needed = BTreeSet::new();
+        let mut needed = OrderedSet::new();
         for write in writes {
             needed.insert(write.entity.clone());
             needed.extend(write.put.iter().map(|record| record.entity.clone()));

@@ -17,7 +17,6 @@ mod ownership;
 mod retry;
 mod versions;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -36,6 +35,7 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{
     PROJECTION_BACKOFF_MIN, PROJECTION_BATCH, PROJECTION_ERROR_BYTES, PROJECTION_STORE_BACKOFF_MAX,
 };
+use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
@@ -63,10 +63,10 @@ pub(super) struct Runner {
     /// Changes when this node has changed a projection's record, or is shutting down.
     signal: watch::Receiver<()>,
     /// Since when each runner in the record has not been a member.
-    absent: BTreeMap<String, Instant>,
+    absent: OrderedMap<String, Instant>,
     /// Set while the setup waits for a version pin. From this time on, an older version may be pinned.
     pin_deadline: Option<Instant>,
-    retries: BTreeMap<u16, Retry>,
+    retries: OrderedMap<u16, Retry>,
     /// The last error, until it is in the record.
     error: Option<StoredError>,
     /// The last handled event of each page of a batch whose commit failed. The store may have lost them.
@@ -96,9 +96,9 @@ impl Runner {
             was_suspended: true,
             heads,
             signal,
-            absent: BTreeMap::new(),
+            absent: OrderedMap::new(),
             pin_deadline: None,
-            retries: BTreeMap::new(),
+            retries: OrderedMap::new(),
             error: None,
             unconfirmed: Vec::new(),
             prefetched: Vec::new(),

@@ -4,13 +4,13 @@
 //! was built. A fan-out can also be read through a source that they omit, such as the inner source
 //! of a flat-map, so each task has a [`Truncation`] flag that the queues that it reads can set.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::task::AtomicWaker;
 
+use crate::base::ordered::OrderedMap;
 use crate::stream::engine::operator::{Cooperative, Input, Next, Operator};
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::source::{Elements, Links};
@@ -80,7 +80,7 @@ impl StopSignal {
 
 /// A set of signals, keyed by address because the branches of a fan-out can rejoin.
 #[derive(Clone, Default)]
-pub(crate) struct StopSignals(BTreeMap<usize, Arc<StopSignal>>);
+pub(crate) struct StopSignals(OrderedMap<usize, Arc<StopSignal>>);
 
 impl StopSignals {
     pub(crate) fn extend(&mut self, other: Self) {

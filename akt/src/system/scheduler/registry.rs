@@ -6,6 +6,7 @@ use dashmap::DashMap;
 use dashmap::mapref::entry::Entry as Place;
 
 use super::schedule::Entry;
+use crate::base::ordered::CompactSort;
 use crate::base::sync::wide::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use crate::base::time::{self, WallClock};
 use crate::system::scheduler::ScheduleError;
@@ -117,7 +118,7 @@ impl Schedules {
             .iter()
             .map(|entry| Arc::clone(entry.value()))
             .collect();
-        all.sort_unstable_by_key(|entry| entry.id);
+        all.compact_sort_by_key(|entry| entry.id);
         all
     }
 }

@@ -1,6 +1,5 @@
 //! A simulated disk, which can fill up.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,12 +8,14 @@ use parking_lot::Mutex;
 use redb::StorageBackend;
 use redb::backends::InMemoryBackend;
 
+use crate::base::ordered::OrderedMap;
+
 #[derive(Debug, Clone, Default)]
 pub(super) struct Disk(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    files: BTreeMap<PathBuf, Arc<InMemoryBackend>>,
+    files: OrderedMap<PathBuf, Arc<InMemoryBackend>>,
     is_full: bool,
     /// The number of processes that have ended on this machine.
     crashes: u64,

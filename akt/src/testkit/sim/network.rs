@@ -3,7 +3,7 @@
 //! Loss and delay are hashes of the seed, the link and the time. They therefore do not depend on
 //! how many packets a node sends in one step, or in which order.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 use std::io::IoSliceMut;
 use std::net::{IpAddr, SocketAddr};
@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
 
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::rng::Rng;
 
 /// The packets that a socket buffers, for example while its node is paused.
@@ -35,10 +36,10 @@ pub(super) struct Network {
     pub(super) loss: f64,
     pub(super) delay: Range<Duration>,
     /// The directed links that drop everything.
-    pub(super) cut: BTreeSet<(IpAddr, IpAddr)>,
-    sockets: BTreeMap<SocketAddr, Inbox>,
+    pub(super) cut: OrderedSet<(IpAddr, IpAddr)>,
+    sockets: OrderedMap<SocketAddr, Inbox>,
     /// By arrival time, source and destination.
-    in_flight: BTreeMap<(Duration, SocketAddr, SocketAddr), Vec<Vec<u8>>>,
+    in_flight: OrderedMap<(Duration, SocketAddr, SocketAddr), Vec<Vec<u8>>>,
     pub(super) bytes: u64,
 }
 
@@ -49,9 +50,9 @@ impl Network {
             now: Duration::ZERO,
             loss: 0.0,
             delay: Duration::ZERO..Duration::ZERO,
-            cut: BTreeSet::new(),
-            sockets: BTreeMap::new(),
-            in_flight: BTreeMap::new(),
+            cut: OrderedSet::new(),
+            sockets: OrderedMap::new(),
+            in_flight: OrderedMap::new(),
             bytes: 0,
         }
     }

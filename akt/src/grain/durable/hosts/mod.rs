@@ -12,7 +12,6 @@
 mod list;
 mod monitor;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +22,7 @@ use self::list::HostRecord;
 use self::monitor::Monitor;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::STORE_TIMEOUT;
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::cluster::Cluster;
@@ -100,7 +100,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_
         },
         kinds,
         written: time::now(),
-        others: BTreeMap::new(),
+        others: OrderedMap::new(),
         findings,
     };
     let running = TaskHandle::new(&task::spawn_on(system.runtime(), monitor.run()));
@@ -118,7 +118,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_
 }
 
 /// Returns the datacenters that have a listed host. One whose nodes have all shut down has none.
-pub(super) async fn datacenters(system: &ActorSystem) -> Result<BTreeSet<String>, StoreError> {
+pub(super) async fn datacenters(system: &ActorSystem) -> Result<OrderedSet<String>, StoreError> {
     let journal = Journal::of(system);
     let connection = journal.connect().await?;
     let records = bounded(list::read(&*connection.unencrypted)).await?;

@@ -1,6 +1,5 @@
 //! Keeps this node in the list of hosts, and follows the other records.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use super::list::{self, HostRecord};
 use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT, READ_INTERVAL};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_RETRY;
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::journal::{Journal, bounded, indexed};
@@ -33,7 +33,7 @@ pub(super) struct Monitor {
     pub(super) own: HostRecord,
     pub(super) written: Instant,
     /// By the names of their records.
-    pub(super) others: BTreeMap<Bytes, Other>,
+    pub(super) others: OrderedMap<Bytes, Other>,
     pub(super) findings: watch::Sender<Option<Findings>>,
 }
 
@@ -173,7 +173,7 @@ impl Monitor {
     fn observe(&mut self, mut records: Vec<Record>) {
         let now = time::now();
         let members = self.cluster.members();
-        let members: BTreeSet<_> = members
+        let members: OrderedSet<_> = members
             .iter()
             .map(|member| member.node.to_string())
             .collect();

@@ -2,8 +2,6 @@
 //!
 //! They are listed with the kind's waiting calls, because a grain can have a task and no state.
 
-use std::collections::BTreeMap;
-
 use parking_lot::Mutex;
 
 use super::Extent;
@@ -12,6 +10,7 @@ use crate::actor::StoreError;
 use crate::actor::call::timeouts::Told;
 use crate::actor::refs::address::Address;
 use crate::base::limits::STORE_PAGE;
+use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::persistence::data::{StoredKind, read};
 use crate::persistence::store::Record;
@@ -29,11 +28,11 @@ pub(crate) struct TaskType {
 }
 
 /// The task types of one kind, by `NAME`.
-pub(super) type TaskTypes = BTreeMap<&'static str, TaskType>;
+pub(super) type TaskTypes = OrderedMap<&'static str, TaskType>;
 
 /// A system extension with the task types of each kind.
 #[derive(Default)]
-struct Registered(Mutex<BTreeMap<&'static str, TaskTypes>>);
+struct Registered(Mutex<OrderedMap<&'static str, TaskTypes>>);
 
 impl TaskType {
     pub(crate) fn of<T: Wire>() -> Self {

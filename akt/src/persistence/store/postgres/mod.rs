@@ -35,7 +35,6 @@ mod transaction;
 mod vacuum;
 mod warning;
 
-use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
@@ -57,6 +56,7 @@ use super::{
 };
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
+use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::persistence::journal::unavailable;
 use crate::persistence::{epochs, startup};
 
@@ -281,13 +281,13 @@ impl Store for PostgresStore {
             JOIN akt_records USING (kind, key) WHERE name < decode('fe', 'hex') AND due IS NULL";
         Box::pin(async move {
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
-            sorted.sort_unstable();
+            sorted.compact_sort();
             let (kinds, keys): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
             let defers = epochs::may_defer();
             let raised = self.readers.query(RAISE, &[&kinds, &keys, &defers]).await?;
             let epochs: Option<Vec<i64>> = raised.first().and_then(|row| row.get(0));
             let rows = self.readers.query(READ, &[&kinds, &keys, &epochs]).await?;
-            let mut found: BTreeMap<_, _> = rows
+            let mut found: OrderedMap<_, _> = rows
                 .iter()
                 .map(|row| (entity(row), activation(row)))
                 .collect();
@@ -298,9 +298,9 @@ impl Store for PostgresStore {
                 .iter()
                 .map(record)
             {
-                found
-                    .entry(record.entity.clone())
-                    .and_modify(|found| found.records.push(record));
+                if let Some(found) = found.get_mut(&record.entity) {
+                    found.records.push(record);
+                }
             }
             let missing = || unavailable("an entity was deleted during its activation");
             entities
