@@ -14,6 +14,12 @@ const MAX_NODES: u16 = 16;
 /// Makes the replay last about three minutes, which is long enough to watch it.
 const DASHBOARD_RATE: Option<NonZeroU32> = NonZeroU32::new(2000);
 
+/// How many of the bundled flights a debug build replays, so that a first run takes seconds.
+const DEBUG_ROWS: Option<NonZeroU64> = NonZeroU64::new(20_000);
+
+/// The same for durable grains.
+const DEBUG_DURABLE_ROWS: Option<NonZeroU64> = NonZeroU64::new(4_000);
+
 /// Replays all flights that left New York in 2013 through a cluster of actors.
 ///
 /// Each aircraft, airport and carrier is a grain (a virtual actor) on one of the nodes. Their
@@ -25,7 +31,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", default_value = "3", value_parser = nodes)]
     pub(crate) nodes: u16,
 
-    /// Replay only the N earliest flights [default: all].
+    /// Replay only the N earliest flights [default: all, or a part of the bundled ones in a debug build].
     #[arg(long, value_name = "N", value_parser = rows)]
     pub(crate) rows: Option<NonZeroU64>,
 
@@ -75,6 +81,10 @@ pub(crate) struct Args {
     /// UDP port of the first node; the others use consecutive ports [default: any free ports].
     #[arg(long, value_name = "PORT", value_parser = port)]
     pub(crate) port: Option<NonZeroU16>,
+
+    /// `rows` is the default of a debug build.
+    #[arg(skip)]
+    pub(crate) is_shortened: bool,
 }
 
 /// The first argument of a node process.
@@ -144,7 +154,25 @@ impl Role {
 impl Args {
     /// Parses the command line. Prints and exits on an error or `--help`.
     fn read() -> Self {
-        Self::parse().checked().unwrap_or_else(|error| error.exit())
+        let mut args = Self::parse().checked().unwrap_or_else(|error| error.exit());
+        if cfg!(debug_assertions)
+            && let Some(rows) = args.debug_rows()
+        {
+            args.rows = Some(rows);
+            args.is_shortened = true;
+        }
+        args
+    }
+
+    /// Returns the limit of a debug build, unless the user has chosen the rows or the data.
+    fn debug_rows(&self) -> Option<NonZeroU64> {
+        if self.rows.is_some() || self.data.is_some() {
+            None
+        } else if self.chaos || self.store.is_some() {
+            DEBUG_DURABLE_ROWS
+        } else {
+            DEBUG_ROWS
+        }
     }
 
     /// Validates combinations of options, and applies the defaults that depend on others.
@@ -232,6 +260,19 @@ mod tests {
         assert_eq!((args.nodes, args.rows, args.port), (3, None, None));
         assert_eq!(args.rate, None);
         assert!(!args.verify && !args.no_progress && args.json.is_none() && args.data.is_none());
+    }
+
+    #[test]
+    fn debug_build_shortens_only_the_default_replay() {
+        for (words, rows) in [
+            ("--verify", DEBUG_ROWS),
+            ("--chaos", DEBUG_DURABLE_ROWS),
+            ("--store sqlite:a.db", DEBUG_DURABLE_ROWS),
+            ("--rows 50000", None),
+            ("--data flights.csv", None),
+        ] {
+            assert_eq!(parse(words).unwrap().debug_rows(), rows, "{words}");
+        }
     }
 
     #[test]

@@ -69,6 +69,13 @@ pub(crate) fn run(args: &Args, interrupt: Interrupt) -> Result<(), RunError> {
     let mut out = io::BufWriter::new(io::stdout().lock());
     let style = Style::new(io::stdout().is_terminal());
     let mut printed = report::write(&mut out, style, &totals, &names, &replayed.stats);
+    if args.is_shortened && printed.is_ok() {
+        printed = writeln!(
+            out,
+            "this debug build replayed a part of the year; use `cargo run --release` for all of it"
+        )
+        .and_then(|()| out.flush());
+    }
     if args.verify && printed.is_ok() {
         printed = writeln!(
             out,

@@ -18,7 +18,7 @@ const PAPERS: [&str; 9] = [
 
 /// Commands that must work on a fresh machine with only Rust installed.
 const COMMANDS: [&str; 2] = [
-    "cargo run --release -p akt-examples --bin flights",
+    "cargo run -p akt-examples --bin flights",
     "cargo test --all-features",
 ];
 

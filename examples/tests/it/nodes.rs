@@ -169,7 +169,7 @@ mod processes {
     impl Run {
         fn start() -> Self {
             let launcher = Command::new(env!("CARGO_BIN_EXE_flights"))
-                .args(["--nodes", "3", "--rate", "1000"])
+                .args(["--nodes", "3", "--rate", "1000", "--rows", "300000"])
                 .stdout(Stdio::piped())
                 .stderr(Stdio::piped())
                 .spawn()
