@@ -26,7 +26,7 @@ impl Keys<'_> {
     ///
     /// All releases pass the stored seed to XXH3, where a difference between two seeds can cancel one
     /// between two IDs. So the seed is a hash of all that identifies the attempt, and the salt keeps
-    /// it secret from whoever chooses the ID. It depends only on the journal, so an attempt that
+    /// it secret from a client that chooses the ID. It depends only on the journal, so an attempt that
     /// a restore has taken back gets its key again.
     pub(super) fn new_seed(&self) -> u64 {
         let salt = self.journal.key_salt.to_be_bytes();

@@ -194,7 +194,7 @@ impl Turn {
 
     /// Frees the name, leaves the parent's list of children, and then tells the watchers.
     ///
-    /// Whoever has waited for the termination may send a message next, which must follow every
+    /// A task that has waited for the termination may send a message next, which must follow every
     /// watcher's `Terminated`. A wait ends at once if the system queue is closed, so the queue is
     /// closed only after the last actor has been told, and the futures come after that.
     fn tell_watchers(&self, mut watchers: Option<Watchers>, reason: StopReason) {
