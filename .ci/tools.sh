@@ -19,6 +19,7 @@ debian_programs() {
     kafka) echo java:default-jre-headless mvn:maven ;;
     wrk) echo wrk:wrk curl:curl ip:iproute2 ;;
     valgrind) echo valgrind:valgrind ;;
+    site) echo python3:python3 ;;
   esac
 }
 
@@ -110,6 +111,7 @@ install_tool() {
       hash consul kube-apiserver 2>/dev/null || install_once servers from_conda --no-deps consul=1.7 kubernetes-server=1.34
       ;;
     mongodb) install_once mongodb from_conda mongodb=8.0 ;;
+    site) install_once site from_conda mdbook=0.5.2 mdbook-mermaid=0.17.0 lychee=0.23.0 ;;
     http)
       install_once python from_pypi schemathesis==4.32.5 openapi-python-client==0.29.1
       if ! hash npm 2>/dev/null || ! node --experimental-websocket -e WebSocket 2>/dev/null; then
