@@ -40,6 +40,28 @@ async fn duplicate_waits_for_the_commit_of_the_original() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn unwritten_key_outlasts_an_earlier_commit() {
+    let (store, _node, a) = start().await;
+    a.push(1).await.unwrap();
+    store.inject(Fault::SlowCommits(secs(2)));
+    a.push(2).tell().unwrap();
+    pass(1).await;
+    a.push(3).idempotency_key("k").tell().unwrap();
+    // The commit of 2 ends, and that of 3 begins.
+    pass(2).await;
+    assert_eq!(a.push(3).idempotency_key("k").await, Ok(3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn key_does_not_count_as_new_after_a_failed_lookup() {
+    let (store, _node, a) = start().await;
+    a.push(1).idempotency_key("k").await.unwrap();
+    store.inject(Fault::Down);
+    // If the handler ran, it would panic before its write could fail.
+    assert_eq!(kind(a.push(13).idempotency_key("k").await), Unavailable);
+}
+
+#[tokio::test(start_paused = true)]
 async fn window_keeps_the_latest_keys_across_activations() {
     let (store, _node, a) = start().await;
     for key in ["d", "c", "b", "a"] {

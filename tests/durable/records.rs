@@ -12,6 +12,23 @@ async fn sends_arrive_promptly_and_in_order() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn send_is_not_read_again_before_its_deletion_is_written() {
+    let (store, node, a) = start().await;
+    let b = list(&node, "b");
+    store.inject(Fault::SlowCommits(secs(2)));
+    for item in 0..10 {
+        a.forward(b.clone(), item).tell().unwrap();
+        // The store refuses a write that handles a send twice, which would lose these.
+        b.push(100 + item).tell().unwrap();
+        pass(1).await;
+    }
+    pass(20).await;
+    let mut items = b.items().await.unwrap();
+    items.sort_unstable();
+    assert_eq!(items, Vec::from_iter((0..10).chain(100..110)));
+}
+
+#[tokio::test(start_paused = true)]
 async fn send_resumes_without_its_sender() {
     let (store, node, a) = start().await;
     store.inject(Fault::LostAck);

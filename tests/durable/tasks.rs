@@ -299,6 +299,17 @@ async fn cancel_drops_the_future_and_queued_progress() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn queued_progress_does_not_count_for_the_next_task() {
+    let host = Host::on(MemoryStore::new()).await;
+    host.begin(count(1, 2)).await;
+    pass(1).await;
+    host.tally.cancel_after(2).tell().unwrap();
+    host.begin(count(1, 60)).await;
+    pass(1).await;
+    assert_eq!(host.tally.numbers().await, Ok(Vec::new()));
+}
+
+#[tokio::test(start_paused = true)]
 async fn same_name_replaces_the_task() {
     let host = Host::on(MemoryStore::new()).await;
     host.begin(count(1, 3)).await;
@@ -378,6 +389,19 @@ async fn outage_around_the_claim_skips_no_attempt() {
         pass(60).await;
         assert_eq!(host.attempts(), ["1 from 0"]);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn canceled_reminder_does_not_fire_from_the_mailbox() {
+    let host = Host::on(MemoryStore::new()).await;
+    host.tally.remind("r".to_owned()).await.unwrap();
+    // The wakeup arrives during the first delay, and the reminder is read during the second.
+    host.tally.cancel_after(3).tell().unwrap();
+    pass(2).await;
+    host.tally.cancel_after(2).tell().unwrap();
+    host.tally.drop_reminder("r".to_owned()).tell().unwrap();
+    pass(2).await;
+    assert_eq!(host.tally.totals().await, Ok(Vec::new()));
 }
 
 #[tokio::test(start_paused = true)]

@@ -266,6 +266,27 @@ async fn concurrent_repeats_run_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn dependent_abort_leaves_no_gap_in_the_events() {
+    let market = Market::open(0).await;
+    let account = market.node.grain::<Account>("a".into());
+    let deposit = || account.emit(vec![Change::Deposited(1)]);
+    deposit().await.unwrap();
+    market.supersede(1).await;
+    let payments = [1, 2].map(|payer| {
+        let payer = market.node.grain::<Till>(payer);
+        let calls = (deposit(), payer.add(-1));
+        market.node.transaction(calls).into_future()
+    });
+    assert!(join_all(payments).await.iter().all(Result::is_err));
+    deposit().await.unwrap();
+
+    let stored = market.store.activate(vec![entity("Account", "a")]).await;
+    let stored = stored.unwrap().remove(0);
+    assert_eq!(stored.last_event, 2);
+    assert_eq!(stored.epoch, 2, "the account was loaded again");
+}
+
+#[tokio::test(start_paused = true)]
 async fn dependent_abort_cancels_a_timer() {
     let market = Market::open(0).await;
     market.supersede(1).await;
