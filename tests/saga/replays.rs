@@ -1,7 +1,7 @@
 //! How often the function of a long saga runs.
 
 use akt::testkit::TestKit;
-use akt_tests::support::OnDrop;
+use akt_tests::support::{OnDrop, Wait, virtual_time};
 
 use crate::saga::fixtures::*;
 
@@ -166,4 +166,40 @@ async fn kind_that_always_replays_holds_nothing_during_a_step() {
     let saga = node.saga::<Locking>("a");
     saga.start(Locking).await.unwrap();
     assert_eq!(soon(saga.result()).await, Ok(STEPS as u64));
+}
+
+/// Recurses until it has used at least `bytes` of the stack.
+fn use_stack(bytes: usize) {
+    let frame = [0_u8; 1 << 16];
+    if let Some(left) = bytes.checked_sub(frame.len()) {
+        use_stack(left);
+    }
+    std::hint::black_box(&frame);
+}
+
+#[test]
+fn long_saga_has_as_much_stack_as_a_short_one() {
+    const MIB: usize = 1 << 20;
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let needed = ctx.id().parse().unwrap();
+            for _ in 0..70 {
+                ctx.call(ctx.grain::<Account>(1).deposit(1)).await?;
+            }
+            use_stack(needed);
+            Ok(0)
+        })
+    };
+    for needed in [3 * MIB, 20 * MIB] {
+        let run = move || {
+            virtual_time().wait(async {
+                let node = World::default().node(0, code).await;
+                let saga = node.saga::<Script>(needed.to_string());
+                saga.start(Script).await.unwrap();
+                assert_eq!(saga.result().await, Ok(0));
+            });
+        };
+        let thread = std::thread::Builder::new().stack_size(needed + 2 * MIB);
+        thread.spawn(run).unwrap().join().unwrap();
+    }
 }

@@ -144,6 +144,25 @@ pub(crate) fn spawn_blocking_on<T: Send + 'static>(
     runtime.spawn_blocking(Box::new(body) as BoxedBody<T>)
 }
 
+/// Starts a thread that can run whatever fits on the rest of this thread's stack.
+#[cfg(feature = "saga")]
+pub(crate) fn spawn_thread_with_same_stack<T: Send + 'static>(
+    name: &str,
+    body: impl FnOnce() -> T + Send + 'static,
+) -> io::Result<ThreadHandle<T>> {
+    /// Covers the new thread's own frames and thread-local variables. It is the default size, so
+    /// no thread gets less than that.
+    const MARGIN: usize = 2 << 20;
+    /// For platforms that do not report the size. Only the pages that are used take memory.
+    const FALLBACK: usize = 64 << 20;
+
+    let size = super::inline::stack::known_left().map_or(FALLBACK, |left| left + MARGIN);
+    Builder::new()
+        .name(name.to_owned())
+        .stack_size(size)
+        .spawn(Box::new(body) as BoxedBody<T>)
+}
+
 /// Starts an operating-system thread.
 pub(crate) fn spawn_thread<T: Send + 'static>(
     name: &str,

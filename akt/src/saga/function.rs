@@ -157,7 +157,7 @@ impl Thread {
             // The replay that follows finds the same result or panic.
             system.enter(|| contain(move || drop(poll(&input, &mut ctx))))
         };
-        task::spawn_thread("akt-saga", run).ok()?;
+        task::spawn_thread_with_same_stack("akt-saga", run).ok()?;
         Some(Self {
             steps,
             entries,

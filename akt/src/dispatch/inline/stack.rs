@@ -10,6 +10,13 @@ pub(in crate::dispatch) use common::left;
 #[cfg(all(target_os = "linux", not(akt_shuttle)))]
 pub(in crate::dispatch) use linux::left;
 
+/// Returns the remaining stack in bytes, unless it is unknown or unlimited.
+#[cfg(feature = "saga")]
+pub(in crate::dispatch) fn known_left() -> Option<usize> {
+    const LARGEST_STACK: usize = 1 << 31;
+    Some(left()).filter(|left| *left <= LARGEST_STACK)
+}
+
 #[cfg(all(target_os = "linux", not(akt_shuttle)))]
 mod linux {
     use std::cell::Cell;
