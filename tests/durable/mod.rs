@@ -10,6 +10,7 @@ mod collection_upgrades;
 mod collections;
 mod concurrent_commits;
 mod data;
+mod deleted_mailboxes;
 mod deletion;
 mod discards;
 mod due_work;

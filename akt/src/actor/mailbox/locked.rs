@@ -243,6 +243,16 @@ impl LockedMailbox {
         Some((next, permit))
     }
 
+    /// Returns `true` if `test` holds for every queued message. It runs under the lock.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn all(&self, test: fn(&mut dyn AnyMessage) -> bool) -> bool {
+        let mut inner = self.inner.lock();
+        inner
+            .messages
+            .iter_mut()
+            .all(|(_, message)| test(&mut **message))
+    }
+
     /// Returns `true` if a queued message may be handled during an exclusive request. This avoids
     /// dequeuing messages only to requeue them.
     pub(crate) fn has_passing(&self) -> bool {

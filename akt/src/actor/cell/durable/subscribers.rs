@@ -10,11 +10,13 @@
 use std::sync::atomic::Ordering;
 
 use crate::actor::cell::message::AnyMessage;
-use crate::actor::cell::pending::deferred::Origin;
+use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::{Access, Gate};
 use crate::actor::error::SendFault;
+use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::transport::InboundCall;
+use crate::base::limits::STORE_PAGE;
 
 /// Returns `true` if `message` is an undecoded call for which `test` holds.
 fn is_call(message: &mut dyn AnyMessage, test: fn(&InboundCall) -> bool) -> bool {
@@ -49,8 +51,31 @@ impl Turn {
         }
     }
 
-    /// Follows the load of a deleted grain, once its first messages are dequeued.
+    /// Does for a locked mailbox what [`dequeue_ahead`](Self::dequeue_ahead) does for the others,
+    /// unless it holds an ordinary call. The mailbox must still be able to reorder or drop that call.
+    fn dequeue_passive_calls(&mut self) {
+        let has_no_call =
+            |side: &LockedMailbox| side.all(|message| is_call(message, is_passive_or_outdated));
+        if self.engine().stop.is_some() || !self.side().is_some_and(has_no_call) {
+            return;
+        }
+        let origin = Origin {
+            place: Origin::AHEAD + 1,
+            ..Origin::default()
+        };
+        for _ in 0..STORE_PAGE {
+            // With permits, these messages could make a drop-oldest mailbox drop the newest.
+            let Some((message, _)) = self.side().and_then(|side| side.pop(false)) else {
+                return;
+            };
+            self.keep_first(Deferred { message, origin });
+        }
+    }
+
+    /// Follows the load of a deleted grain and [`dequeue_ahead`](Self::dequeue_ahead). Unless the
+    /// grain was called, its first messages are dequeued afterward, whatever its mailbox.
     pub(super) fn stay_deleted_unless_called(&mut self) {
+        self.dequeue_passive_calls();
         let Some(work) = self.work_if_any() else {
             return;
         };
