@@ -5,6 +5,7 @@ use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{EntityId, ListedEntity, Write, WriteOutcome};
+use akt::testkit::sim::Simulation;
 use akt_tests::support::{Warnings, eventually};
 use futures_util::TryStreamExt;
 
@@ -97,6 +98,118 @@ async fn deletion_runs_no_start_hook_even_if_a_reminder_is_due() {
         .await
         .unwrap();
     assert_eq!(left, [0; 0]);
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Deletion {
+    Purge,
+    PurgeAfterRelease,
+    Erase,
+    Reset,
+}
+
+impl Deletion {
+    async fn apply(self, node: &Node, key: u64) {
+        let entity = node.stored::<Member>().entity(&key).unwrap();
+        if self == Self::PurgeAfterRelease {
+            node.grains()
+                .keep_alive::<Member>(&key, false)
+                .await
+                .unwrap();
+        }
+        match self {
+            Self::Purge | Self::PurgeAfterRelease => drop(entity.purge().await.unwrap()),
+            Self::Erase => node.erase::<Member>(key).await.unwrap(),
+            Self::Reset => drop(entity.reset().await.unwrap()),
+        }
+    }
+}
+
+/// Starts three nodes, of which the first does not host the members.
+fn cluster_with_kept_members(keys: u64) -> Simulation {
+    let key_store = MemoryKeyStore::new();
+    let mut sim = Simulation::new(1, 3, move |index, node| {
+        let encryption = Encryption::new(MasterKey::new([1; 32]), key_store.clone());
+        let node = node.data_dir("data").encryption(encryption);
+        match index {
+            0 => node,
+            _ => node.grain_kind(GrainKind::<Member>::default().allow_keep_alive()),
+        }
+    });
+    sim.start_all();
+    sim.run_on(1, move |node| async move {
+        for key in 0..keys {
+            node.grain::<Member>(key).add(1).await.unwrap();
+            node.grains()
+                .keep_alive::<Member>(&key, true)
+                .await
+                .unwrap();
+        }
+    });
+    sim.run_for(secs(3));
+    sim
+}
+
+#[test]
+fn purge_and_erasure_end_keep_alive_through_any_node() {
+    use Deletion::{Erase, Purge, PurgeAfterRelease, Reset};
+
+    let mut sim = cluster_with_kept_members(12);
+    let mut kept = Vec::new();
+    let mut key = 0;
+    for deletion in [Purge, PurgeAfterRelease, Erase, Reset] {
+        for through in 0..3 {
+            sim.run_on(through, move |node| async move {
+                deletion.apply(&node, key).await
+            });
+            kept.extend((deletion == Reset).then_some(key));
+            key += 1;
+        }
+    }
+    let check = |sim: &mut Simulation| {
+        sim.run_for(secs(15));
+        let stored: Vec<_> = sim.run_on(1, |node| async move {
+            node.stored::<Member>()
+                .keys("")
+                .try_collect()
+                .await
+                .unwrap()
+        });
+        assert_eq!(stored, kept);
+        let active = [1, 2].map(|host| sim.node(host).unwrap().grains().count());
+        assert_eq!(active.iter().sum::<usize>(), kept.len());
+    };
+    check(&mut sim);
+    (0..3).for_each(|node| sim.crash(node));
+    sim.start_all();
+    check(&mut sim);
+}
+
+#[test]
+fn only_the_purge_of_a_kept_grain_needs_a_quorum() {
+    let mut sim = cluster_with_kept_members(1);
+    let added = sim.run_on(1, |node| node.grain::<Member>(1).add(1).into_future());
+    added.unwrap();
+    sim.run_for(secs(20));
+    sim.partition(&[1]);
+    sim.run_on(1, |node| async move {
+        let [kept, other] = [0, 1].map(|key| node.stored::<Member>().entity(&key).unwrap());
+        let error = kept.purge().await.unwrap_err();
+        assert!(error.to_string().contains("kept alive"), "{error}");
+        assert!(kept.exists().await.unwrap());
+        other.purge().await.unwrap();
+    });
+}
+
+#[tokio::test(start_paused = true)]
+async fn expiry_ends_keep_alive() {
+    let kind = GrainKind::<Payer>::default().allow_keep_alive();
+    let builder = builder(MemoryStore::new()).grain_kind(kind.expire_after(secs(8)));
+    let node = builder.start().await.unwrap();
+    node.grains().keep_alive::<Payer>(&0, true).await.unwrap();
+    node.grain::<Payer>(0).add(1).await.unwrap();
+    pass(15).await;
+    assert_eq!(node.grains().count(), 0);
 }
 
 #[tokio::test(start_paused = true)]

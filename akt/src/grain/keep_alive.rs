@@ -3,13 +3,17 @@
 //! The control log records each as a schedule that is never due, which voters of version 0.1.1
 //! store like any other. Every host keeps a copy of the list, and activates the grains on it that it
 //! owns. So once a host has the list, it needs no quorum to replace a lost node.
+//!
+//! A purge, an erasure or an expiry takes the grain off the list. A host could not decide that from the
+//! store, where a purged grain looks like one that has no state to store.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use parking_lot::RwLock;
+use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::actor::{Actor, Ctx};
@@ -23,7 +27,7 @@ use crate::grain::pace::Pace;
 use crate::grain::schedule::{NEVER, commit, invalid};
 use crate::grain::service::Service;
 use crate::grain::spec::{Grain, kind_of};
-use crate::remote::OperationError;
+use crate::remote::{OperationError, Remote, Request};
 use crate::system::SystemExt;
 use crate::wire::{KeyBytes, KindId, MethodId};
 
@@ -32,6 +36,9 @@ pub(super) const METHOD: MethodId = MethodId::of("akt.keep_alive");
 
 /// How often a host reads the list, and looks for grains on it that have stopped.
 const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time in which a host that can reach the leader reads a change to the list.
+const PROPAGATION: Duration = INTERVAL.saturating_mul(2);
 
 /// A host's copy of the encoded keys of one kind that are kept alive.
 #[derive(Default)]
@@ -94,7 +101,8 @@ impl<A: Actor> Ctx<A> {
     ///
     /// Such a grain is not passivated or evicted. It is activated again after it stops or moves,
     /// after its node is lost, and after the cluster restarts with its data directories. The setting
-    /// is written to the control log at once, and is not part of a durable grain's transaction.
+    /// is written to the control log at once, and is not part of a durable grain's transaction. A purge,
+    /// an erasure or an expiry turns it off.
     ///
     /// # Errors
     /// Fails if there is no quorum, the control log is full, or the kind was registered without
@@ -162,11 +170,96 @@ fn set(
             }
         }
         // The copy is changed at once, because the grain may stop or be idle before the next read.
-        if let Some(kept) = host.as_ref().and_then(|host| host.kept()) {
-            kept.0.write().recent.insert(key, is_kept);
+        change_copy(&service, kind, key.clone(), is_kept);
+        if !is_kept {
+            notify_owner(&service, Unlisted { kind, key }).await;
         }
         Ok(())
     })
+}
+
+fn change_copy(service: &Service, kind: KindId, key: Bytes, is_kept: bool) {
+    if let Some(kept) = service.hosts.get(&kind).and_then(|host| host.kept()) {
+        kept.0.write().recent.insert(key, is_kept);
+    }
+}
+
+/// Tells a grain's owner that the grain was taken off the list.
+#[derive(Serialize, Deserialize)]
+struct Unlisted {
+    kind: KindId,
+    key: Bytes,
+}
+
+impl Request for Unlisted {
+    const NAME: &'static str = "akt.keep_alive.unlisted";
+    type Response = ();
+}
+
+pub(super) fn serve(remote: &Remote, service: Weak<Service>) {
+    remote.handle(move |_, request: Unlisted| {
+        if let Some(service) = service.upgrade() {
+            change_copy(&service, request.kind, request.key, false);
+        }
+        std::future::ready(())
+    });
+}
+
+/// Waits until the owner no longer activates the grain, which the caller may be about to delete.
+async fn notify_owner(service: &Service, request: Unlisted) {
+    let coordinator = service.coordinator();
+    let owner = coordinator.view().layout.owner(request.kind, &request.key);
+    if let Some(owner) = owner.filter(|owner| *owner != coordinator.me)
+        && let Some(remote) = coordinator.cluster.remote()
+    {
+        let confirmed = async {
+            // A release before 0.1.4 refuses the request, and learns of the change from its next read.
+            if remote.request(owner.addr, &request).await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        };
+        time::within(PROPAGATION, confirmed).await;
+    }
+}
+
+/// Takes a grain off the list if it is on it. Any other grain needs no quorum.
+#[cfg(feature = "persistence")]
+pub(super) async fn end(
+    service: Arc<Service>,
+    kind: KindId,
+    key: &[u8],
+) -> Result<(), OperationError> {
+    let is_in_copy = match service.hosts.get(&kind).map(|host| host.kept()) {
+        Some(None) => return Ok(()),
+        Some(Some(kept)) => kept.contains(key),
+        None => false,
+    };
+    // The copy may be behind, and a node that does not host the kind has none.
+    if is_in_copy
+        || matches!(
+            time::within(PROPAGATION, is_listed(&service, kind, key)).await,
+            Some(Ok(true))
+        )
+    {
+        set(service, kind, KeyBytes::unchecked(key), false).await?;
+    }
+    Ok(())
+}
+
+#[cfg(feature = "persistence")]
+async fn is_listed(service: &Service, kind: KindId, key: &[u8]) -> Result<bool, OperationError> {
+    let control = service.coordinator().cluster.control();
+    // A query would found a log in a cluster that needs none.
+    if !control.knows_leader() {
+        return Ok(false);
+    }
+    let names = names(service, kind, key).await?;
+    for name in names.shared.into_iter().chain([names.own]) {
+        if control.job(&name).await?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Keeps the hosts' copies of the list up to date.

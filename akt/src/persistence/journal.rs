@@ -161,6 +161,9 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Returns `true` if all members can cope with a [removed](InspectableStore::remove_rows) row.
     fn allows_row_removal(&self) -> bool;
 
+    /// Stops keeping `entity` alive, because its start hook could store it again after a deletion.
+    fn end_keep_alive<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Result<(), StoreError>>;
+
     /// Stops the activation of `entity` on whichever member, because its stored data was changed.
     /// Returns the members that did not confirm.
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>>;

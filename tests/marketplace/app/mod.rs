@@ -134,7 +134,6 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
             world,
             is_closing || world.uses(Feature::Expiry),
         ))
-        .grain_kind(kind::<Member>(world, is_closing))
         .grain_kind(kind::<Report>(world, is_closing));
     if world.has(Feature::Strict) {
         node = match release {
@@ -156,9 +155,12 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
             node.grain_kind(kind::<supplier::second::Supplier>(world, expires))
         };
     }
+    let mut members = kind::<Member>(world, is_closing);
     if world.has(Feature::KeptGrains) {
         node = node.grain_kind(GrainKind::<Sensor>::default().allow_keep_alive());
+        members = members.allow_keep_alive();
     }
+    node = node.grain_kind(members);
     if world.has(Feature::Sagas) {
         node = node
             .saga::<Order>()

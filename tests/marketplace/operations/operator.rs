@@ -58,6 +58,12 @@ async fn create_member(user: &mut User) -> Checked<StoredEntity> {
     // The timeout keeps an attempt that was given up from arriving after the deletion.
     user.ask(|| member.visit().timeout(user.world.patience / 2))
         .await?;
+    if user.op.is_multiple_of(2) && user.world.uses(Feature::KeptGrains) {
+        let grains = user.node.grains();
+        let keep = || grains.keep_alive::<Member>(&user.op, true);
+        user.ask(|| keep().map_err(|error| error.to_string()))
+            .await?;
+    }
     pass(user.seconds_up_to(6)).await;
     Ok(user.node.stored::<Member>().entity(&user.op).unwrap())
 }

@@ -44,6 +44,12 @@ impl Targets {
 }
 
 impl Control {
+    /// Returns `true` if a leader has been announced, which may have failed since.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn knows_leader(&self) -> bool {
+        self.announced.borrow().is_some()
+    }
+
     /// Returns `None` if no leader responds. Unlike other reads, this does not found a log.
     pub(crate) async fn targets(
         self: &Arc<Self>,

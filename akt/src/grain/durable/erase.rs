@@ -16,11 +16,11 @@ impl Grains {
     /// state, events, idempotency keys, reminders and the durable sends that are addressed to it.
     ///
     /// When this returns, the grain's activation has ended, and none of its writes can be committed.
-    /// The next call starts it from its initial state.
+    /// The next call starts it from its initial state. It is no longer [kept alive](Self::keep_alive).
     ///
     /// # Errors
     /// Fails if the store is not encrypted, or if a store or the grain cannot be reached. The erasure
-    /// may then be incomplete, so repeat it.
+    /// may then be incomplete, so repeat it. A grain that is kept alive also needs a quorum.
     pub async fn erase<G: Grain + Durable>(&self, key: &G::Key) -> Result<(), AskFault> {
         let key = KeyBytes::of(key).map_err(SendFault::GrainKey)?;
         let stored = self
@@ -30,6 +30,7 @@ impl Grains {
         let entity = EntityId::new(kind_of::<G>().text, stored.key().clone());
         let system = self.cluster().system();
         if system.extension::<Encryption>().is_some() {
+            stored.end_keep_alive().await.map_err(AskFault::Store)?;
             match Box::pin(stored.prepare_erasure()).await {
                 Ok(()) => {}
                 // A key or a store that does not allow this must not prevent the erasure.

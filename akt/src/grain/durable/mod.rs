@@ -281,6 +281,20 @@ impl DurableGrains for DurableService {
         members.is_some_and(|members| members.iter().all(|member| member.is_at_least_0_1_3))
     }
 
+    fn end_keep_alive<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            let Some(service) = self.service.upgrade() else {
+                return Ok(());
+            };
+            let ended = super::keep_alive::end(service, KindId::of(&entity.kind), &entity.key);
+            ended.await.map_err(|error| {
+                unavailable(format!(
+                    "the grain is kept alive, and turning that off failed: {error}"
+                ))
+            })
+        })
+    }
+
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>> {
         Box::pin(async move {
             match self.service.upgrade() {

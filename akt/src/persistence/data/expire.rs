@@ -342,7 +342,12 @@ impl StoredKind {
             // restored from before it. A load completes the erasure.
             Ok(false) if entity.row().await? == row => drop(entity.fence().await?),
             Ok(false) => {}
-            Ok(true) => drop(entity.stop().await),
+            Ok(true) => {
+                // Only the commit shows that the grain has expired. Its activation lasts until the stop.
+                let ended = entity.end_keep_alive().await;
+                entity.stop().await;
+                ended?;
+            }
             Err(error) if error.is_transient() => {
                 entity.stop().await;
                 return Err(error.into());

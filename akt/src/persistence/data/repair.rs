@@ -86,8 +86,11 @@ impl StoredEntity {
     /// An event that a projection has yet to read is deleted once it has. A grain with more than
     /// [`PURGE_RECORDS`] records takes several writes; repeat the call if it fails.
     ///
+    /// If the grain is kept alive, that is turned off first, and stays off if the purge then fails.
+    ///
     /// # Errors
-    /// Fails if the store does, or if nothing was ever stored for the grain.
+    /// Fails if the store does, if nothing was ever stored for the grain, or if the grain is kept
+    /// alive and there is no quorum.
     pub async fn purge(&self) -> Result<Repaired, DataError> {
         let prepare: &Prepare<'_> = &|row, write| {
             Box::pin(async move {
@@ -98,6 +101,7 @@ impl StoredEntity {
                 Ok(write)
             })
         };
+        self.end_keep_alive().await?;
         let mut has_written = false;
         loop {
             let purged = self.commit_change(prepare).await;
@@ -301,6 +305,13 @@ impl StoredEntity {
             self.stop().await
         } else {
             Repaired::default()
+        }
+    }
+
+    pub(crate) async fn end_keep_alive(&self) -> Result<(), StoreError> {
+        match self.kind.journal.grains.get() {
+            Some(grains) => grains.end_keep_alive(&self.id).await,
+            None => Ok(()),
         }
     }
 
