@@ -88,10 +88,10 @@ pub async fn check_conformance(url: &str) {
     check_required_records(&*stores[0]).await;
 }
 
-/// The conformance suite leaves this out, because a store may ignore `Write::require`.
+/// The conformance suite leaves this out, because a store may ignore `Write::require` and `Write::depends_on`.
 async fn check_required_records(store: &dyn Store) {
     use akt::persistence::store::WriteOutcome::{Committed, Conflict};
-    use akt::persistence::store::{EntityId, Record, Write};
+    use akt::persistence::store::{EntityId, Record, RecordId, Write};
 
     let begin = async |key: &'static str, required: &[&'static str]| {
         let id = EntityId::new("required", key);
@@ -126,6 +126,33 @@ async fn check_required_records(store: &dyn Store) {
         Ok(vec![Conflict, Committed])
     );
     assert_eq!(begin("c", &[]).await.sequence, 0);
+
+    for (owner, name, outcome) in [
+        ("a", "kept", Committed),
+        ("a", "lost", Conflict),
+        ("absent", "kept", Conflict),
+    ] {
+        let dependent = async || {
+            let mut write = begin("b", &[]).await;
+            write.depends_on.push(RecordId {
+                entity: EntityId::new("required", owner),
+                name: name.into(),
+            });
+            write
+        };
+        assert_eq!(
+            store.commit(vec![dependent().await]).await,
+            Ok(vec![outcome])
+        );
+        let transactions = vec![
+            vec![dependent().await, begin("c", &[]).await],
+            vec![begin("a", &["kept"]).await, begin("d", &[]).await],
+        ];
+        assert_eq!(
+            store.commit_transactions(transactions).await,
+            Ok(vec![outcome, Committed])
+        );
+    }
 }
 
 /// Reads 1,000 unknown keys.

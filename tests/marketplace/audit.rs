@@ -11,7 +11,7 @@ use akt::saga::{SagaFilter, SagaStatus, SagaSummary};
 use futures_util::TryStreamExt;
 
 use crate::app::bank::{second, with_bank};
-use crate::app::{Basket, Entry, Leg, Member, Order, Report, Shop, Wallet, projection_names};
+use crate::app::{Basket, Entry, Member, Order, Report, Shop, Wallet, projection_names};
 use crate::catalog_audit::check_catalog;
 use crate::plan::{Feature, OpId, Operation};
 use crate::user::{Checked, User, ensure};
@@ -153,16 +153,11 @@ fn check_operation(world: &World, operation: &Operation, ledgers: &Ledgers) -> C
     let mut legs: Vec<_> = own.values().flatten().map(|entry| entry.leg).collect();
     legs.sort();
     let is_lost = world.is_marked(Mark::Lost(op));
-    // A saga's transaction that is in flight during a restore can commit although the saga is lost.
-    let may_repeat = |leg: &Leg| is_lost && matches!(leg, Leg::Postage(_) | Leg::Carrier(_));
     ensure(
-        legs.is_sorted_by(|a, b| a < b || may_repeat(a)),
+        legs.is_sorted_by(|a, b| a < b),
         "nothing takes effect twice",
         &own,
     )?;
-    if !legs.is_sorted_by(|a, b| a < b) {
-        world.facts().has_repeated_transaction = true;
-    }
 
     let keys = world.facts().charges.get(&op).cloned();
     let keys = BTreeSet::from_iter(keys.unwrap_or_default());

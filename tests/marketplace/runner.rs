@@ -51,10 +51,6 @@ fn simulate(plan: &Plan) -> Report {
         world.report(violation("nothing panics", panic));
     }
     let log = warnings.take();
-    let must_report = world.facts().has_repeated_transaction;
-    if must_report && !log.contains("a restore has lost a saga step") {
-        world.report(violation("a repeated transaction is logged", plan.seed));
-    }
     let facts = std::mem::take(&mut *world.facts());
     Report { facts, log }
 }

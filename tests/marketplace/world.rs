@@ -82,8 +82,6 @@ pub struct Facts {
     pub violations: Vec<Violation>,
     pub history: Vec<String>,
     pub used: BTreeSet<Feature>,
-    /// A restore has made a saga repeat a transaction, which akt must log.
-    pub has_repeated_transaction: bool,
     pub reached: BTreeSet<Rare>,
     /// The idempotency key of each request to the payment provider.
     pub charges: BTreeMap<OpId, Vec<String>>,

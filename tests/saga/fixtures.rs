@@ -285,6 +285,13 @@ pub async fn notes(node: &Node, key: u64) -> Vec<String> {
     node.grain::<Account>(key).notes().await.unwrap()
 }
 
+/// Returns the number of records that the scripts have in the store.
+pub async fn records(node: &Node) -> u64 {
+    let kinds = node.grains().stored_kinds().await.unwrap();
+    let sagas = kinds.iter().find(|kind| kind.kind == "Script");
+    sagas.unwrap().records
+}
+
 /// Waits for the saga to be suspended, and checks the reason.
 pub async fn assert_suspended(saga: &SagaRef<Script>, expected: &str) {
     match soon(saga.result()).await {

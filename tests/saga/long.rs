@@ -19,13 +19,6 @@ const CODE: Code = |ctx| Box::pin(deposits(ctx, 1));
 const CHANGED: Code = |ctx| Box::pin(deposits(ctx, 2));
 const TOTAL: u64 = STEPS * (STEPS + 1) / 2;
 
-/// Returns the number of records that the sagas have in the store.
-async fn records(node: &Node) -> u64 {
-    let kinds = node.grains().stored_kinds().await.unwrap();
-    let sagas = kinds.iter().find(|kind| kind.kind == "Script");
-    sagas.unwrap().records
-}
-
 #[tokio::test(start_paused = true)]
 async fn steps_survive_restarts_and_changes_and_are_deleted_at_the_end() {
     let world = World::default();

@@ -1,5 +1,7 @@
 //! Transactions as steps of a saga.
 
+use std::time::Duration;
+
 use akt::grain::CallError;
 use akt_tests::support::Warnings;
 
@@ -71,8 +73,8 @@ async fn transaction_is_not_retried_after_a_failover_has_lost_its_saga() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn transaction_that_commits_after_a_restore_has_lost_its_saga_is_reported() {
-    for is_restored in [false, true] {
+async fn transaction_does_not_commit_after_a_restore_has_lost_its_saga() {
+    for (is_restored, expected) in [(false, (7, 4)), (true, (10, 1))] {
         let warnings = Warnings::capture();
         let world = World::default();
         let node = world.node(0, PAY_3).await;
@@ -90,12 +92,88 @@ async fn transaction_that_commits_after_a_restore_has_lost_its_saga_is_reported(
         world.store.heal();
         pass(2).await;
 
-        assert_eq!(balances(&node).await, (7, 4));
+        assert_eq!(balances(&node).await, expected);
+        // The saga cannot tell whether the coordinator and the store have checked its attempt.
         let log = warnings.take();
         let is_report = |line: &str| line.contains("lost a saga step") && line.contains("order-7");
         assert_eq!(log.lines().any(is_report), is_restored, "{log}");
         node.shutdown().await;
     }
+}
+
+/// Runs sagas whose transactions share commits, and starts them again after a restore.
+async fn check_restore(backup_at: Duration, restore_at: Duration, is_encrypted: bool) {
+    const PAY: Code = |ctx| {
+        Box::pin(async move {
+            let [from, to] = [1, 2].map(|key| ctx.grain::<Account>(key));
+            let calls = (from.withdraw(30), to.deposit(30));
+            ctx.transaction(calls).await.unwrap();
+            Ok(0)
+        })
+    };
+    let store = MemoryStore::new();
+    let mut builder = scripted(store.clone(), 0, PAY);
+    if is_encrypted {
+        builder = builder.encryption(Encryption::new(master(1), MemoryKeyStore::new()));
+    }
+    let node = builder.start().await.unwrap();
+    node.grain::<Account>(1).deposit(1000).await.unwrap();
+    node.grain::<Account>(2).deposit(1).await.unwrap();
+    let sagas = ["a", "b", "c"].map(|id| node.saga::<Script>(id));
+    store.inject(Fault::Slow(secs(1) / 10));
+    let starts = join_all(sagas.iter().map(|saga| saga.start(Script).into_future()));
+    let restore = async {
+        tokio::time::sleep(backup_at).await;
+        let backup = store.backup();
+        tokio::time::sleep(restore_at.saturating_sub(backup_at)).await;
+        store.restore(&backup);
+    };
+    drop(tokio::join!(starts, restore));
+    store.heal();
+    pass(3).await;
+
+    let case = format!("from {restore_at:?} to {backup_at:?}, encrypted: {is_encrypted}");
+    for saga in &sagas {
+        saga.start(Script).await.unwrap();
+        assert_eq!(saga.result().await, Ok(0), "{case}");
+    }
+    assert_eq!(balances(&node).await, (910, 91), "{case}");
+    assert_eq!(records(&node).await, 0, "{case}");
+    node.shutdown().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn transaction_runs_once_whenever_the_store_is_restored() {
+    // Each time is in the middle of an operation of the store.
+    let time = |operation: u64| Duration::from_millis(50 + 100 * operation);
+    for is_encrypted in [false, true] {
+        for restore in 1..8 {
+            for backup in 0..restore {
+                check_restore(time(backup), time(restore), is_encrypted).await;
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn transaction_of_an_abandoned_saga_is_not_committed_or_retried() {
+    let world = World::default();
+    let node = world.node(0, PAY_3).await;
+    node.grain::<Account>(1).deposit(10).await.unwrap();
+    // The transaction has yet to load the second account.
+    world.store.inject(Fault::Slow(secs(1) / 10));
+    let saga = node.saga::<Script>("a");
+    saga.start(Script).await.unwrap();
+    saga.abandon().await.unwrap();
+    pass(5).await;
+    assert_eq!(balances(&node).await, (10, 0));
+
+    // Each refused commit would make the accounts load again.
+    let store = world.store.inspectable().unwrap();
+    let rows = store.list("Account", &[], 2).await.unwrap();
+    pass(20).await;
+    assert_eq!(store.list("Account", &[], 2).await, Ok(rows));
+    assert_eq!(records(&node).await, 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -155,7 +155,7 @@ pub(super) fn encode_as(
 }
 
 /// Returns the stored form of a value in the named encoding.
-pub(super) fn from_payload(payload: &[u8]) -> Bytes {
+pub(crate) fn from_payload(payload: &[u8]) -> Bytes {
     [&[VERSION], payload].concat().into()
 }
 

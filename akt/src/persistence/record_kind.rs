@@ -13,6 +13,9 @@ use super::store::ENTRY_PREFIX;
 /// What a record holds. It belongs to a grain or an actor, unless an internal kind is given.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum RecordKind {
+    /// A saga's attempt at a transaction, until it has an outcome.
+    #[cfg(feature = "saga")]
+    SagaAttempt,
     /// A failed call. In `akt.expiry`, the task that deletes it.
     Failure,
     /// In `akt.generations`, a task that deletes the entries of a cleared collection.
@@ -55,6 +58,8 @@ impl RecordKind {
     /// Returns the first byte of the names of this kind.
     pub(crate) fn prefix(self) -> u8 {
         match self {
+            #[cfg(feature = "saga")]
+            Self::SagaAttempt => b'a',
             Self::Failure => b'f',
             Self::GenerationCleanup => b'g',
             // No entity has both.

@@ -16,6 +16,7 @@ use super::child::{ParentId, Request};
 use super::engine::{Effects, Engine, StartedTask};
 use super::function::Function;
 use super::journal::{Entry, Journal, Remains, State};
+use super::lost_attempt::KeyRecordSlot;
 use super::payload::Payload;
 use super::replay::Kind;
 use super::report::{
@@ -32,8 +33,9 @@ use crate::actor::durable::Gate;
 use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::{AwaitedResponse, Entity};
-use crate::persistence::format::rejected;
+use crate::persistence::format::{self, rejected};
 use crate::persistence::index::IndexSpec;
+use crate::persistence::store::Record;
 use crate::persistence::stored_call::{CallFailure, StoredCall, StoredFailure};
 use crate::system::SystemExt;
 use crate::wire::MethodId;
@@ -65,6 +67,8 @@ pub struct Host<S: Saga> {
     #[transient]
     task_token: Option<u64>,
     #[transient]
+    key_record: Option<KeyRecordSlot>,
+    #[transient]
     awaited_response: Option<AwaitedResponse>,
     #[transient]
     waiters: Mutex<Vec<Reply<State>>>,
@@ -83,6 +87,7 @@ impl<S: Saga> Default for Host<S> {
             wake: None,
             awaited_page: None,
             task_token: None,
+            key_record: None,
             awaited_response: None,
             waiters: Mutex::default(),
             kind: PhantomData,
@@ -383,6 +388,7 @@ impl<S: Saga> Host<S> {
         let system = ctx.system();
         let before = self.state.status();
         let was_final = self.state.is_final();
+        let attempt = self.state.keyed_attempt();
         let mut engine = Engine {
             kind: Kind::of::<S>(),
             function: self.function.get_mut(),
@@ -400,6 +406,12 @@ impl<S: Saga> Host<S> {
         change(&mut engine, &mut self.state);
         engine.advance(&mut self.state);
         self.steps.detach(&system, &entity, &mut self.state);
+        if let Some(ended) = attempt.filter(|_| attempt != self.state.keyed_attempt()) {
+            entity.delete(ended.record_name());
+            if let Some(record) = self.key_record.take().and_then(|slot| slot.get().cloned()) {
+                entity.depend_on(record);
+            }
+        }
         report_unread(&entity, &system, engine.id, &engine.effects.unread);
         signal_pages::delete(&entity, &engine.effects.unread);
         if let Some(journal) = self.state.journal_mut() {
@@ -433,6 +445,14 @@ impl<S: Saga> Host<S> {
         for send in effects.sends {
             entity.send(send);
         }
+        if let Some(id) = effects.attempt_record {
+            entity.put(format::encode(&()).map(|data| Record {
+                entity: id.entity,
+                name: id.name,
+                data,
+                due: None,
+            }));
+        }
         if !self
             .state
             .journal()
@@ -464,6 +484,7 @@ impl<S: Saga> Host<S> {
             self.function.get_mut().stop();
         }
         if let Some(task) = effects.task {
+            self.key_record = effects.key_record;
             self.run_task(task, ctx);
         }
         if let Some(report) = self.state.report() {

@@ -183,7 +183,7 @@ pub struct Pending {
 
 /// An attempt that is repeated with one idempotency key.
 #[message(part, name = "akt.saga.KeyedAttempt")]
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeyedAttempt {
     /// The seed from which the key is derived. Releases before 0.1.4 store the journal's token here.
     pub(super) token: u64,
@@ -259,6 +259,11 @@ impl State {
             Self::Active(journal) | Self::Extended(journal) => Some(journal),
             _ => None,
         }
+    }
+
+    /// Returns the keyed attempt that has no outcome yet.
+    pub(super) fn keyed_attempt(&self) -> Option<KeyedAttempt> {
+        self.journal()?.pending.as_ref()?.keyed
     }
 
     /// Selects the variant under which the journal is stored.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::lost_attempt::{AttemptGuard, SagaName};
+use super::lost_attempt::{AttemptGuard, KeyRecordSlot, SagaName};
 use super::step::{AttemptError, Outcome, ask_plainly};
 use crate::actor::{AskFault, SendFault};
 use crate::base::backoff::Backoff;
@@ -21,6 +21,8 @@ use crate::grain::Grains;
 use crate::grain::transaction::Begin;
 use crate::persistence::entity::Entity;
 use crate::persistence::format::Envelope;
+use crate::persistence::journal::Journal;
+use crate::persistence::store::RecordId;
 use crate::persistence::stored_call::StoredCall;
 use crate::system::ActorSystem;
 use crate::wire::KindId;
@@ -61,12 +63,20 @@ pub(super) struct Caller {
     pub(super) system: ActorSystem,
     pub(super) name: SagaName,
     pub(super) activation: Weak<Entity>,
+    /// The [record](super::lost_attempt) of the attempt, if it has one.
+    pub(super) record: Option<RecordId>,
+    pub(super) key_record: KeyRecordSlot,
 }
 
 impl KeyedAction {
+    /// Returns `true` if the call's commit can depend on a record of its attempt.
+    pub(super) fn needs_record(&self, system: &ActorSystem) -> bool {
+        matches!(self.request, KeyedRequest::Transaction(_)) && Journal::of(system).is_indexed()
+    }
+
     /// Sends the call until it has an outcome. `may_have_run` says that an earlier activation has sent it.
     pub(super) async fn run(
-        self,
+        mut self,
         caller: Caller,
         key: Bytes,
         limits: TimeLimits,
@@ -76,10 +86,20 @@ impl KeyedAction {
         let Some(row) = caller.activation.upgrade().map(|saga| saga.committed_row()) else {
             return Err(AttemptError::Unknown(AskFault::Stopped.to_string()));
         };
+        if let KeyedRequest::Transaction(begin) = &mut self.request
+            && let Some(record) = &caller.record
+        {
+            let journal = Journal::of(&caller.system);
+            let connection = journal.connect().await;
+            let connection =
+                connection.map_err(|error| AttemptError::Unknown(error.to_string()))?;
+            begin.depend_on(connection.store.id(), record.clone());
+        }
         let mut attempt = AttemptGuard {
             system: caller.system,
             saga: caller.name,
             row,
+            record: caller.record,
             may_have_run,
         };
         let mut delays = BACKOFF.delays();
@@ -88,7 +108,7 @@ impl KeyedAction {
         while time::now() < limits.give_up {
             // Set before the ask, because this future may be dropped during it.
             let may_have_run_before = std::mem::replace(&mut attempt.may_have_run, true);
-            let asked = time::within(ASK_TIMEOUT, self.ask(key.clone())).await;
+            let asked = time::within(ASK_TIMEOUT, self.ask(key.clone(), &caller.key_record)).await;
             let is_aborted = matches!(asked, Some(Ok(Err(_))));
             fault = match asked {
                 Some(Ok(Ok(reply))) => return Ok(reply),
@@ -131,7 +151,7 @@ impl KeyedAction {
             // run again with another key, so a retry could take effect twice.
             while time::now() < limits.give_up {
                 time::sleep(delays.advance()).await;
-                match attempt.row.is_lost().await {
+                match attempt.is_lost().await {
                     Ok(true) => return Err(AttemptError::Unknown(LOST.to_owned())),
                     Ok(false) => break,
                     Err(_) => {}
@@ -153,7 +173,11 @@ impl KeyedAction {
     }
 
     /// The inner error is that of a transaction which is known to be aborted.
-    async fn ask(&self, idempotency_key: Bytes) -> Result<Result<Bytes, AskFault>, AskFault> {
+    async fn ask(
+        &self,
+        idempotency_key: Bytes,
+        key_record: &KeyRecordSlot,
+    ) -> Result<Result<Bytes, AskFault>, AskFault> {
         let grains = self.grains.as_ref().ok_or(SendFault::NoGrains)?;
         match &self.request {
             KeyedRequest::Call { kind, key, call } => {
@@ -166,7 +190,9 @@ impl KeyedAction {
                 let reply = grains.ask_encoded(*kind, key, envelope.into_call(None));
                 reply.await.map(Ok)
             }
-            KeyedRequest::Transaction(begin) => begin.ask(grains, idempotency_key).await,
+            KeyedRequest::Transaction(begin) => {
+                begin.ask(grains, idempotency_key, key_record).await
+            }
         }
     }
 }

@@ -1,23 +1,48 @@
-//! Reports a keyed call that may have taken effect although a restore has lost its saga's attempt.
+//! Handles a keyed call that is in flight when a restore loses its saga's attempt. The saga would
+//! neither compensate that call nor reuse its key.
 //!
-//! The call's commit does not depend on the saga's row, so a restore cannot stop one that is in flight.
-//! The saga then has no record of it, and neither compensates it nor reuses its key.
+//! An attempt at a transaction has a record, which is written and deleted with the journal. The store
+//! commits the transaction only while that record exists. It is named after the seed of the key, so
+//! it exists after a restore only if the saga still has that key. The saga's row could not show that,
+//! because a saga that starts again counts through the same epochs and sequences.
+//!
+//! A restore can also lose the transaction and keep the attempt. So the write that records the outcome
+//! depends in turn on the record of the transaction's key. If it is refused, the saga asks again.
+//!
+//! Other keyed calls do not depend on a record, and a store or a coordinator of an earlier release may
+//! ignore it. So a lost attempt is also reported.
 
 use std::pin::pin;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::select;
 
+use super::journal::KeyedAttempt;
+use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::dispatch::task;
+use crate::persistence::journal::{Journal, bounded, indexed};
+use crate::persistence::record_kind::RecordKind;
 use crate::persistence::restore::CommittedRow;
+use crate::persistence::store::RecordId;
 use crate::system::ActorSystem;
 
 const BACKOFF: Backoff = Backoff::exponential(Duration::from_millis(100), Duration::from_secs(5));
 
 /// How long the check waits for a store that does not respond.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
+
+impl KeyedAttempt {
+    pub(super) fn record_name(self) -> Bytes {
+        RecordKind::SagaAttempt.name(&[&self.token.to_be_bytes()])
+    }
+}
+
+/// Passes the record of a committed transaction's key from the task to its saga.
+pub(super) type KeyRecordSlot = Arc<OnceLock<RecordId>>;
 
 /// Names a saga in the log.
 #[derive(Clone)]
@@ -32,7 +57,20 @@ pub(super) struct AttemptGuard {
     pub(super) saga: SagaName,
     /// Includes the write that records the attempt.
     pub(super) row: CommittedRow,
+    pub(super) record: Option<RecordId>,
     pub(super) may_have_run: bool,
+}
+
+impl AttemptGuard {
+    /// Returns `true` if the stored saga no longer has the attempt.
+    pub(super) async fn is_lost(&self) -> Result<bool, StoreError> {
+        let Some(record) = &self.record else {
+            return self.row.is_lost().await;
+        };
+        let journal = Journal::of(&self.system);
+        let store = indexed(&*journal.connect().await?.store)?;
+        Ok(bounded(store.find(vec![record.clone()])).await?.is_empty())
+    }
 }
 
 impl Drop for AttemptGuard {

@@ -13,7 +13,8 @@ use tokio::sync::oneshot;
 use super::decision::{Voters, decide, metric_label, refused};
 use super::liveness::{Liveness, is_member};
 use super::proto::{
-    BallotId, Change, Decision, GrainCall, Identity, Outcome, RemoteVote, Response, Role, Vote,
+    BallotId, Change, Decision, Dependency, GrainCall, Identity, Outcome, RemoteVote, Response,
+    Role, Vote,
 };
 use super::renamed::FormerHolders;
 use crate::actor::meter::Measure;
@@ -102,8 +103,13 @@ impl Transactions {
             return Resolution::Aborted(AskFault::Stopped);
         };
         let resolution = match cbor::decode(&part.request.plan) {
-            Ok(Role::Coordinate { identity, others }) => {
-                self.coordinate(&service, part, identity, others).await
+            Ok(Role::Coordinate {
+                identity,
+                others,
+                dependency,
+            }) => {
+                self.coordinate(&service, part, identity, others, dependency)
+                    .await
             }
             // Version 0.1.2 would commit the write without its index updates, and so without the check.
             Ok(Role::Vote {
@@ -133,8 +139,16 @@ impl Transactions {
         part: &mut Part,
         identity: Identity,
         others: Vec<GrainCall>,
+        dependency: Option<Dependency>,
     ) -> Result<Resolution, StoreError> {
         let mut voters = Voters::default();
+        // A client must not learn which records exist.
+        if let Some(dependency) = dependency
+            && part.request.outsider.is_internal()
+            && dependency.store == part.store_id().await?
+        {
+            voters.dependency = Some(dependency.record.into());
+        }
         let system = service.coordinator().cluster.system();
         // This also precedes a handler's error, which the first attempt's commit may have caused.
         if let Err(fault) = self.former_holders.check(system, part, &others).await {
@@ -144,7 +158,11 @@ impl Transactions {
         let began = time::now();
         let outcome = self.collect(service, part, others, &mut voters).await?;
         system.time(Measure::TRANSACTION_LOCK_WAIT, "", began);
-        let mut response = Response { identity, outcome };
+        let mut response = Response {
+            identity,
+            outcome,
+            key_record: None,
+        };
         let resolution = decide(service, part, &mut voters, &mut response).await;
         system.count(
             Measure::TRANSACTION,

@@ -8,7 +8,7 @@ use crate::actor::{AskFault, StoreError, StoreErrorKind};
 use crate::base::limits::{DURABLE_RECORD_BYTES, IDEMPOTENCY_REPLY_BYTES};
 use crate::grain::service::Service;
 use crate::persistence::entity::transaction::{LocalPart, Part, Resolution, aborted};
-use crate::persistence::store::{EntityId, Write};
+use crate::persistence::store::{EntityId, RecordId, Write};
 use crate::remote::decode_fault;
 
 /// The grains that have voted, in lock order. Each waits for a decision.
@@ -19,6 +19,8 @@ pub(super) struct Voters {
     /// The writers on this node.
     pub(super) local: Vec<LocalPart>,
     pub(super) reads: Vec<Write>,
+    /// The caller's record, which the store checks with the writes.
+    pub(super) dependency: Option<RecordId>,
     /// These two include the coordinator.
     pub(super) replies: Vec<Bytes>,
     pub(super) entities: Vec<Option<EntityId>>,
@@ -43,7 +45,7 @@ pub(super) async fn decide(
     response: &mut Response,
 ) -> Result<Resolution, StoreError> {
     let encoded = encode(service, part, voters, response).await;
-    let Encoded { sent, stored } = match encoded {
+    let Encoded { mut sent, stored } = match encoded {
         Ok(encoded) => encoded,
         Err(fault) => {
             voters.decide(Decision::Aborted);
@@ -51,7 +53,11 @@ pub(super) async fn decide(
         }
     };
     let resolution = if matches!(response.outcome, Outcome::Committed { .. }) {
-        commit(part, voters, &stored).await?;
+        if let Some(key_record) = commit(part, voters, &stored).await? {
+            response.key_record = Some(key_record.into());
+            // Nothing may fail after the commit, and the response is valid without the record.
+            sent = response.encode().unwrap_or(sent);
+        }
         Resolution::Committed
     } else {
         voters.decide(Decision::Aborted);
@@ -140,13 +146,19 @@ fn check_size(part: &Part, response: &Bytes) -> Result<(), AskFault> {
     )))
 }
 
-/// Commits the writes of all grains, and tells the others the outcome.
-async fn commit(part: &mut Part, voters: &mut Voters, response: &Bytes) -> Result<(), StoreError> {
+/// Commits the writes of all grains, and tells the others the outcome. Returns the record of the
+/// idempotency key if the caller has a dependency.
+async fn commit(
+    part: &mut Part,
+    voters: &mut Voters,
+    response: &Bytes,
+) -> Result<Option<RecordId>, StoreError> {
     debug_assert_eq!(
         voters.waiting.len(),
         voters.writes.len() + voters.reads.len(),
         "every grain is still locked, and the store checks its row"
     );
+    let mut key_record = None;
     let committed = async {
         let mut writes = std::mem::take(&mut voters.writes);
         let mut reads = std::mem::take(&mut voters.reads);
@@ -154,7 +166,12 @@ async fn commit(part: &mut Part, voters: &mut Voters, response: &Bytes) -> Resul
         match part.as_read() {
             Some(read) => reads.push(read),
             None => {
-                let write = part.prepare(Some(response)).await?;
+                let mut write = part.prepare(Some(response)).await?;
+                // A caller with a dependency has a key, so the coordinator writes.
+                if let Some(record) = voters.dependency.take() {
+                    write.depends_on.push(record);
+                    key_record = write.transaction_key();
+                }
                 local.extend(part.as_local(&write));
                 writes.push(write);
             }
@@ -173,5 +190,5 @@ async fn commit(part: &mut Part, voters: &mut Voters, response: &Bytes) -> Resul
         Err(StoreErrorKind::Superseded) => Decision::Conflict,
         Err(_) => Decision::Aborted,
     });
-    result
+    result.map(|()| key_record)
 }

@@ -18,6 +18,8 @@ use crate::base::limits::TRANSACTION_CALLS;
 use crate::persistence::digest::Digest;
 use crate::persistence::format::{Envelope, TransactionCall};
 use crate::persistence::renamed_keys;
+#[cfg(feature = "saga")]
+use crate::persistence::store::RecordId;
 use crate::remote::{QUALIFIED, cbor, decode_fault};
 use crate::system::ActorSystem;
 use crate::wire::{Encoding, MethodId};
@@ -198,7 +200,7 @@ pub(crate) struct EncodedTransaction<T, E> {
 /// The call to the coordinator.
 pub(crate) struct Begin {
     first: GrainCall,
-    plan: Bytes,
+    role: Role,
 }
 
 impl Begin {
@@ -206,25 +208,45 @@ impl Begin {
         let envelope = Envelope::Transaction(TransactionCall {
             method: MethodId(self.first.method),
             key,
-            plan: self.plan.clone(),
+            plan: cbor::encode(&self.role).into(),
             body: self.first.body.clone(),
         });
         envelope.into_call(None)
     }
 
+    /// Makes the commit conditional on `record`, which is in the store with this ID.
+    #[cfg(feature = "saga")]
+    pub(crate) fn depend_on(&mut self, store: u64, record: RecordId) {
+        let Role::Coordinate { dependency, .. } = &mut self.role else {
+            unreachable!("invariant: the first grain coordinates");
+        };
+        *dependency = Some(super::proto::Dependency {
+            store,
+            record: record.into(),
+        });
+    }
+
     /// Returns the response in the stored format, or else the fault of an abort that was not stored.
-    /// The outer error is that of the call to the coordinator.
+    /// The outer error is that of the call to the coordinator. `key_record` is set if the
+    /// [response](Response::key_record) has one.
     #[cfg(feature = "saga")]
     pub(crate) async fn ask(
         &self,
         grains: &crate::grain::Grains,
         key: Bytes,
+        key_record: &std::sync::OnceLock<RecordId>,
     ) -> Result<Result<Bytes, AskFault>, AskFault> {
         let GrainCall { kind, .. } = self.first;
         let envelope = self.envelope(Some(key));
-        let stored = grains.ask_encoded(kind, &self.first.key, envelope).await?;
+        let mut stored = grains.ask_encoded(kind, &self.first.key, envelope).await?;
         let response = crate::persistence::format::payload(&stored).and_then(Response::decode);
-        match response.map_err(AskFault::reply_not_sent)?.outcome {
+        let mut response = response.map_err(AskFault::reply_not_sent)?;
+        if let Some(record) = response.key_record.take() {
+            key_record.get_or_init(|| record.into());
+            let payload = response.encode().map_err(AskFault::reply_not_sent)?;
+            stored = crate::persistence::format::from_payload(&payload);
+        }
+        match response.outcome {
             Outcome::Aborted { fault, .. } => Ok(Err(decode_fault(fault))),
             Outcome::Sealed { .. } => Err(AskFault::reply_not_sent(SEALED)),
             Outcome::Committed { .. } | Outcome::HandlerError { .. } => Ok(Ok(stored)),
@@ -276,10 +298,11 @@ impl<T, E> EncodedTransaction<T, E> {
         let role = Role::Coordinate {
             identity: self.identity.clone(),
             others: others.iter().map(|other| other.call.clone()).collect(),
+            dependency: None,
         };
         Some(Begin {
             first: first.call.clone(),
-            plan: cbor::encode(&role).into(),
+            role,
         })
     }
 
@@ -302,7 +325,9 @@ impl<T, E> EncodedTransaction<T, E> {
 
     /// Decodes the coordinator's response. `check` is `false` if other arguments are no error.
     pub(crate) fn read(self, response: &[u8], check: bool) -> Result<T, TransactionError<E>> {
-        let Response { identity, outcome } = Response::decode(response).map_err(unreadable)?;
+        let Response {
+            identity, outcome, ..
+        } = Response::decode(response).map_err(unreadable)?;
         let has_stable_order = |position| {
             self.list.calls.get(position).is_some_and(
                 |ListedCall { methods, call, .. }: &ListedCall| {

@@ -10,7 +10,7 @@ use crate::actor::StoreError;
 use crate::persistence::digest::Digest;
 use crate::persistence::format::rejected;
 use crate::persistence::store::{
-    EntityId, IndexChange, IndexUpdate, KeyId, Record, Snapshot, Write,
+    EntityId, IndexChange, IndexUpdate, KeyId, Record, RecordId, Snapshot, Write,
 };
 use crate::remote::{Request, cbor};
 use crate::wire::{AlignedBuffer, KindId, Wire};
@@ -22,6 +22,9 @@ pub(super) enum Role {
         identity: Identity,
         /// In lock order.
         others: Vec<GrainCall>,
+        /// Releases before 0.1.4 ignore this.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        dependency: Option<Dependency>,
     },
     Vote {
         coordinator: SocketAddr,
@@ -30,6 +33,37 @@ pub(super) enum Role {
         #[serde(default)]
         checks_reads: bool,
     },
+}
+
+/// A record of the caller, without which the transaction must not commit.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Dependency {
+    pub(super) store: u64,
+    pub(super) record: WireRecordId,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct WireRecordId {
+    owner: Owner,
+    name: Bytes,
+}
+
+impl From<RecordId> for WireRecordId {
+    fn from(id: RecordId) -> Self {
+        Self {
+            owner: id.entity.into(),
+            name: id.name,
+        }
+    }
+}
+
+impl From<WireRecordId> for RecordId {
+    fn from(id: WireRecordId) -> Self {
+        Self {
+            entity: id.owner.into(),
+            name: id.name,
+        }
+    }
 }
 
 /// Identifies one grain's vote in one transaction. It is random, so a client cannot guess it.
@@ -106,6 +140,10 @@ impl Identity {
 pub(super) struct Response {
     pub(super) identity: Identity,
     pub(super) outcome: Outcome,
+    /// The record of the idempotency key, which shows that the store still has the commit. Only a
+    /// caller with a [`Dependency`] gets it. It is never stored, because a purge moves that record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) key_record: Option<WireRecordId>,
 }
 
 /// A `position` counts the calls in lock order.
@@ -130,7 +168,7 @@ pub(super) enum Outcome {
     },
 }
 
-/// The grain that gave a reply.
+/// The grain that gave a reply, or that has a record.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Owner {
     kind: String,
@@ -370,6 +408,8 @@ impl From<WireWrite> for Write {
             put: write.put.into_iter().map(record).collect(),
             delete: write.delete,
             require: write.require,
+            // Only the coordinator's own write has any.
+            depends_on: Vec::new(),
             indexes: write.indexes.into_iter().map(update).collect(),
             time: write.time,
             summary: write.summary,

@@ -51,6 +51,7 @@ pub(super) async fn seal(
     let Response {
         identity,
         mut outcome,
+        ..
     } = response.clone();
     let replies = outcome.replies_mut();
     let unit = unit_reply();
@@ -76,7 +77,13 @@ pub(super) async fn seal(
             .map(|owner| owner.map(Owner::from))
             .collect(),
     };
-    Response { identity, outcome }.encode().map(Some)
+    Response {
+        identity,
+        outcome,
+        key_record: None,
+    }
+    .encode()
+    .map(Some)
 }
 
 /// This reply says nothing, so a retry can get it even after an erasure.
@@ -102,6 +109,7 @@ async fn unseal(encryption: &Encryption, stored: Bytes) -> Result<Bytes, AskFaul
             mut outcome,
             owners,
         },
+        ..
     }) = Response::decode(&stored)
     else {
         return Ok(stored);
@@ -130,9 +138,13 @@ async fn unseal(encryption: &Encryption, stored: Bytes) -> Result<Bytes, AskFaul
         return Err(AskFault::ReplyNotSent(reason.into()));
     }
     let outcome = *outcome;
-    let response = Response { identity, outcome }
-        .encode()
-        .map_err(AskFault::reply_not_sent)?;
+    let response = Response {
+        identity,
+        outcome,
+        key_record: None,
+    }
+    .encode()
+    .map_err(AskFault::reply_not_sent)?;
     Ok(if precedes_rename {
         renamed_keys::with_mark(&response)
     } else {

@@ -290,6 +290,9 @@ pub struct Write {
     /// The names of the writer's records that must exist, or else the write conflicts. They are the
     /// durable sends that it has handled. A store that never goes back in time may ignore them.
     pub require: Vec<Bytes>,
+    /// The records of other entities that must exist, or else the write conflicts. They link a saga
+    /// and its transaction. A store need not lock them, and may ignore them if it never goes back in time.
+    pub depends_on: Vec<RecordId>,
     /// The writer's clock.
     pub time: u64,
     /// Replaces the value that [`IndexedStore::load`] returns: a few counters, which spare an
@@ -321,11 +324,28 @@ impl Write {
             put: Vec::new(),
             delete: Vec::new(),
             require: Vec::new(),
+            depends_on: Vec::new(),
             time: 0,
             summary: None,
             indexes: Vec::new(),
             key_id: None,
         }
+    }
+
+    /// Returns the owner and the name of each record that must exist.
+    pub(crate) fn required_records(&self) -> impl Iterator<Item = (&EntityId, &Bytes)> {
+        let own = self.require.iter().map(|name| (&self.entity, name));
+        own.chain(self.depends_on.iter().map(|id| (&id.entity, &id.name)))
+    }
+
+    /// Returns the record in which this write stores the idempotency key of a transaction.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn transaction_key(&self) -> Option<RecordId> {
+        let is_key = |record: &&Record| {
+            record.entity == self.entity
+                && super::key_record::KeyRecord::is_of_transaction(&record.name)
+        };
+        self.put.iter().find(is_key).map(Record::id)
     }
 
     /// Returns the events with their numbers.

@@ -1,6 +1,6 @@
 //! Begins the attempts at a step.
 
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,7 +12,7 @@ use crate::base::limits::{
 };
 use crate::base::time;
 use crate::persistence::journal::millis;
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, RecordId};
 use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::saga::child::Request;
 use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};
@@ -180,6 +180,12 @@ impl Engine<'_> {
             give_up: time::later(time::now(), period.saturating_sub(used)),
             without_key: timeout,
         };
+        let record = call.needs_record(self.system).then(|| RecordId {
+            entity: self.entity.clone(),
+            name: attempt.record_name(),
+        });
+        // A repeat writes it too, because an earlier release may have begun the attempt.
+        self.effects.attempt_record.clone_from(&record);
         let caller = Caller {
             system: self.system.clone(),
             name: SagaName {
@@ -187,6 +193,8 @@ impl Engine<'_> {
                 id: self.id.to_owned(),
             },
             activation: Weak::clone(&self.activation),
+            record,
+            key_record: Arc::clone(self.effects.key_record.get_or_insert_default()),
         };
         let future = call.run(caller, key, limits, earlier.is_some());
         self.run_task(journal, Box::pin(future), None);

@@ -25,6 +25,7 @@ use futures_util::future::BoxFuture;
 
 use super::function::Function;
 use super::journal::{Cause, CodeWait, Ending, Journal, State, Wait};
+use super::lost_attempt::KeyRecordSlot;
 use super::obstacle::{Obstacle, Remedy};
 use super::replay::{Kind, Replayed};
 use super::shortened;
@@ -38,7 +39,7 @@ use crate::base::limits::SAGA_EARLY_SIGNAL_TTL;
 use crate::base::rng::Rng;
 use crate::persistence::entity::Entity;
 use crate::persistence::journal::millis;
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, RecordId};
 use crate::persistence::stored_call::StoredCall;
 use crate::system::ActorSystem;
 
@@ -78,6 +79,9 @@ pub(super) struct FailedAttempt {
 pub(super) struct Effects {
     pub(super) sends: Vec<Result<(EntityId, StoredCall), StoreError>>,
     pub(super) task: Option<StartedTask>,
+    /// The [record](super::lost_attempt) on which the task's transaction depends.
+    pub(super) attempt_record: Option<RecordId>,
+    pub(super) key_record: Option<KeyRecordSlot>,
     /// When to advance the saga, if nothing else happens first.
     pub(super) wake: Option<u64>,
     /// An earlier wakeup does no harm, since the saga expects an outcome before then.

@@ -98,12 +98,7 @@ impl Stored {
     }
 
     fn accepts(&self, write: &Write) -> bool {
-        self.row.epoch == write.epoch
-            && self.row.sequence == write.sequence
-            && write
-                .require
-                .iter()
-                .all(|name| self.records.contains_key(name))
+        self.row.epoch == write.epoch && self.row.sequence == write.sequence
     }
 }
 
@@ -293,9 +288,14 @@ impl Data {
     }
 
     fn apply_all(&mut self, writes: &[Write]) -> WriteOutcome {
+        let exists = |(owner, name): (&EntityId, &Bytes)| {
+            let stored = self.entities.get(owner);
+            stored.is_some_and(|stored| stored.records.contains_key(name))
+        };
         let matches = |write: &Write| {
             let stored = self.entities.get(&write.entity);
             stored.is_some_and(|stored| stored.accepts(write))
+                && write.required_records().all(exists)
         };
         if !writes.iter().all(matches) || !self.indexes.accept(writes) {
             return WriteOutcome::Conflict;

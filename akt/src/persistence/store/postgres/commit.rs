@@ -375,13 +375,13 @@ impl<'a> Statement<'a> {
 
     /// Returns a condition for the writes whose required records exist.
     fn has_required_records(&mut self, writes: &'a [Write]) -> String {
-        if writes.iter().all(|write| write.require.is_empty()) {
+        if each(writes, Write::required_records).next().is_none() {
             return "true".to_owned();
         }
-        let required = table!(self, for (index, write, record) in each(writes, |write| &write.require) =>
+        let required = table!(self, for (index, _, (owner, record)) in each(writes, Write::required_records) =>
             i: int = index,
-            kind: text = &*write.entity.kind,
-            key: bytea = &*write.entity.key,
+            kind: text = &*owner.kind,
+            key: bytea = &*owner.key,
             name: bytea = &**record
         );
         format!(

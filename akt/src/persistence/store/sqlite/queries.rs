@@ -176,13 +176,13 @@ pub(super) fn commit_transactions(
 }
 
 fn has_required_records(db: &Connection, write: &Write) -> Result<bool> {
-    if write.require.is_empty() {
+    if write.required_records().next().is_none() {
         return Ok(true);
     }
     let mut select =
         db.prepare_cached("SELECT 1 FROM akt_records WHERE kind = ? AND key = ? AND name = ?")?;
-    for name in &write.require {
-        if !select.exists((&*write.entity.kind, &*write.entity.key, &**name))? {
+    for (owner, name) in write.required_records() {
+        if !select.exists((&*owner.kind, &*owner.key, &**name))? {
             return Ok(false);
         }
     }
