@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::numbers::EventNumber;
 use super::reminders::{KeepsTick, has_ended};
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{IndexChange, Record, Snapshot, Write};
+use crate::persistence::store::{IndexChange, Record, RecordId, Snapshot, Write};
 
 /// Counted per event or record, so that the size limit also bounds their number.
 const OVERHEAD: usize = 64;
@@ -25,6 +25,7 @@ pub(super) struct Changes {
     unsettled: BTreeMap<Bytes, KeepsTick>,
     /// The stored sends that the steps have handled.
     required: Vec<Bytes>,
+    depends_on: Vec<RecordId>,
     /// The size of the events and records. Snapshots replace each other, so they are not counted.
     bytes: usize,
 }
@@ -166,11 +167,17 @@ impl Changes {
         }
     }
 
+    #[cfg(feature = "saga")]
+    pub(super) fn depend_on(&mut self, record: RecordId) {
+        self.depends_on.push(record);
+    }
+
     pub(super) fn append(&mut self, later: Self) {
         for name in &later.required {
             self.require_call(name);
         }
         self.snapshot = later.snapshot.or(self.snapshot.take());
+        self.depends_on.extend(later.depends_on);
         self.events.extend(later.events);
         self.indexes.extend(later.indexes);
         self.delete_events_to = self.delete_events_to.max(later.delete_events_to);
@@ -187,6 +194,7 @@ impl Changes {
         write.events = self.events;
         write.delete_events_to = self.delete_events_to.get();
         write.require = self.required;
+        write.depends_on = self.depends_on;
         for (name, record) in self.records {
             match record {
                 Some(record) => write.put.push(record),

@@ -299,6 +299,12 @@ impl Entity {
         self.stage(Ok(name), Changes::delete);
     }
 
+    /// Makes the running step's write conflict unless the store has this record of another entity.
+    #[cfg(feature = "saga")]
+    pub(crate) fn depend_on(&self, record: super::store::RecordId) {
+        self.stage(Ok(record), Changes::depend_on);
+    }
+
     /// Makes the running step write, and reports the outcome.
     fn probe(self: Arc<Self>, sink: Option<Box<dyn ReplySink>>) {
         self.state.lock().open.changes_mut().force_write();

@@ -147,6 +147,7 @@ fn append(write: &mut Write, later: Write) {
         put,
         delete,
         require,
+        depends_on,
         indexes,
         time,
         summary,
@@ -167,6 +168,7 @@ fn append(write: &mut Write, later: Write) {
     write.delete = delete;
     write.snapshot = snapshot.or(write.snapshot.take());
     write.events.extend(events);
+    write.depends_on.extend(depends_on);
     merge_updates(&mut write.indexes, indexes);
     write.last_event = last_event;
     write.delete_events_to = write.delete_events_to.max(delete_events_to);
