@@ -67,7 +67,9 @@ async fn call(account: &AccountRef, system: &ActorSystem, remote: &Remote) -> Re
         audit.rename(owner).tell()?;
     }
     let _: Option<AuditRef> = system.find::<dyn Audit>("account");
-    let _: LedgerRef = remote.lookup::<dyn Ledger>(remote.local_addr(), "account").await?;
+    let _: LedgerRef = remote
+        .lookup::<dyn Ledger>(remote.local_addr(), "account")
+        .await?;
     Ok(())
 }
 
