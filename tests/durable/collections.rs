@@ -20,6 +20,7 @@ type Action = Box<dyn for<'a> FnOnce(&'a mut Board) -> BoxFuture<'a, ()> + Send>
 struct Board {
     log: Numbers,
     archive: Numbers,
+    texts: DurableLog<String>,
     map: DurableMap<String, String>,
     times: DurableMap<(SystemTime, u64), SystemTime>,
     #[transient]
@@ -350,6 +351,38 @@ async fn changes_over_a_limit_are_rolled_back() {
         assert_eq!(kind(call.await), Rejected);
         assert_eq!(board.items().await.unwrap(), [0, 1, 2]);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn removals_do_not_depend_on_the_size_of_the_values() {
+    let store = MemoryStore::new();
+    let (_node, board) = open(&store).await;
+    let key = |number: u64| format!("{number:03}");
+    for number in 0..115 {
+        let call = handle!(board, {
+            board.texts.push("v".repeat(200_000));
+            board.map.insert(key(number), "v".repeat(200_000)).await;
+        });
+        call.await.unwrap();
+    }
+    let read = handle!(board, {
+        board.texts.range(..90, 1000).await;
+    });
+    assert_eq!(kind(read.await), Rejected);
+    let removal = handle!(board, {
+        board.map.insert(key(1), "uncommitted".into()).await;
+        assert_eq!(board.texts.remove_range(..90, 1000).await, 90);
+        assert_eq!(board.map.remove_range(..key(90), 1000).await, 90);
+        assert_eq!(board.map.get(&key(1)).await, None);
+        // Together, these values exceed the limit on a handler's changes.
+        for number in 90..114 {
+            assert!(board.texts.remove(number).await.is_some());
+            assert!(board.map.remove(&key(number)).await.is_some());
+        }
+        assert_eq!([board.texts.len(), board.map.len()], [1, 1]);
+    });
+    removal.await.unwrap();
+    assert_eq!(entry_records(&store, "Board").await.len(), 2);
 }
 
 #[tokio::test(start_paused = true)]

@@ -200,7 +200,7 @@ impl RawCollection {
     }
 
     pub(super) async fn remove_range(&self, range: KeyRange) -> usize {
-        let entries = self.scan(range).await;
+        let entries = Box::pin(self.read(range.without_values())).await;
         let count = entries.len();
         for entry in entries {
             self.remove(entry.key);
@@ -227,19 +227,24 @@ impl RawCollection {
 
     pub(super) fn scan(&self, range: KeyRange) -> BoxFuture<'_, Vec<Entry>> {
         Box::pin(async move {
-            if range.is_empty() {
-                return Vec::new();
-            }
-            // A change may be confirmed and forgotten after the store has read its page, so the changes
-            // are copied first. None is added meanwhile, because the caller borrows the collection.
-            let known = self.0.lock().known(&range);
-            let entries = or_cancel(range.read(known.keys, known.prefix).await).await;
+            let entries = self.read(range).await;
             let mut contents = self.0.lock();
             for entry in &entries {
                 contents.cache.put(&entry.key, Some(entry.value.clone()));
             }
             entries
         })
+    }
+
+    /// Returns the entries in `range` without caching them.
+    async fn read(&self, range: KeyRange) -> Vec<Entry> {
+        if range.is_empty() {
+            return Vec::new();
+        }
+        // A change may be confirmed and forgotten after the store has read its page, so the changes
+        // are copied first. None is added meanwhile, because the caller borrows the collection.
+        let known = self.0.lock().known(&range);
+        or_cancel(range.read(known.keys, known.prefix).await).await
     }
 
     /// Returns the size of the changes that no step has taken. Fails if one cannot be stored.

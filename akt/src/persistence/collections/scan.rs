@@ -25,6 +25,7 @@ pub(super) struct KeyRange {
     start: Bytes,
     end: Option<Bytes>,
     is_reversed: bool,
+    keeps_values: bool,
     limit: usize,
 }
 
@@ -55,6 +56,7 @@ impl KeyRange {
             start: shortened(start),
             end: end.map(shortened),
             is_reversed: false,
+            keeps_values: true,
             limit,
         }
     }
@@ -66,6 +68,12 @@ impl KeyRange {
 
     pub(super) fn reversed(mut self) -> Self {
         self.is_reversed = true;
+        self
+    }
+
+    /// Leaves the values of the result empty, so that only the keys count toward its limit.
+    pub(super) fn without_values(mut self) -> Self {
+        self.keeps_values = false;
         self
     }
 
@@ -130,6 +138,7 @@ impl KeyRange {
             entries: Vec::new(),
             bytes: 0,
             limit: self.limit,
+            keeps_values: self.keeps_values,
         };
         if let Some(prefix) = prefix {
             let entity = Entity::owner_of(&prefix)?;
@@ -160,6 +169,7 @@ struct Found {
     entries: Vec<Entry>,
     bytes: usize,
     limit: usize,
+    keeps_values: bool,
 }
 
 impl Found {
@@ -170,6 +180,11 @@ impl Found {
     fn add(&mut self, KeyState { key, value }: KeyState) -> Result<(), StoreError> {
         let Some(value) = value.filter(|_| !self.is_full()) else {
             return Ok(());
+        };
+        let value = if self.keeps_values {
+            value
+        } else {
+            Bytes::new()
         };
         self.bytes += entry_size(&key, Some(&value));
         if self.bytes > RESULT_BYTES {
