@@ -127,8 +127,9 @@ impl Replicator {
 
     /// Deletes a key permanently, overriding concurrent updates. Deleting it again succeeds.
     ///
-    /// Do not use the name again. That fails with [`CrdtError::Deleted`] only while the key is among
-    /// the latest [`max_keys`](ReplicatorBuilder::max_keys) that were deleted.
+    /// Using the name again fails with [`CrdtError::Deleted`] while the key is among
+    /// the latest [`max_keys`](ReplicatorBuilder::max_keys) that were deleted. After that, an update
+    /// creates a new key.
     ///
     /// # Errors
     ///

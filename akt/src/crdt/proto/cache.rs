@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::crdt::proto::dots::{Context, Dot};
 use crate::crdt::proto::message::{Message, Purpose};
 use crate::crdt::proto::state::EMPTY;
-use crate::crdt::proto::store::Store;
+use crate::crdt::proto::store::{DISCARDED, Store};
 
 #[derive(Default)]
 pub(super) struct Usage {
@@ -58,7 +58,8 @@ impl Cache {
     pub(super) fn admits(&self, message: &Message<'_>) -> bool {
         match message {
             Message::Delta { name, purpose, .. } => {
-                !matches!(purpose, Purpose::Write(_)) && self.keys.contains_key(*name)
+                let is_used = *name == DISCARDED || self.keys.contains_key(*name);
+                is_used && !matches!(purpose, Purpose::Write(_))
             }
             Message::Pull { purpose, .. } => matches!(purpose, Purpose::Write(_)),
             Message::Ack(_) | Message::Barrier { .. } | Message::Full(_) => true,

@@ -13,6 +13,12 @@
 //! old copy must not add the new key's origin to the set, so it drops only its own state and then
 //! pulls the new key.
 //!
+//! The new key can meet the old tombstone before the set arrives, and must not be deleted like a
+//! concurrent creation. So the set includes its *horizon*, the latest time of deletion that it covers,
+//! and a key carries the horizon of its creator. A replica discards a tombstone up to that time
+//! instead of applying it. A deletion is stamped above the horizons that its node knows, whatever
+//! its clock shows. Versions up to 0.1.3 pass horizons on, but neither set nor check them.
+//!
 //! Version 0.1.1 stores and passes on the origins of live keys, and the discarded set. It assigns
 //! none and drops those of a tombstone, which is then kept for good.
 
@@ -21,17 +27,58 @@ use std::borrow::Cow;
 use crate::crdt::proto::message::{Message, Purpose};
 use crate::crdt::proto::replica::{Event, Replica};
 use crate::crdt::proto::state::{EMPTY, Origin, State};
-use crate::crdt::proto::store::DISCARDED;
+use crate::crdt::proto::store::{DISCARDED, horizon_delta};
+use crate::remote::NodeId;
 
 impl Replica {
-    /// Adds the key's origins to a local delta, or a new origin if the delta creates the key.
-    pub(super) fn add_origins(&mut self, name: &str, delta: &mut State) {
+    /// Adds the key's origins and horizon to a local delta, or new ones if the delta creates the key.
+    pub(super) fn stamp(&mut self, name: &str, delta: &mut State) {
         let base = self.store.get(name);
-        if *base == EMPTY {
+        let horizon = if *base == EMPTY {
             delta.origins = vec![self.next_origin];
             self.next_origin = Origin(self.next_origin.0 + 1);
+            self.store.horizon()
         } else {
             delta.origins.clone_from(&base.origins);
+            base.horizon()
+        };
+        if !delta.is_deleted {
+            delta.add_horizon(horizon);
+        } else if base.is_deleted {
+            // A later time would move an old tombstone above the horizon of a new key.
+            delta.clone_from(base);
+        } else {
+            let earliest = horizon.max(self.store.horizon()).saturating_add(1);
+            delta.deleted_at = delta.deleted_at.max(earliest);
+        }
+    }
+
+    /// Discards the stored or the received tombstone, if the other state is a new key of its name.
+    pub(super) fn discard_superseded(&mut self, name: &str, delta: &State) {
+        let own = self.store.get(name);
+        let tombstone = if own.is_superseded_by(delta) {
+            own
+        } else if delta.is_superseded_by(own) {
+            delta
+        } else {
+            return;
+        };
+        if !self.store.is_discarded(&delta.origins) {
+            self.broadcast(DISCARDED, &discarding([tombstone]));
+        }
+    }
+
+    /// Precedes the reply to a client's read of a key that it may create. Clients do not get the
+    /// discarded set.
+    pub(super) fn report_horizon(&mut self, to: NodeId, name: &str) {
+        let may_create = self.roster.clients.contains_key(&to) && *self.store.get(name) == EMPTY;
+        if may_create && self.store.horizon() > 0 {
+            let message = Message::Delta {
+                name: DISCARDED,
+                purpose: Purpose::Replicate,
+                delta: Cow::Owned(horizon_delta(self.store.horizon())),
+            };
+            self.roster.send(&[to], &message);
         }
     }
 
@@ -54,7 +101,7 @@ impl Replica {
             all.truncate(all.len().saturating_sub(kept));
             old.append(&mut all);
         }
-        let delta = origins_of(old);
+        let delta = discarding(old);
         self.broadcast(DISCARDED, &delta);
     }
 
@@ -78,7 +125,7 @@ impl Replica {
             // A key that several nodes created concurrently may have more origins here than on the
             // replica that discarded it. The deletion covers those too. The other origins of a
             // live copy are spared, because it may have been merged with a new key of its name.
-            if !self.store.merge(DISCARDED, &origins_of(&tombstones)) {
+            if !self.store.merge(DISCARDED, &discarding(&tombstones)) {
                 return;
             }
         }
@@ -96,11 +143,16 @@ impl Replica {
     }
 }
 
-/// Returns the delta that adds the origins of `states` to the discarded set.
-fn origins_of<'a>(states: impl IntoIterator<Item = &'a State>) -> State {
+/// Returns the delta that adds `tombstones` to the discarded set.
+fn discarding<'a>(tombstones: impl IntoIterator<Item = &'a State>) -> State {
     let mut delta = State::default();
-    for Origin(dot) in states.into_iter().flat_map(|state| &state.origins) {
-        delta.context.insert(*dot..dot.saturating_add(1));
+    let mut horizon = 0;
+    for tombstone in tombstones {
+        horizon = tombstone.deleted_at.max(tombstone.horizon()).max(horizon);
+        for Origin(dot) in &tombstone.origins {
+            delta.context.insert(*dot..dot.saturating_add(1));
+        }
     }
+    delta.merge(&horizon_delta(horizon));
     delta
 }

@@ -41,7 +41,7 @@ impl Context {
     pub(crate) const EMPTY: Self = Self(BTreeMap::new());
 
     /// Returns the last range that starts at or before `dot`.
-    fn last_from(&self, dot: Dot) -> Option<Range<Dot>> {
+    pub(super) fn last_from(&self, dot: Dot) -> Option<Range<Dot>> {
         self.0
             .range(..=dot)
             .next_back()

@@ -69,7 +69,7 @@ pub(crate) enum Event {
     Completed(u64),
     /// Another datacenter has a copy of this key that cannot be merged.
     Diverged(String),
-    /// A tombstone has deleted a key that may be a new one of the same name.
+    /// A tombstone has deleted a key whose creation its node had not seen.
     UnseenCreationDeleted(String),
     /// Pruning has removed entries of this key that may never have reached the replica that pruned it.
     UnseenWritesPruned(String),
@@ -163,7 +163,7 @@ impl Replica {
             return Err(CrdtError::TooManyKeys(self.config.max_keys));
         }
         if *delta != EMPTY {
-            self.add_origins(name, delta);
+            self.stamp(name, delta);
             self.broadcast(name, delta);
         }
         Ok(())
@@ -211,6 +211,7 @@ impl Replica {
     }
 
     pub(super) fn merge(&mut self, name: &str, delta: &State) -> bool {
+        self.discard_superseded(name, delta);
         if self.store.is_discarded(&delta.origins) {
             return false;
         }
@@ -538,6 +539,7 @@ impl Replica {
                 origins,
             } => {
                 self.report_if_full(from, name);
+                self.report_horizon(from, name);
                 difference(&self.store, name, purpose, digest, &seen, &origins)
             }
             Message::Offer {

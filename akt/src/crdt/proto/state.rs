@@ -11,6 +11,8 @@
 //!
 //! The list of types ends with tags, which version 0.1.1 merges as if they were types: `~` and 32
 //! hexadecimal digits for each origin, and `~@` and a decimal number for the time of a deletion.
+//! Before them come `|` and a decimal number for each [horizon](super::discard). Versions up to
+//! 0.1.3 merge those as types, so they stay among the types here, which keeps the digests equal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -24,6 +26,8 @@ use crate::base::rng::Rng;
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
 use crate::crdt::proto::aliases::AliasCache;
 use crate::crdt::proto::dots::{Context, Dot, writer_of};
+
+const HORIZON_TAG: char = '|';
 
 /// Identifies one creation of a key. See `discard`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -123,7 +127,7 @@ pub(crate) fn sum(entries: &[&Entry]) -> i128 {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct State {
-    /// A deleted state has no types, context or entries, and wins every merge.
+    /// A deleted state has only tags, and wins every merge.
     pub(crate) is_deleted: bool,
     /// In milliseconds since the Unix epoch, which orders tombstones for discarding. It is 0 in a
     /// reply that stands for a discarded tombstone.
@@ -132,6 +136,7 @@ pub(crate) struct State {
     /// version 0.1.1.
     pub(crate) origins: Vec<Origin>,
     /// Sorted. There are several only if nodes created the key concurrently with different types.
+    /// The tags of the horizons follow them.
     pub(crate) types: Vec<Arc<str>>,
     pub(crate) context: Context,
     by_dot: BTreeMap<Dot, Arc<Entry>>,
@@ -174,14 +179,39 @@ impl State {
         self.is_deleted && !self.origins.is_empty()
     }
 
-    /// Returns `true` if this is a user's deletion that had not seen every creation of `live`.
-    ///
-    /// Such a creation was either concurrent with the deletion, or reused the name after the
-    /// tombstone was discarded. A replica that has not learned of the discard cannot tell which.
-    pub(super) fn deletes_unseen_creation(&self, live: &Self) -> bool {
-        let is_deletion = self.is_discardable() && self.deleted_at > 0;
+    /// Returns the highest horizon of the key's creators, or 0. A reply that stands for a discarded
+    /// tombstone has that of its sender.
+    pub(super) fn horizon(&self) -> u64 {
+        let parse = |name: &Arc<str>| name.strip_prefix(HORIZON_TAG)?.parse().ok();
+        self.types.iter().filter_map(parse).max().unwrap_or(0)
+    }
+
+    pub(super) fn add_horizon(&mut self, horizon: u64) {
+        if horizon > 0 {
+            self.add_type(&format!("{HORIZON_TAG}{horizon}").into());
+        }
+    }
+
+    fn add_type(&mut self, name: &Arc<str>) {
+        if let Err(index) = self.types.binary_search(name) {
+            self.types.insert(index, Arc::clone(name));
+        }
+    }
+
+    /// Returns `true` if this is a tombstone that lacks an origin of `live`.
+    fn misses_creation(&self, live: &Self) -> bool {
         let is_unseen = |origin| !self.origins.contains(origin);
-        is_deletion && !live.is_deleted && live.origins.iter().any(is_unseen)
+        self.is_discardable() && !live.is_deleted && live.origins.iter().any(is_unseen)
+    }
+
+    /// Returns `true` if this is a tombstone that was due for discarding when `live` was created.
+    pub(super) fn is_superseded_by(&self, live: &Self) -> bool {
+        self.misses_creation(live) && self.deleted_at.max(1) <= live.horizon()
+    }
+
+    /// Returns `true` if this is a user's deletion that had not seen every creation of `live`.
+    pub(super) fn deletes_unseen_creation(&self, live: &Self) -> bool {
+        self.deleted_at > 0 && self.misses_creation(live)
     }
 
     /// Returns `true` if this delta prunes entries of `own` that its sender may never have seen.
@@ -233,6 +263,9 @@ impl State {
             tombstone.add_origins(&other.origins);
         }
         tombstone.deleted_at = self.deleted_at.max(other.deleted_at);
+        if tombstone.deleted_at == 0 {
+            tombstone.add_horizon(self.horizon().max(other.horizon()));
+        }
         tombstone
     }
 
@@ -285,11 +318,7 @@ impl State {
             return;
         }
         self.add_origins(&other.origins);
-        for name in &other.types {
-            if let Err(index) = self.types.binary_search(name) {
-                self.types.insert(index, Arc::clone(name));
-            }
-        }
+        other.types.iter().for_each(|name| self.add_type(name));
         for (dot, entry) in &other.by_dot {
             let known = self.by_dot.get(dot);
             if known.map_or(!self.context.contains(*dot), |known| known < entry) {

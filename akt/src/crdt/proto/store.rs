@@ -12,10 +12,24 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 use crate::base::limits::CRDT_KEY_BYTES;
 use crate::cluster::service::bridge::has_prefix;
 use crate::crdt::error::CrdtError;
+use crate::crdt::proto::dots::Dot;
 use crate::crdt::proto::state::{EMPTY, Origin, State};
 
 /// The key whose context holds the discarded origins. No user can choose this name.
 pub(crate) const DISCARDED: &str = "";
+
+/// Starts the range of that context whose length is the [horizon](super::discard). Every version
+/// merges such ranges to the longest. It lies above all origins.
+const HORIZON_START: Dot = 0b11 << 126;
+
+/// Returns the delta of [`DISCARDED`] that raises the horizon.
+pub(super) fn horizon_delta(horizon: u64) -> State {
+    let mut delta = State::default();
+    delta
+        .context
+        .insert(HORIZON_START..HORIZON_START + Dot::from(horizon));
+    delta
+}
 
 const FANOUT: usize = 64;
 pub(crate) const LEAVES: Range<usize> = 1 + FANOUT..1 + FANOUT + FANOUT * FANOUT;
@@ -66,11 +80,11 @@ impl Store {
         }
         let state = self.get(name);
         match state.types.first() {
+            _ if state.is_deleted => Err(CrdtError::Deleted),
             Some(found) if !state.types.contains(type_name) => Err(CrdtError::WrongType {
                 expected: type_name.to_string(),
                 found: found.to_string(),
             }),
-            _ if state.is_deleted => Err(CrdtError::Deleted),
             _ => Ok(state),
         }
     }
@@ -152,7 +166,16 @@ impl Store {
     pub(crate) fn discarded_tombstone(&self, origins: &[Origin]) -> State {
         let mut discarded = origins.to_vec();
         discarded.retain(|origin| self.is_discarded(&[*origin]));
-        State::tombstone_of(&discarded)
+        let mut tombstone = State::tombstone_of(&discarded);
+        tombstone.add_horizon(self.horizon());
+        tombstone
+    }
+
+    /// Returns the latest time of deletion among the discarded tombstones, or 0.
+    pub(super) fn horizon(&self) -> u64 {
+        let range = self.get(DISCARDED).context.last_from(HORIZON_START);
+        let length = range.map_or(0, |range| range.end.saturating_sub(HORIZON_START));
+        u64::try_from(length).unwrap_or(0)
     }
 
     pub(crate) fn all(&self) -> impl Iterator<Item = (&str, &State)> {

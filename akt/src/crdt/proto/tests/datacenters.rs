@@ -73,6 +73,24 @@ fn foreign_tombstone_cannot_delete_a_new_key_of_the_same_name() {
     }
 }
 
+#[test]
+fn key_that_an_absent_datacenter_creates_again_stays_in_a_third() {
+    let mut sims = datacenters(4);
+    let key = Key::<GCounter>::new("global.reused");
+    sims[0].update(0, &key, |count| count.increment(1)).unwrap();
+    repair(&mut sims);
+    sims[0].delete(0, key.name());
+    let tombstone = sims[0].replicas[0].store.get(key.name()).clone();
+    sims[0].churn(0, 10);
+    (0..3).for_each(|_| repair(&mut sims));
+    sims[1].update(0, &key, |count| count.increment(5)).unwrap();
+
+    [sims[0], _] = datacenters(4);
+    repair(&mut sims);
+    sims[0].replicas[0].merge(key.name(), &tombstone);
+    assert_eq!(sims[0].value(0, &key), 5);
+}
+
 /// A counter under the key 0, and an entry for each write.
 fn visits() -> Key<ORMap<u64, GCounter>> {
     Key::new("global.visits")

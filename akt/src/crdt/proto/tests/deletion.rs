@@ -38,7 +38,7 @@ fn churn_needs_constant_space() {
     sim.converge();
     for replica in &sim.replicas {
         assert!((8..=10).contains(&replica.store.keys));
-        assert!(replica.store.get(DISCARDED).context.ranges().len() <= 4);
+        assert!(replica.store.get(DISCARDED).context.ranges().len() <= 5);
     }
     assert_eq!(add(&mut sim, 2, "kept"), Err(CrdtError::Deleted));
     assert!(sim.deleted_unseen.is_empty());
@@ -104,29 +104,101 @@ fn old_snapshot_cannot_delete_a_new_key_of_the_same_name() {
 }
 
 #[test]
-fn old_tombstone_that_deletes_a_new_key_is_reported() {
-    for has_old_copy in [false, true] {
-        let mut sim = limited(Rng::seeded(0));
+fn new_key_survives_old_states_in_any_order() {
+    let key = Key::<GCounter>::new("reused");
+    for rng in seeds(40) {
+        let mut sim = limited(rng);
+        let current = |sim: &Sim| sim.replicas[0].store.get("reused").clone();
         add(&mut sim, 0, "reused").unwrap();
-        let outdated = if has_old_copy {
-            sim.replicas[0].store.clone()
-        } else {
-            Store::default()
-        };
+        let old_copy = current(&sim);
         sim.delete(0, "reused");
-        let tombstone = sim.replicas[0].store.get("reused").clone();
+        let tombstone = current(&sim);
         sim.churn(0, 20);
+        sim.update(0, &key, |count| count.increment(5)).unwrap();
+        sim.converge();
+        let reply = sim.replicas[0].store.discarded_tombstone(&old_copy.origins);
+        let mut states = [old_copy, tombstone, reply, current(&sim)];
+
+        // They all arrive before the discarded set.
+        states.sort_by_cached_key(|_| sim.rng.next_u64());
+        sim.restart(1, Store::default());
+        for state in &states {
+            sim.replicas[1].merge("reused", state);
+        }
+        sim.converge();
+        assert_eq!(sim.value(1, &key), 5);
+        assert!(sim.deleted_unseen.is_empty());
+    }
+}
+
+#[test]
+fn key_that_is_created_again_during_a_partition_stays() {
+    for rng in seeds(40) {
+        let mut sim = Sim::new(4, rng);
+        sim.limit_keys(4);
         add(&mut sim, 0, "reused").unwrap();
         sim.converge();
-        let new_key = sim.replicas[0].store.get("reused").clone();
+        // Node 2 keeps the old copy, and node 3 the tombstone.
+        sim.partition(0b0100);
+        sim.delete(0, "reused");
+        sim.run();
+        sim.partition(0b1100);
+        sim.now += YEAR;
+        let outdated = [2, 3].map(|node| sim.replicas[node].store.clone());
+        sim.churn(0, 10);
+        add(&mut sim, 1, "reused").unwrap();
+        sim.run();
+        for (node, store) in (2..).zip(outdated) {
+            sim.restart(node, store);
+        }
+        // A repeat is not a new deletion.
+        sim.delete(3, "reused");
 
-        // The new key and the old tombstone both arrive before the discarded set.
-        sim.restart(1, outdated);
-        sim.replicas[1].merge("reused", &new_key);
-        sim.replicas[1].merge("reused", &tombstone);
+        sim.partition(0);
+        add(&mut sim, 0, "reused").unwrap();
+        sim.tick();
+        sim.run_faulty(40);
         sim.converge();
-        assert_eq!(*sim.replicas[0].store.get("reused"), EMPTY);
-        assert_eq!(sim.deleted_unseen, ["reused"]);
+        assert_eq!(sim.value(3, &Key::<GCounter>::new("reused")), 2);
+    }
+}
+
+#[test]
+fn key_that_a_client_creates_again_stays() {
+    let key = Key::<GCounter>::new("reused");
+    let mut sim = limited(Rng::seeded(0));
+    add(&mut sim, 0, "reused").unwrap();
+    sim.delete(0, "reused");
+    let tombstone = sim.replicas[0].store.get("reused").clone();
+    sim.churn(0, 20);
+    let client = sim.add_client();
+    let replica = &mut sim.replicas[client];
+    replica.cache.as_mut().unwrap().retain("reused");
+    replica.request(Operation::Read("reused".into(), Majority));
+    sim.run();
+    sim.restart(1, Store::default());
+    add(&mut sim, client, "reused").unwrap();
+    sim.run();
+    for node in [1, client] {
+        sim.replicas[node].merge("reused", &tombstone);
+        assert_eq!(sim.value(node, &key), 1);
+    }
+}
+
+#[test]
+fn deletion_overrides_a_concurrent_creation_after_a_discard() {
+    for clock_lag in [Duration::ZERO, YEAR] {
+        let mut sim = limited(Rng::seeded(0));
+        sim.churn(0, 20);
+        sim.now -= clock_lag;
+        sim.delete(1, "gone");
+        sim.now += 2 * YEAR;
+        add(&mut sim, 0, "gone").unwrap();
+        sim.run();
+        for node in 0..3 {
+            assert_eq!(add(&mut sim, node, "gone"), Err(CrdtError::Deleted));
+        }
+        assert!(!sim.deleted_unseen.is_empty());
     }
 }
 
@@ -152,7 +224,7 @@ fn majority_read_of_a_discarded_key_finds_the_deletion() {
     sim.restart(2, stale);
     sim.replicas[2].request(Operation::Read("gone".into(), Majority));
     sim.run();
-    assert!(sim.replicas[2].store.get("gone").is_deleted);
+    assert_eq!(add(&mut sim, 2, "gone"), Err(CrdtError::Deleted));
 }
 
 #[test]
@@ -180,4 +252,15 @@ fn tags_are_encoded_but_leave_the_digest_of_a_tombstone() {
     let mut bytes = Vec::new();
     tombstone.encode(&mut bytes);
     assert_eq!(State::decode(&mut Reader(&bytes)).as_ref(), Some(tombstone));
+}
+
+#[test]
+fn horizons_keep_their_encoding() {
+    let mut sim = limited(Rng::seeded(0));
+    sim.churn(0, 11);
+    add(&mut sim, 0, "new").unwrap();
+    let store = &sim.replicas[0].store;
+    let range = store.get(DISCARDED).context.ranges().last();
+    assert_eq!(range, Some(3 << 126..(3 << 126) + 1_800_000_002_000));
+    assert_eq!(store.get("new").types[1..], ["|1800000002000".into()]);
 }

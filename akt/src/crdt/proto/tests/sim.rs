@@ -84,6 +84,21 @@ impl Sim {
         self.partition(self.sides);
     }
 
+    /// Connects a client to all nodes, and returns its index.
+    pub(super) fn add_client(&mut self) -> usize {
+        let mut id = self.ids[0];
+        id.addr.set_port(self.ids.len().try_into().unwrap());
+        for replica in &mut self.replicas {
+            replica.connect_client(id);
+        }
+        let rng = Rng::seeded(self.rng.next_u64());
+        self.replicas
+            .push(Replica::client(self.config, Duration::MAX, rng));
+        self.ids.push(id);
+        self.partition(self.sides);
+        self.ids.len() - 1
+    }
+
     pub(super) fn update<T: Crdt, R>(
         &mut self,
         node: usize,
