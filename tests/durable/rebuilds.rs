@@ -1,5 +1,7 @@
 //! Rebuilding transient fields after an abort replaces the work of the start hooks, and keeps the rest.
 
+use akt::actor::MessageContext;
+
 use crate::durable::fixtures::*;
 
 #[actor]
@@ -153,4 +155,98 @@ async fn loop_that_a_start_hook_begins_with_a_tell_runs_once() {
         pass(25).await;
         assert_eq!(poller.polls().timeout(secs(1)).await, Ok(3));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn state_is_kept_if_a_caller_made_the_switch_before_the_tell_of_the_hook() {
+    let node = builder(MemoryStore::new()).grain::<Poller>();
+    let node = node.start().await.unwrap();
+    let poller = node.grain::<Poller>(0);
+    poller.open().await.unwrap();
+    pass(1).await;
+    poller.freeze().await.unwrap();
+    node.transaction(poller.decline()).await.unwrap_err();
+    pass(1).await;
+    assert_eq!(poller.polls().timeout(secs(1)).await, Ok(1));
+}
+
+/// Its key says how the start hook reaches `fetch`, which callers use too.
+#[grain(key = String, durable)]
+#[derive(Default)]
+struct Fetcher {
+    #[transient]
+    fetched: Vec<String>,
+}
+
+#[handlers]
+impl Fetcher {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        let tell = |me: FetcherRef| me.fetch("hook".into()).tell().unwrap();
+        let key = ctx.key::<String>().clone();
+        match key.as_str() {
+            "tell" => tell(ctx.this()),
+            "tell by key" => tell(ctx.grain::<Self>(key)),
+            "tell with baggage" => MessageContext::new()
+                .with("tenant", "acme")
+                .enter(|| tell(ctx.this())),
+            "tell from a callback" => {
+                ctx.pipe(async {})
+                    .then(move |_: &mut Self, ctx, _| tell(ctx.this()));
+            }
+            _ => self.fetch("hook".into(), ctx),
+        }
+    }
+
+    #[handler]
+    pub fn fetch(&self, item: String, ctx: &mut Ctx<Self>) {
+        let has_baggage = item == "hook" && ctx.key::<String>().ends_with("baggage");
+        assert_eq!(ctx.context().is_some(), has_baggage);
+        ctx.pipe(pass(10))
+            .then(|me: &mut Self, _, _| me.fetched.push(item));
+    }
+
+    #[handler]
+    pub fn decline(&mut self) -> Result<(), ()> {
+        Err(())
+    }
+
+    #[handler]
+    pub fn fetched(&self) -> Vec<String> {
+        self.fetched.clone()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn hook_and_caller_that_share_a_handler_each_keep_their_pipe() {
+    let keys = [
+        "tell",
+        "tell by key",
+        "tell with baggage",
+        "tell from a callback",
+        "call",
+    ];
+    let mut failures = Vec::new();
+    for is_active in [false, true] {
+        let node = builder(MemoryStore::new()).grain::<Fetcher>();
+        let node = node.start().await.unwrap();
+        for key in keys {
+            let fetcher = node.grain::<Fetcher>(key.into());
+            if is_active {
+                fetcher.fetched().await.unwrap();
+                pass(1).await;
+            }
+            fetcher.fetch("caller".into()).await.unwrap();
+            for _ in 0..3 {
+                pass(1).await;
+                node.transaction(fetcher.decline()).await.unwrap_err();
+            }
+            pass(15).await;
+            let fetched = fetcher.fetched().await.unwrap();
+            if fetched != ["caller", "hook"] {
+                failures.push(format!("{key}, active: {is_active}: {fetched:?}"));
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{failures:#?}");
 }

@@ -69,7 +69,14 @@ struct Inner {
     budget: Option<TimeBudget>,
     /// The message had no context before it got its budget.
     is_only_budget: bool,
+    /// It is not passed on to the handler.
+    token: Option<Arc<MessageToken>>,
 }
+
+/// Identifies, by its address, a message that an actor sends to itself. It is dropped with the
+/// message, and is not sent to other nodes.
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+pub(crate) struct MessageToken;
 
 /// Numbers an ask to a remote actor, whose node then handles it once and in order, however often
 /// it is sent. It is not passed on to the handler.
@@ -270,6 +277,17 @@ impl MessageContext {
         Some(self)
     }
 
+    #[cfg(feature = "persistence")]
+    pub(crate) fn with_token(mut self, token: Arc<MessageToken>) -> Self {
+        Arc::make_mut(&mut self.inner).token = Some(token);
+        self
+    }
+
+    #[cfg(feature = "persistence")]
+    pub(crate) fn token(&self) -> Option<&Arc<MessageToken>> {
+        self.inner.token.as_ref()
+    }
+
     /// Sets the message's expiry.
     pub(crate) fn expiring(self, moment: Instant) -> Self {
         Self {
@@ -278,8 +296,11 @@ impl MessageContext {
         }
     }
 
-    /// Returns the context to propagate, without the expiry and the caller.
-    pub(crate) fn handed_on(self) -> Self {
+    /// Returns the context to propagate, without the expiry, the caller and the token.
+    pub(crate) fn handed_on(mut self) -> Self {
+        if self.inner.token.is_some() {
+            Arc::make_mut(&mut self.inner).token = None;
+        }
         Self::from_inner(self.inner)
     }
 
@@ -311,10 +332,10 @@ impl MessageContext {
         &self.caller
     }
 
-    /// Returns `true` if the message has this context only because of its caller.
+    /// Returns `true` if the message has this context only to identify its sender.
     pub(crate) fn is_only_caller(&self) -> bool {
         let inner = &self.inner;
-        !self.caller.is_internal()
+        (!self.caller.is_internal() || inner.token.is_some())
             && inner.deadline.is_none()
             && inner.trace.is_none()
             && inner.trace_state.is_none()

@@ -9,9 +9,10 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
 use super::error_watch::watch;
-use super::ticket::{Tell, Ticket, uncertain};
+use super::ticket::{Ticket, uncertain};
+use crate::actor::ActorPath;
 use crate::actor::call::deferred_send::{DeferredSend, WhenFull, refuse};
-use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::message_context::{MessageContext, MessageToken};
 use crate::actor::cell::current;
 use crate::actor::cell::services::Owner;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
@@ -34,7 +35,13 @@ pub(crate) enum Output {
 }
 
 impl DeferredSend {
-    fn hold(mut self, ticket: Ticket, method: &'static str, when_full: WhenFull) {
+    fn hold(
+        mut self,
+        ticket: Ticket,
+        method: &'static str,
+        when_full: WhenFull,
+        context: Option<MessageContext>,
+    ) {
         let sender = current::sender();
         let mut send: BoxFuture<'static, _> = Box::pin(async move {
             let act = || sender.clone().map(current::Sender::act);
@@ -56,7 +63,7 @@ impl DeferredSend {
             let _acting = act();
             Err(DeadLetter::new((self.path)(), 0, method, reason).sent_here())
         });
-        if let Some(context) = MessageContext::current() {
+        if let Some(context) = context {
             send = Box::pin(context.scope(send));
         }
         #[cfg(feature = "cluster")]
@@ -83,13 +90,31 @@ impl Ticket {
             fault: not_deferrable(),
             message,
         })?;
-        if let Some(tells) = &self.tells {
-            let to = target.path();
-            tells.lock().push(Tell { to, method });
-        }
-        send.hold(self, method, when_full);
+        let context = self.context_for(&|| target.path());
+        send.hold(self, method, when_full, context);
         Ok(())
     }
+
+    /// Returns the context of a held message, with a token if the cell must recognize the message.
+    fn context_for(&self, target: &dyn Fn() -> ActorPath) -> Option<MessageContext> {
+        let context = MessageContext::current();
+        if let Some(tells) = &self.tells
+            && is_own_path(&target())
+        {
+            let token = Arc::new(MessageToken);
+            tells.lock().push(Arc::downgrade(&token));
+            return Some(context.unwrap_or_default().with_token(token));
+        }
+        context
+    }
+}
+
+/// A grain has two paths: that of its activation, and that of its key.
+fn is_own_path(path: &ActorPath) -> bool {
+    current::actor().is_some_and(|actor| {
+        let owner = actor.base().owner();
+        actor.path() == *path || owner.is_some_and(|owner| owner.path() == *path)
+    })
 }
 
 fn too_many() -> SendFault {

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::fmt;
 use std::future::poll_fn;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -11,8 +11,7 @@ use tokio::sync::oneshot;
 
 use super::output::{Output, Verdict};
 use super::{Gate, StepNumber};
-use crate::actor::ActorPath;
-use crate::actor::call::message_context;
+use crate::actor::call::message_context::{self, MessageToken};
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::refused;
@@ -30,16 +29,11 @@ pub struct Ticket {
     pub(crate) gate: Arc<dyn Gate>,
     pub(crate) step: StepNumber,
     pub(crate) undone: UndoFlag,
-    /// Set if the cell must know what the step sends.
+    /// Set if the cell must know what the step sends to its own actor.
     pub(crate) tells: Option<TellLog>,
 }
 
-pub(crate) type TellLog = Arc<Mutex<Vec<Tell>>>;
-
-pub(crate) struct Tell {
-    pub(crate) to: ActorPath,
-    pub(crate) method: &'static str,
-}
+pub(crate) type TellLog = Arc<Mutex<Vec<Weak<MessageToken>>>>;
 
 /// Completes when the outcome of a step is known.
 pub(crate) type Barrier = BoxFuture<'static, Verdict>;

@@ -401,7 +401,7 @@ impl Turn {
             return false;
         }
         if !is_gated {
-            self.enter_told(message);
+            self.enter_told();
         }
         let wraps_reply = !is_gated || durability.discards_on_error;
         let is_read_only = (durability.admit)(message, wraps_reply.then_some(&ticket));

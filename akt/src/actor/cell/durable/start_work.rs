@@ -4,11 +4,13 @@
 //! belong to the instance, and so do those that their callbacks start, or the handlers that any of them
 //! tells. Timers have keys, and are merged.
 
+use std::any::TypeId;
 use std::collections::BTreeSet;
+use std::sync::{Arc, Weak};
 
 use super::abort::Behavior;
+use crate::actor::call::message_context::MessageToken;
 use crate::actor::cell::Work;
-use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::Access;
 use crate::actor::durable::ticket::TellLog;
@@ -18,9 +20,10 @@ use crate::actor::durable::ticket::TellLog;
 pub(in crate::actor::cell) struct StartWork {
     /// Those timers and waits, and the messages that the waits' callbacks have queued.
     ids: BTreeSet<u64>,
-    /// The messages to the actor itself that have yet to run. Messages have no identity, so the
-    /// next call of the same handler stands for each.
+    /// The messages to the actor itself that have yet to run.
     told: Vec<Told>,
+    /// The callbacks of the waits that the latest rebuild has canceled, until the hooks start them again.
+    canceled: Vec<TypeId>,
     /// Set while such a callback or message runs.
     running: Option<Callback>,
     /// Any other handler or callback has run.
@@ -34,7 +37,7 @@ pub(in crate::actor::cell) struct StartWork {
 }
 
 struct Told {
-    method: &'static str,
+    token: Weak<MessageToken>,
     is_from_hook: bool,
 }
 
@@ -43,11 +46,31 @@ struct Callback {
     last_id: u64,
     /// The grain's messages are waiting for it.
     is_awaited: bool,
+    /// It handles a tell of the hooks themselves.
+    follows_hook: bool,
+}
+
+impl StartWork {
+    /// A caller can run a handler before the hook's tell does. That tell then finds the state already
+    /// switched, but would switch it again after a rebuild.
+    pub(in crate::actor::cell) fn note_state_set(&mut self) {
+        if let Some(callback) = &mut self.running {
+            callback.is_awaited |= callback.follows_hook && self.ready.is_none();
+        }
+    }
+}
+
+/// Removes one occurrence of `callback`, and returns `true` if there was one.
+fn take_one(callbacks: &mut Vec<TypeId>, callback: TypeId) -> bool {
+    let index = callbacks.iter().position(|other| *other == callback);
+    index.map(|index| callbacks.swap_remove(index)).is_some()
 }
 
 impl Work {
     fn forget_ended_start_work(&mut self) {
         if let Some(start) = &mut self.start {
+            // A message that has expired or found the mailbox full never runs.
+            start.told.retain(|told| told.token.strong_count() > 0);
             start.ids.retain(|id| {
                 self.waits.contains(*id)
                     || self.timers.has_number(*id)
@@ -80,12 +103,15 @@ impl Turn {
     }
 
     /// Notes the message whose handler is about to run.
-    pub(super) fn enter_told(&mut self, message: &dyn AnyMessage) {
-        let Some(start) = self.start_work().filter(|start| start.running.is_none()) else {
+    pub(super) fn enter_told(&mut self) {
+        let context = self.extras().context.as_ref();
+        let Some(token) = context.and_then(|it| it.token()).map(Arc::downgrade) else {
             return;
         };
-        let method = message.method();
-        if let Some(index) = start.told.iter().position(|told| told.method == method) {
+        // The token of an earlier activation matches nothing.
+        if let Some(start) = self.start_work()
+            && let Some(index) = start.told.iter().position(|told| told.token.ptr_eq(&token))
+        {
             let told = start.told.remove(index);
             self.enter_callback(told.is_from_hook);
         }
@@ -96,16 +122,13 @@ impl Turn {
         let Some(tells) = self.session().and_then(|session| session.tells.take()) else {
             return;
         };
-        for tell in tells.lock().drain(..) {
-            if tell.to == self.base().path() {
-                let method = tell.method;
-                let work = self.extras().work.get_or_insert_default();
-                let start = work.start.get_or_insert_default();
-                start.told.push(Told {
-                    method,
-                    is_from_hook,
-                });
-            }
+        for token in tells.lock().drain(..) {
+            let work = self.extras().work.get_or_insert_default();
+            let start = work.start.get_or_insert_default();
+            start.told.push(Told {
+                token,
+                is_from_hook,
+            });
         }
     }
 
@@ -124,6 +147,7 @@ impl Turn {
             start.running = Some(Callback {
                 last_id,
                 is_awaited,
+                follows_hook,
             });
         }
     }
@@ -227,11 +251,17 @@ impl Turn {
                 canceled.extend(work.end_wait(id));
             }
         }
+        if let Some(start) = &mut work.start {
+            start.canceled = canceled.iter().filter_map(|wait| wait.callback).collect();
+        }
         self.discard_waits(canceled);
     }
 
     /// A start hook may resume a job that the stored fields list, although a handler's pipe is still
     /// running it. So each wait up to `last_id` takes the place of a later one with the same callback.
+    ///
+    /// The hooks first get back the waits that the rebuild canceled. Those ran beside the handlers'
+    /// waits, so they were other work.
     fn cancel_repeated_waits(&mut self, last_id: u64) {
         let Some(work) = self.work_if_any() else {
             return;
@@ -242,17 +272,15 @@ impl Turn {
             let Some(callback) = work.waits.get(id).and_then(|wait| wait.callback) else {
                 continue;
             };
-            // The `started` hook must not cancel what the start hook has kept.
-            let is_kept = work
-                .start
-                .as_ref()
-                .is_some_and(|start| start.ids.contains(&id));
             if id <= last_id {
                 running.push(callback);
-            } else if !is_kept
-                && let Some(index) = running.iter().position(|other| *other == callback)
-            {
-                running.swap_remove(index);
+                continue;
+            }
+            // The `started` hook must not cancel what the start hook has kept.
+            let is_kept = work.start.as_mut().is_some_and(|start| {
+                start.ids.contains(&id) || take_one(&mut start.canceled, callback)
+            });
+            if !is_kept && take_one(&mut running, callback) {
                 repeated.extend(work.end_wait(id));
             }
         }

@@ -304,6 +304,10 @@ impl<A> Ctx<A> {
         }
         if let Some(work) = &mut extras.work {
             work.state_changed();
+            #[cfg(feature = "persistence")]
+            if let Some(start) = &mut work.start {
+                start.note_state_set();
+            }
         }
         self.base().set_state(state);
         self.publish_stash();
