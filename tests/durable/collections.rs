@@ -45,6 +45,16 @@ impl Board {
         if declines { Err(next) } else { Ok(next) }
     }
 
+    /// Inserts the entry, or removes it if there is no value.
+    #[handler]
+    pub async fn set(&mut self, key: String, value: Option<String>) -> Result<u64, u64> {
+        match value {
+            Some(value) => drop(self.map.insert(key, value).await),
+            None => drop(self.map.remove(&key).await),
+        }
+        Ok(self.map.len())
+    }
+
     #[handler]
     pub fn count_later(&mut self, ctx: &mut Ctx<Self>) {
         ctx.reminder("count").once(secs(5), |me| me.count(false));
@@ -383,6 +393,51 @@ async fn removals_do_not_depend_on_the_size_of_the_values() {
     });
     removal.await.unwrap();
     assert_eq!(entry_records(&store, "Board").await.len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn transactions_share_commits_whatever_they_do_to_entries() {
+    const COMMIT: Duration = Duration::from_millis(100);
+    // Transaction `n` changes the entry `n % keys`, and removes it if `n % period` is 0.
+    for (keys, period) in [(16, 99), (16, 1), (16, 2), (1, 2), (1, 3), (3, 2), (5, 3)] {
+        let store = MemoryStore::new();
+        let (node, board) = open(&store).await;
+        let mut model = BTreeMap::new();
+        for key in 0..16 {
+            model.insert(key.to_string(), String::new());
+            board
+                .set(key.to_string(), Some(String::new()))
+                .await
+                .unwrap();
+        }
+        store.inject(Fault::SlowCommits(COMMIT));
+        let began = tokio::time::Instant::now();
+        let mut transactions = Vec::new();
+        for n in 1..=16 {
+            let key = (n % keys).to_string();
+            let value = (n % period != 0).then(|| n.to_string());
+            model.remove(&key);
+            model.extend(value.clone().map(|value| (key.clone(), value)));
+            let expected = model.len() as u64;
+            let transaction = node.transaction(vec![board.set(key, value)]);
+            transactions.push(async move {
+                tokio::time::sleep(Duration::from_millis(n)).await;
+                assert_eq!(transaction.await.unwrap(), [expected]);
+            });
+        }
+        join_all(transactions).await;
+        let time = began.elapsed();
+        assert!(time < 3 * COMMIT, "{keys} keys, period {period}: {time:?}");
+
+        store.heal();
+        node.shutdown().await;
+        assert_eq!(entry_records(&store, "Board").await.len(), model.len());
+        let (_node, board) = open(&store).await;
+        let compared = handle!(board, {
+            assert_eq!(board.map.range(.., 99).await, Vec::from_iter(model));
+        });
+        compared.await.unwrap();
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -103,6 +103,17 @@ const IMPURE: [(&str, &str); 11] = [
     ("now", "pass the time in"),
 ];
 
+/// These are also banned in the state machine of a durable activation, which runs under its lock.
+const IMPURE_IN_CORE: [(&str, &str); 7] = [
+    ("lock", "the driver has the lock"),
+    ("fresh", "pass a random number in"),
+    ("Mutex", "the driver has the lock"),
+    ("RwLock", "the driver has the lock"),
+    ("Entity", "pass in what the decision needs"),
+    ("Env", "pass in what the decision needs"),
+    ("StoredState", "the driver runs user code"),
+];
+
 /// Checks that `unsafe` appears only in listed files that have a soundness argument.
 fn unsafe_is_fenced(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
@@ -156,8 +167,12 @@ fn protocols_are_pure(workspace: &Workspace) -> Vec<Violation> {
             continue;
         }
         let code = file.code();
+        let is_core = file.path.starts_with("akt/src/persistence/");
         for (at, word) in words(code).take_while(|(at, _)| *at < file.tests_from()) {
-            let Some((_, instead)) = IMPURE.iter().find(|(impure, _)| *impure == word) else {
+            let mut banned = IMPURE
+                .iter()
+                .chain(IMPURE_IN_CORE.iter().filter(|_| is_core));
+            let Some((_, instead)) = banned.find(|(impure, _)| *impure == word) else {
                 continue;
             };
             // An argument named `now` is the time that was passed in.
@@ -323,6 +338,10 @@ mod tests {
             ("akt/src/a/proto/tests.rs", "fn f() { Instant::now(); }\n"),
             ("akt/src/a/driver.rs", "async fn f() {}\n"),
             (
+                "akt/src/persistence/proto.rs",
+                "struct A(Mutex<u8>);\nfn f(a: &dyn StoredState) {}\n",
+            ),
+            (
                 "akt/src/b/proto.rs",
                 "//! Never async.\nfn f() { Rng::from_os(); }\n#[cfg(test)]\nmod tests { fn g() { Instant::now(); } }\n",
             ),
@@ -334,6 +353,14 @@ mod tests {
                 ("akt/src/a/proto/mod.rs:1:", "`async` in a state machine"),
                 ("akt/src/a/proto/mod.rs:2:", "`tokio` in a state machine"),
                 ("akt/src/b/proto.rs:2:", "`from_os` in a state machine"),
+                (
+                    "akt/src/persistence/proto.rs:1:",
+                    "`Mutex` in a state machine",
+                ),
+                (
+                    "akt/src/persistence/proto.rs:2:",
+                    "`StoredState` in a state machine",
+                ),
             ],
         );
     }

@@ -108,12 +108,12 @@ pub const fn durability<A: Durable>() -> Option<Durability<A>> {
         has_transient_fields: A::OPTIONS.has_transient_fields,
         discards_on_error: A::OPTIONS.discards_on_error,
         open: |actor, methods, previous| {
-            Ok(Arc::new(Entity::new(
+            Ok(Entity::new(
                 actor,
                 const { &A::OPTIONS },
                 methods,
                 previous,
-            )?))
+            )?)
         },
     })
 }

@@ -119,7 +119,7 @@ impl<S: Saga> Host<S> {
                 report_reused_id(&ctx.system(), S::NAME, ctx.key::<String>());
             }
             // The input is no longer stored, so a repeat looks the same as new work.
-            if self.state.journal().is_none() && ctx.entity().handles_stored_call() {
+            if self.state.journal().is_none() && ctx.entity().step().handles_stored_call {
                 report_start_of_ended(&ctx.system(), S::NAME, ctx.key::<String>());
             }
             return false;
@@ -296,7 +296,7 @@ fn is_start(call: &StoredCall) -> bool {
 /// Returns `true` if the running call has overtaken a start that a grain has committed.
 async fn is_start_waiting(entity: &Entity) -> bool {
     // Stored calls are handled in the order of their commits.
-    if entity.handles_stored_call() {
+    if entity.step().handles_stored_call {
         return false;
     }
     let is_waiting = entity.has_waiting_send(is_start).await;

@@ -6,7 +6,6 @@ use super::journal::State;
 use super::signal::Buffered;
 use super::{SagaStatus, index};
 use crate::actor::durable::output::{Output, Verdict};
-use crate::actor::durable::{Gate, OutputGate};
 use crate::actor::meter::Measure;
 use crate::base::ordered::OrderedSet;
 use crate::base::text::Sanitized;
@@ -56,7 +55,7 @@ pub(super) fn announce(
         }
         system.count(Measure::SAGA, after.name(), 1);
     };
-    Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
+    entity.hold_in_step(Output::Run(Box::new(report)));
 }
 
 /// Reports the signals that a saga has accepted, but will never receive.
@@ -80,7 +79,7 @@ pub(super) fn report_unread(
             system.count(Measure::SAGA_UNREAD_SIGNAL, "", count);
         }
     };
-    Arc::clone(entity).hold(entity.step(), Output::Run(Box::new(report)));
+    entity.hold_in_step(Output::Run(Box::new(report)));
 }
 
 /// Warns, once for each kind, that a start with a different input was ignored.

@@ -13,7 +13,7 @@ use super::turn::Turn;
 use crate::actor::call::caller::{CallInfo, Caller};
 use crate::actor::call::message_context::MessageContext;
 #[cfg(feature = "persistence")]
-use crate::actor::durable::{Access, Gate};
+use crate::actor::durable::{Access, Fact, Gate};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::remoting::transport::InboundCall;
 use crate::base::panic::contain;
@@ -168,12 +168,12 @@ impl Turn {
     #[cfg(feature = "persistence")]
     pub(super) fn before_commit(&mut self, gate: &dyn Gate, access: Access) {
         if let Some(subscribed) = self.subscribed() {
-            let has_changed = gate.has_emitted_or_deleted();
+            let has_changed = gate.step().has_emitted_or_deleted;
             subscribed.has_changed |= has_changed;
             // A read that was deferred or refused leaves the flag set for a hook or callback.
             let is_view_read = std::mem::take(&mut subscribed.is_view_read);
             if has_changed && is_view_read && access == Access::Read {
-                gate.warn_of_changing_view();
+                gate.note(Fact::ChangingView);
             }
         }
     }
@@ -209,7 +209,7 @@ impl Turn {
         );
         if is_stopping
             && self.has_subscribers()
-            && (gate.has_emitted_or_deleted() || self.would_store_state(gate, access))
+            && (gate.step().has_emitted_or_deleted || self.would_store_state(gate, access))
             && let Some(subscribed) = self.subscribed()
         {
             // Without a limit, a hook that always changes the state would keep the grain active.

@@ -5,6 +5,7 @@
 
 use std::convert::Infallible;
 
+use super::Fact;
 use super::ticket::{Gated, Ticket};
 use crate::actor::error::AskError;
 use crate::actor::macro_support::clone_probe::SplitProbe;
@@ -38,7 +39,7 @@ fn report_error(ticket: &Ticket) -> Option<Gated> {
     let mut running = ticket
         .running()
         .filter(|running| running.step == ticket.step)?;
-    running.gate.note_handler_error();
+    running.gate.note(Fact::HandlerError);
     running.undone = UndoFlag::default();
     Some(Gated::enter(Some(running)))
 }

@@ -1,13 +1,11 @@
-//! What an actor's cell asks of the persistence layer, with one trait per duty.
-//!
-//! The cell has a single `dyn Gate`, on which it can call the methods of all of these traits.
+//! What an actor's cell asks of the persistence layer.
 
 use std::any::Any;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
-use super::output::{ClaimOutcome, OpenReply, Output};
+use super::output::{HeldReply, Output};
 use super::{Access, Decision, Status, StepNumber, StoredState, Transient, Undone};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::AskFault;
@@ -17,182 +15,152 @@ use crate::actor::undo::UndoFlag;
 
 /// The persistence layer's side of one activation.
 ///
-/// Each duty is a supertrait. The gate's own methods load the state, and report what the activation
-/// is doing.
-pub(crate) trait Gate:
-    AdmissionGate + EnvelopeGate + StepGate + OutputGate + TransactionGate + Any + Send + Sync
-{
-    /// Supersedes earlier activations and loads the state.
-    fn recover(
-        self: Arc<Self>,
-        state: &mut dyn StoredState,
-    ) -> BoxFuture<'_, Result<(), StoreError>>;
+/// The cell's methods come first, in the order in which a message meets them. The last five serve the
+/// replies and messages of a step, through its ticket.
+pub(crate) trait Gate: Any + Send + Sync {
+    /// Supersedes earlier activations and loads the state. After [`Undone::NeedsRebuild`], it only
+    /// gives the new instance the stored fields as they were before the abort.
+    fn load(self: Arc<Self>, state: &mut dyn StoredState) -> BoxFuture<'_, Result<(), StoreError>>;
 
-    /// Returns `true`, once, if the load found a deleted entity without reminders or durable sends.
-    fn take_is_deleted(&self) -> bool;
+    fn take_recovered(&self) -> Recovered;
 
-    /// Takes the envelopes of the due records that were read during the recovery.
-    fn take_overdue(self: Arc<Self>) -> Vec<InboundCall>;
+    /// Returns whether the next step may run, and starts any check of the store that it needs.
+    fn poll_ready(&self) -> Status;
 
-    fn status(&self) -> Status;
+    /// Returns `true` if the condition holds. Otherwise, the actor is woken later.
+    fn poll(&self, until: Until<'_>) -> bool;
 
-    /// Returns the number of the step that is running or is about to run.
-    fn step(&self) -> StepNumber;
+    /// Applies admission control to the next message. `was_idle` tells that it did not wait for an
+    /// earlier one. On a saturated node, it is [queued](Status::Queued) if it `needs_turn`.
+    fn admit(
+        &self,
+        budget: Option<TimeBudget>,
+        was_idle: bool,
+        needs_turn: &mut dyn FnMut() -> bool,
+    ) -> Decision;
 
-    /// Returns `true` if the running step handles a reminder or a durable send.
-    fn handles_stored_call(&self) -> bool;
-}
-
-/// Decides when the next message may run: after admission control, and after any check of the store.
-pub(crate) trait AdmissionGate {
-    /// Decides on the next message. [`Decision::Wait`] applies only if its handler may write, and
-    /// must then be followed by [`enqueue`](Self::enqueue). `was_idle` tells that the message did
-    /// not wait for an earlier one.
-    fn decide(&self, budget: Option<TimeBudget>, was_idle: bool) -> Decision;
-
-    /// Asks for admission. After [`Decision::Wait`], the gate is [queued](Status::Queued).
-    fn enqueue(self: Arc<Self>, budget: Option<TimeBudget>) -> Decision;
-
-    /// Stops waiting for admission, and gives up the permit if it has arrived.
-    fn leave_queue(&self);
-
-    /// Starts to check the state against the store. The gate is busy until then, and fails if the
-    /// state is stale.
-    fn verify(self: Arc<Self>);
-
-    /// Returns `true` if a message may only run after a [check](Self::verify) that follows its arrival.
-    fn must_verify_message(&self) -> bool;
-}
-
-/// Opens the envelopes of keyed calls, stored calls and transactions.
-pub(crate) trait EnvelopeGate {
-    /// Returns `false` if the gate must read the store before it can open `envelope`. The caller
-    /// must then call [`prepare`](Self::prepare), and offer the envelope again afterwards.
-    fn is_ready_for(&self, envelope: &InboundCall) -> bool;
-
-    /// Announces an envelope that follows, so that one read serves both.
-    fn expect(&self, envelope: &InboundCall);
-
-    /// Starts the read. The gate is [busy](Status::Busy) until it ends.
-    fn prepare(self: Arc<Self>);
+    /// Starts one read for an envelope that is not [known](Until::Known), and for those that follow it.
+    /// The gate is [busy](Status::Busy) until that ends.
+    fn look_up(&self, for_each_envelope: &mut dyn FnMut(Visit<'_>));
 
     /// Returns a copy of the call inside an envelope, without its caller.
     fn peek(&self, envelope: &InboundCall) -> Option<InboundCall>;
 
     /// Opens an envelope. If its call must be handled, passes it to `decode`, which returns whether
     /// the handler will run.
-    fn admit(self: Arc<Self>, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool);
+    fn open(&self, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool);
 
-    /// Stores a call that is stashed while a [stored call](Gate::handles_stored_call) is handled, and
-    /// returns the envelope to stash instead. Returns `call` itself if it cannot be stored.
-    fn stash(self: Arc<Self>, call: InboundCall) -> InboundCall;
+    /// Precedes a handler, callback or hook, and saves what its commit or undo needs of the state.
+    ///
+    /// Without `is_handler`, it cannot claim a unique value, because the actor does not wait for the
+    /// outcome of a lifecycle hook.
+    fn begin(&self, state: &dyn StoredState, access: Access, is_handler: bool) -> Option<Undoable>;
 
-    /// Reports that the handler of a stored call stashes a message that cannot be serialized.
-    fn note_unstored_stash(&self);
+    /// Describes the step that is running or is about to run.
+    fn step(&self) -> StepInfo;
 
-    /// Notes that a stored call waits for a behavior state, so that later ones can overtake it.
-    fn note_deferred(self: Arc<Self>);
-}
+    fn note(&self, fact: Fact);
 
-/// Tracks the changes of the running step, and commits them or rolls them back.
-pub(crate) trait StepGate {
-    /// Records the state before a step that may change it, if the commit needs to compare them.
-    fn before_change(&self, state: &dyn StoredState, access: Access);
+    /// Stores a call that is stashed while a stored call is handled, and returns the envelope to stash
+    /// instead. Returns `call` itself if it cannot be stored.
+    fn stash(&self, call: InboundCall) -> InboundCall;
 
-    /// Makes the running step write, even if it changes nothing that is stored.
-    fn force_write(&self);
-
-    /// Returns the error of a read for which the running step would wait forever.
-    fn failed_read(&self) -> Option<StoreError>;
+    /// Returns `true` if committing the running step would store a state, an event or, with
+    /// `counts_records`, a record such as a reminder.
+    #[cfg(feature = "cluster")]
+    fn would_store(&self, state: &dyn StoredState, access: Access, counts_records: bool) -> bool;
 
     /// Ends the step and queues its changes. After an error, the step must be rolled back.
-    fn commit(
-        self: Arc<Self>,
-        state: &mut dyn StoredState,
-        access: Access,
-    ) -> Result<(), StoreError>;
+    fn commit(&self, state: &mut dyn StoredState, access: Access) -> Result<(), StoreError>;
 
     /// Discards this and all later steps. `failure` is `None` if the step was interrupted.
-    fn roll_back(self: Arc<Self>, failure: Option<AskFault>);
+    fn roll_back(&self, failure: Option<AskFault>);
 
-    /// Returns `true` if no write or output is pending. Otherwise the actor is woken later.
-    fn is_flushed(&self) -> bool;
+    /// Restores the stored fields after an abort.
+    fn undo(&self, state: &mut dyn StoredState, transient: Transient) -> Undone;
 
-    /// Returns `true` if the running step has emitted an event or deleted the state.
-    #[cfg(feature = "cluster")]
-    fn has_emitted_or_deleted(&self) -> bool;
+    /// Returns what the reply to the running step's call needs in order to be held, or `None` if the
+    /// call has come in an envelope, whose reply the gate already holds.
+    fn open_reply(&self) -> Option<HeldReply>;
 
-    /// Reports that a view's read has done so, which makes the view read again.
-    #[cfg(feature = "cluster")]
-    fn warn_of_changing_view(&self);
-
-    /// Returns `true` if committing the running step would store a state or an event.
-    #[cfg(feature = "cluster")]
-    fn would_store_state(&self, state: &dyn StoredState, access: Access) -> bool;
-
-    /// Returns `true` if the running step has added a record, such as a reminder.
-    #[cfg(feature = "cluster")]
-    fn has_added_record(&self) -> bool;
-}
-
-/// Holds a step's replies and messages until its outcome is known.
-pub(crate) trait OutputGate {
-    /// Returns `true` if the running step may send another message.
-    fn has_capacity(&self) -> bool;
-
-    /// Counts a reply as unsent. Returns `None` if the actor is not a grain.
-    fn open_reply(&self) -> Option<OpenReply>;
-
-    /// With `discard_on_error`, returns `true` if the running step's call has come in an envelope, so
-    /// that the gate already holds its reply.
-    fn holds_reply(&self) -> bool;
-
-    /// Returns what the reply to the running step's call must check before it is sent.
-    fn claim_outcome(&self) -> ClaimOutcome;
-
-    /// Holds `output` until the outcome of `step` is known.
-    fn hold(self: Arc<Self>, step: StepNumber, output: Output) {
-        self.hold_unless_undone(step, &UndoFlag::default(), output);
-    }
-
-    /// Like [`hold`](Self::hold), but fails the output if its step has been `undone`.
-    fn hold_unless_undone(self: Arc<Self>, step: StepNumber, undone: &UndoFlag, output: Output);
-
-    /// Returns `true` if `step` is committed and its outputs have been released.
-    fn is_released(&self, step: StepNumber) -> bool;
-}
-
-/// Handles the steps that can be undone: those of transactions, claims and `discard_on_error`.
-pub(crate) trait TransactionGate {
-    /// Returns the running step's flag, if it is part of a transaction.
-    fn transaction(&self) -> Option<UndoFlag>;
+    /// With `discard_on_error`, lets an error discard the running step, and returns `true` unless a
+    /// transaction does that. It must precede [`begin`](Self::begin).
+    fn allow_discard(&self) -> bool;
 
     /// Fails if the running step is part of a transaction, and so must not wait for a recipient. That
     /// also aborts the transaction.
     fn check_wait(&self) -> Result<(), AskFault>;
 
-    /// Returns `true` if `envelope` may be handled although the actor is
-    /// [in a transaction](Status::InTransaction). Otherwise the actor is woken later.
-    fn continue_with(&self, envelope: &InboundCall) -> bool;
+    /// Holds `output` until the outcome of `step` is known. It fails if the step is `undone`.
+    fn hold(&self, step: StepNumber, undone: &UndoFlag, output: Output);
 
-    /// Lets the running step claim unique values, and returns its flag if it could. A step that claims
-    /// one is then [in a transaction](Status::InTransaction) of its own. So is one that is
-    /// [discarded](Self::allow_discard), which also gets a flag.
-    fn allow_claims(&self, state: &dyn StoredState, access: Access) -> Option<UndoFlag>;
+    /// Returns `true` if `step` is committed and its outputs have been released.
+    fn is_released(&self, step: StepNumber) -> bool;
+}
 
-    /// With `discard_on_error`, lets an error discard the running step, and returns `true` unless a
-    /// transaction does that. It must precede [`allow_claims`](Self::allow_claims).
-    fn allow_discard(&self) -> bool;
+pub(crate) type Visit<'a> = &'a dyn Fn(&InboundCall);
 
-    /// Discards such a step when it ends. Only the outputs that are held without its flag are sent.
-    fn note_handler_error(&self);
+/// What a load has found besides the state.
+#[derive(Default)]
+pub(crate) struct Recovered {
+    /// The entity was deleted, and has no reminders or durable sends.
+    pub(crate) is_deleted: bool,
+    /// The envelopes of the stored calls that a restart has interrupted.
+    pub(crate) overdue: Vec<InboundCall>,
+}
 
-    /// Restores the stored fields after an abort.
-    fn undo(&self, state: &mut dyn StoredState, transient: Transient) -> Undone;
+/// What an actor can wait for.
+#[derive(Clone, Copy)]
+pub(crate) enum Until<'a> {
+    /// The next message needs no check of the store. Otherwise, this starts one.
+    Verified,
+    /// The envelope can be opened without a [read](Gate::look_up), which the caller must otherwise start.
+    Known(&'a InboundCall),
+    /// The envelope may be handled although the actor is [in a transaction](Status::InTransaction).
+    Chained(&'a InboundCall),
+    /// The actor is in no transaction.
+    Unlocked,
+    /// No write or output is pending.
+    Flushed,
+}
 
-    /// Gives a new instance the stored fields as they were before an aborted transaction.
-    fn rebuild(
-        self: Arc<Self>,
-        state: &mut dyn StoredState,
-    ) -> BoxFuture<'_, Result<(), StoreError>>;
+/// Why a step may be undone, and the flag that is then set.
+pub(crate) enum Undoable {
+    Transaction(UndoFlag),
+    /// It may claim a unique value, or be discarded.
+    Alone(UndoFlag),
+}
+
+pub(crate) struct StepInfo {
+    pub(crate) number: StepNumber,
+    /// It handles a reminder or a durable send.
+    pub(crate) handles_stored_call: bool,
+    /// It has emitted an event or deleted the state.
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(crate) has_emitted_or_deleted: bool,
+    /// It may send another message.
+    pub(crate) can_send: bool,
+    /// The state contains changes that may never be committed.
+    pub(crate) is_state_lost: bool,
+    /// The error of a read for which its handler would wait forever.
+    pub(crate) failed_read: Option<StoreError>,
+}
+
+/// What only the cell can see.
+#[derive(Clone, Copy)]
+pub(crate) enum Fact {
+    /// A transaction's handler has changed timers or other work, so the step must write.
+    ChangedCell,
+    /// The handler has returned `Err`. If that discards the step, only the outputs that are held without
+    /// its flag are sent.
+    HandlerError,
+    /// A stored call waits for a behavior state, so later ones can overtake it.
+    DeferredStoredCall,
+    /// The handler of a stored call stashes a message that cannot be serialized.
+    UnstoredStash,
+    /// The actor no longer waits for admission, and gives up the permit if it has arrived.
+    LeftQueue,
+    /// A view's read has emitted an event or deleted the state, which makes the view read again.
+    #[cfg(feature = "cluster")]
+    ChangingView,
 }

@@ -16,9 +16,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) use self::gate::{
-    AdmissionGate, EnvelopeGate, Gate, OutputGate, StepGate, TransactionGate,
-};
+pub(crate) use self::gate::{Fact, Gate, Recovered, StepInfo, Undoable, Until, Visit};
 use self::methods::MethodTable;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::store_error::StoreError;
@@ -125,7 +123,7 @@ impl StoredSchema {
 }
 
 /// Counts an activation's steps, from 1.
-#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct StepNumber(u64);
 
 impl StepNumber {
@@ -161,15 +159,15 @@ pub(crate) enum Transient {
     Keep,
 }
 
-/// The result of [`TransactionGate::undo`].
+/// The result of [`Gate::undo`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Undone {
     /// No handler or hook could change the fields.
     Unchanged,
     InPlace,
-    /// The actor must create a new instance, and pass it to [`TransactionGate::rebuild`].
+    /// The actor must create a new instance, and pass it to [`Gate::load`].
     NeedsRebuild,
-    /// The same, but a new gate must [recover](Gate::recover) it.
+    /// The same, but a new gate must load it.
     NeedsReload,
 }
 
@@ -182,12 +180,10 @@ pub(crate) enum Status {
     Busy,
     /// The state has changes of a transaction that has no outcome yet. The actor is woken afterwards.
     InTransaction,
-    /// The state has changes of an aborted transaction, which must be [undone](TransactionGate::undo).
+    /// The state has changes of an aborted transaction, which must be [undone](Gate::undo).
     Aborted,
-    /// The next message waits for [admission](AdmissionGate::enqueue). The actor is woken afterwards.
+    /// The next message waits for [admission](Gate::admit). The actor is woken afterwards.
     Queued,
-    /// Another node may have served the grain, so the state must be [verified](AdmissionGate::verify).
-    Contested,
     /// The state contains changes of a step that was rolled back.
     RolledBack,
     Failed(StoreError),

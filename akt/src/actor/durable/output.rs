@@ -81,7 +81,7 @@ impl Ticket {
         message: P,
         when_full: WhenFull,
     ) -> Result<(), Unsent<P>> {
-        if !self.gate.has_capacity() {
+        if !self.gate.step().can_send {
             let fault = too_many();
             return Err(Unsent { fault, message });
         }
@@ -168,6 +168,13 @@ impl ClaimOutcome {
     }
 }
 
+/// What a reply keeps while it waits for its step.
+pub(crate) struct HeldReply {
+    pub(crate) claim: ClaimOutcome,
+    /// `None` if the actor is not a grain.
+    pub(crate) open: Option<OpenReply>,
+}
+
 struct GatedReply<T, E> {
     reply: Reply<T, E>,
     ticket: Ticket,
@@ -220,12 +227,14 @@ impl<T: Send + 'static, E: Send + 'static> SplitProbe<'_, T, E> {
     }
 
     pub(super) fn hold(&mut self, ticket: &Ticket) {
-        if self.0.is_some() && !ticket.gate.holds_reply() {
+        if self.0.is_some()
+            && let Some(held) = ticket.gate.open_reply()
+        {
             *self.0 = Reply::to_port(Box::new(GatedReply {
                 reply: std::mem::replace(self.0, Reply::none()),
                 ticket: ticket.clone(),
-                claim: ticket.gate.claim_outcome(),
-                _open: ticket.gate.open_reply(),
+                claim: held.claim,
+                _open: held.open,
             }));
         }
     }

@@ -70,7 +70,7 @@ impl Ticket {
     }
 
     /// Must precede each message that leaves before the running step commits. See
-    /// [`check_wait`](super::TransactionGate::check_wait).
+    /// [`check_wait`](Gate::check_wait).
     pub(crate) fn check_wait() -> Result<(), AskFault> {
         Self::current().map_or(Ok(()), |ticket| ticket.gate.check_wait())
     }
@@ -85,8 +85,7 @@ impl Ticket {
     }
 
     pub(crate) fn hold(self, output: Output) {
-        self.gate
-            .hold_unless_undone(self.step, &self.undone, output);
+        self.gate.hold(self.step, &self.undone, output);
     }
 
     pub(crate) fn barrier(self) -> Barrier {

@@ -12,7 +12,8 @@ use crate::actor::admission::{Lane, Permit, Remaining, Request, Waiter};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::Decision;
 use crate::actor::meter::Measure;
-use crate::base::time::{self, Instant};
+use crate::base::time;
+use crate::base::time::Instant;
 
 #[derive(Default)]
 pub(super) struct Turn {
@@ -71,87 +72,85 @@ impl Turn {
     }
 }
 
-impl Entity {
-    pub(super) fn decide_turn(&self, budget: Option<TimeBudget>, was_idle: bool) -> Decision {
-        let mut state = self.state.lock();
-        let turn = &mut state.turn;
-        turn.release();
-        let mut is_refused = matches!(turn.progress, Progress::Refused);
-        if is_refused {
-            turn.progress = Progress::Needed;
-        }
-        let mut delay = Duration::ZERO;
-        if let Some(budget) = budget {
-            let now = time::now();
-            is_refused |= if was_idle {
-                self.journal.admission.sheds(budget, now)
-            } else {
-                turn.overload.sheds(budget, now)
-            };
-            if turn.overload.applies_to(budget, now) {
-                delay = budget.used(now);
-            }
-        }
-        if let Some(owner) = self.actor.base().owner() {
-            owner.set_mailbox_delay(delay);
-        }
-        // Only a call with a budget may be refused, whichever message the lane had in mind.
-        if is_refused && budget.is_some() {
-            return Decision::Refuse;
-        }
-        turn.budget = budget;
-        if matches!(turn.progress, Progress::Needed) && self.journal.admission.is_saturated() {
-            Decision::Wait
+pub(super) fn decide_turn(entity: &Entity, budget: Option<TimeBudget>, was_idle: bool) -> Decision {
+    let mut core = entity.core();
+    let turn = &mut core.waits().turn;
+    turn.release();
+    let mut is_refused = matches!(turn.progress, Progress::Refused);
+    if is_refused {
+        turn.progress = Progress::Needed;
+    }
+    let mut delay = Duration::ZERO;
+    if let Some(budget) = budget {
+        let now = time::now();
+        is_refused |= if was_idle {
+            entity.journal.admission.sheds(budget, now)
         } else {
-            Decision::Run
-        }
-    }
-
-    pub(super) fn request_turn(self: &Arc<Self>, budget: Option<TimeBudget>) -> Decision {
-        let request = Request {
-            lane: Lane::Write,
-            budget,
-            is_returnable: false,
+            turn.overload.sheds(budget, now)
         };
-        // Held across `enter`, so that the lane cannot end the wait before it is recorded.
-        let mut state = self.state.lock();
-        match self
-            .journal
-            .admission
-            .enter(request, || Arc::clone(self) as _)
-        {
-            Ok(Some(_permit)) => Decision::Run,
-            Ok(None) => {
-                state.turn.progress = Progress::Queued;
-                Decision::Wait
-            }
-            Err(_) => Decision::Refuse,
+        if turn.overload.applies_to(budget, now) {
+            delay = budget.used(now);
         }
     }
+    if let Some(owner) = entity.actor.base().owner() {
+        owner.set_mailbox_delay(delay);
+    }
+    // Only a call with a budget may be refused, whichever message the lane had in mind.
+    if is_refused && budget.is_some() {
+        return Decision::Refuse;
+    }
+    turn.budget = budget;
+    if matches!(turn.progress, Progress::Needed) && entity.journal.admission.is_saturated() {
+        Decision::Wait
+    } else {
+        Decision::Run
+    }
+}
 
-    fn end_wait(&self, progress: Progress) {
-        let mut state = self.state.lock();
-        if state.turn.is_queued() {
-            state.turn.progress = progress;
-            drop(state);
-            self.actor.wake();
+pub(super) fn request_turn(entity: &Entity, budget: Option<TimeBudget>) -> Decision {
+    let request = Request {
+        lane: Lane::Write,
+        budget,
+        is_returnable: false,
+    };
+    // Held across `enter`, so that the lane cannot end the wait before it is recorded.
+    let mut core = entity.core();
+    match entity
+        .journal
+        .admission
+        .enter(request, || entity.to_arc() as _)
+    {
+        Ok(Some(_permit)) => Decision::Run,
+        Ok(None) => {
+            core.waits().turn.progress = Progress::Queued;
+            Decision::Wait
         }
+        Err(_) => Decision::Refuse,
+    }
+}
+
+fn end_wait(entity: &Entity, progress: Progress) {
+    let mut core = entity.core();
+    if core.waits().turn.is_queued() {
+        core.waits().turn.progress = progress;
+        drop(core);
+        entity.actor.wake();
     }
 }
 
 impl Waiter for Entity {
     fn admit(self: Arc<Self>, permit: Permit, since: Instant) {
         self.time(Measure::ADMISSION_DELAY, since);
-        self.end_wait(Progress::Granted(permit));
+        end_wait(&self, Progress::Granted(permit));
     }
 
     fn shed(self: Arc<Self>) -> Remaining {
-        self.end_wait(Progress::Refused);
+        end_wait(&self, Progress::Refused);
         Remaining::None
     }
 
     /// The write will fail with the store's own error.
     fn time_out(self: Arc<Self>) {
-        self.end_wait(Progress::Running);
+        end_wait(&self, Progress::Running);
     }
 }

@@ -140,6 +140,10 @@ impl DurableOptions {
         self.field_indexes.iter().chain(self.computed_indexes)
     }
 
+    pub(super) fn has_unique_index(&self) -> bool {
+        self.indexes().any(|index| index.is_unique)
+    }
+
     pub(super) fn has_indexes(&self) -> bool {
         self.indexes().next().is_some()
     }

@@ -1,13 +1,11 @@
 //! Applies admission control to the next message of a durable grain.
 
-use std::sync::Arc;
-
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::turn::Turn;
-use crate::actor::durable::Decision;
+use crate::actor::durable::{Decision, Fact};
 use crate::actor::error::SendFault;
 use crate::actor::meter::Measure;
 use crate::actor::remoting::codec::decode_into;
@@ -25,22 +23,20 @@ impl Turn {
             return false;
         };
         let budget = budget_of(message);
-        let mut decision = gate.decide(budget, self.take_was_idle());
-        if decision == Decision::Wait {
-            if !self.decode_early(message, budget) {
-                self.release_permit(origin.permit);
-                return true;
-            }
+        let mut is_decoded = true;
+        let decision = gate.admit(budget, self.take_was_idle(), &mut || {
+            is_decoded = self.decode_early(message, budget);
             // A handoff waits for a grain that is stopping.
-            if self.engine().stop.is_some() || self.is_read_only(message) {
+            if !is_decoded || self.engine().stop.is_some() || self.is_read_only(message) {
                 return false;
             }
             if let Some(owner) = self.base().owner() {
                 owner.note_writer(message.without_context(|message| message.method()));
             }
-            decision = Arc::clone(&gate).enqueue(budget);
-        }
+            true
+        });
         match decision {
+            _ if !is_decoded => self.release_permit(origin.permit),
             Decision::Run => return false,
             Decision::Wait => self.put_back(message, origin),
             Decision::Refuse => {
@@ -50,6 +46,13 @@ impl Turn {
             }
         }
         true
+    }
+
+    /// Gives up any permit, which a stop hook would keep from other grains.
+    pub(in crate::actor::cell) fn leave_admission_queue(&mut self) {
+        if let Some(gate) = self.gate() {
+            gate.note(Fact::LeftQueue);
+        }
     }
 
     /// Decodes a remote call, so that its handler is known. Returns `false` if that failed it.

@@ -6,6 +6,7 @@
 use super::with_envelope;
 use crate::actor::cell::turn::{Next, Turn};
 use crate::actor::cell::vtable::AnyQueue;
+use crate::actor::durable::Until;
 
 impl Turn {
     /// Handles the next message if it is a transaction that need not wait, and otherwise waits.
@@ -19,7 +20,7 @@ impl Turn {
             .work_if_any()
             .and_then(|work| work.front.messages_mut().next());
         let can_continue = gate.zip(next).map(|(gate, message)| {
-            with_envelope(&mut **message, |call| gate.continue_with(call)) == Some(true)
+            with_envelope(&mut **message, |call| gate.poll(Until::Chained(call))) == Some(true)
         });
         match can_continue {
             Some(true) => {

@@ -1,23 +1,28 @@
-//! Keeps a savepoint for a step that may claim a unique value or be discarded, and so may have to be undone.
+//! Prepares the gate for a step, and keeps a savepoint if the step may have to be undone.
 
 use super::abort::Stage;
 use crate::actor::cell::turn::Turn;
+use crate::actor::durable::{Access, Undoable};
 
 impl Turn {
-    /// Precedes a handler or callback outside of a transaction. A lifecycle hook cannot claim a value,
-    /// because the actor does not wait for its outcome.
-    pub(super) fn allow_claims(&mut self) {
-        let Some((_, access)) = self.session().and_then(|session| session.open) else {
+    /// Precedes the user code of the open step, once its `access` is known.
+    pub(super) fn prepare_step(&mut self, access: Access, is_handler: bool) {
+        let gate = self.gate();
+        let undoable = gate.and_then(|gate| gate.begin(self.stored()?, access, is_handler));
+        let Some(session) = self.session() else {
             return;
         };
-        if let Some(gate) = self.gate()
-            && let Some(undone) = self
-                .stored()
-                .and_then(|state| gate.allow_claims(state, access))
-            && let Some(session) = self.session()
-        {
-            session.undone = undone;
-            self.set_savepoint(Stage::Claim);
+        session.open = session.open.map(|(step, _)| (step, access));
+        match undoable {
+            Some(Undoable::Transaction(undone)) => {
+                session.undone = undone;
+                self.set_savepoint(Stage::Transaction);
+            }
+            Some(Undoable::Alone(undone)) => {
+                session.undone = undone;
+                self.set_savepoint(Stage::Claim);
+            }
+            None => {}
         }
     }
 

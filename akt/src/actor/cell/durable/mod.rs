@@ -28,7 +28,7 @@ use super::vtable::AnyQueue;
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, TellLog, Ticket};
-use crate::actor::durable::{Access, Gate, Status, StepNumber, StoredState};
+use crate::actor::durable::{Access, Fact, Gate, Status, StepNumber, StoredState, Until};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
 use crate::actor::refs::any::AnyRef;
@@ -92,12 +92,12 @@ impl<A> Ctx<A> {
     pub(crate) fn store_stashed<P: crate::actor::WireProtocol + Send>(&mut self, message: P) -> P {
         use crate::actor::remoting::loopback::Loopback;
 
-        let Some(gate) = self.gate().filter(|gate| gate.handles_stored_call()) else {
+        let Some(gate) = self.gate().filter(|gate| gate.step().handles_stored_call) else {
             return message;
         };
         let mut loopback = Loopback::named(crate::wire::Purpose::Storage);
         if let Err(unsent) = message.encode(&mut loopback) {
-            gate.note_unstored_stash();
+            gate.note(Fact::UnstoredStash);
             return unsent.message;
         }
         let mut slot = None::<P>;
@@ -120,7 +120,7 @@ pub(super) fn recover<'a>(
         && savepoint.stage == Stage::Loading
     {
         savepoint.stage = Stage::Starting;
-        let rebuilt = Arc::clone(&session.gate).rebuild((durability.stored)(actor));
+        let rebuilt = Arc::clone(&session.gate).load((durability.stored)(actor));
         return slot.run_on_any_thread(async move { Ok(rebuilt.await?) });
     }
     let mut savepoint = session
@@ -135,7 +135,7 @@ pub(super) fn recover<'a>(
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
     };
-    let recovery = Arc::clone(&gate).recover((durability.stored)(actor));
+    let recovery = Arc::clone(&gate).load((durability.stored)(actor));
     session.insert(Session::new(gate, false)).savepoint = savepoint;
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
@@ -227,13 +227,7 @@ impl Turn {
         if access == Access::Start {
             session.tells = Some(TellLog::default());
         }
-        session.open = Some((session.gate.step(), access));
-        if access != Access::Read {
-            let gate = Arc::clone(&session.gate);
-            if let Some(state) = self.stored() {
-                gate.before_change(state, access);
-            }
-        }
+        session.open = Some((session.gate.step().number, access));
     }
 
     /// Gives the commit of the running step a span, if its handler has one.
@@ -242,11 +236,7 @@ impl Turn {
             && let Some(session) = self.session()
             && let Some((step, Access::Write)) = session.open
         {
-            session.trace = Some(Box::new(CommitTrace::new(
-                span,
-                Arc::clone(&session.gate),
-                step,
-            )));
+            session.trace = Some(Box::new(CommitTrace::new(span, &*session.gate, step)));
         }
     }
 
@@ -256,18 +246,19 @@ impl Turn {
         let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
             return false;
         };
-        if with_envelope(message, |call| session.gate.is_ready_for(call)) != Some(false) {
+        if with_envelope(message, |call| session.gate.poll(Until::Known(call))) != Some(false) {
             return false;
         }
         let gate = Arc::clone(&session.gate);
         self.put_back(message, origin);
         self.dequeue_ahead(STORE_PAGE);
-        if let Some(work) = self.work_if_any() {
-            for message in work.front.messages_mut().take(STORE_PAGE) {
-                with_envelope(&mut **message, |call| gate.expect(call));
+        gate.look_up(&mut |visit| {
+            if let Some(work) = self.work_if_any() {
+                for message in work.front.messages_mut().take(STORE_PAGE) {
+                    with_envelope(&mut **message, visit);
+                }
             }
-        }
-        gate.prepare();
+        });
         true
     }
 
@@ -317,13 +308,11 @@ impl Turn {
         let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
             return false;
         };
-        if origin.is_verified || !session.gate.must_verify_message() {
+        if origin.is_verified || session.gate.poll(Until::Verified) {
             return false;
         }
-        let gate = Arc::clone(&session.gate);
         origin.is_verified = true;
         self.put_back(message, origin);
-        gate.verify();
         true
     }
 
@@ -355,9 +344,7 @@ impl Turn {
     /// Begins and enters the step of a callback or a hook, which the caller must end.
     pub(super) fn open_step(&mut self, access: Access) -> Gated {
         self.begin_step(access);
-        if access == Access::Write {
-            self.allow_claims();
-        }
+        self.prepare_step(access, access == Access::Write);
         self.enter_step()
     }
 
@@ -391,7 +378,7 @@ impl Turn {
                 is_decoded
             };
             if is_gated {
-                Arc::clone(&ticket.gate).admit(*call, &mut decode);
+                ticket.gate.open(*call, &mut decode);
             } else {
                 decode(*call);
             }
@@ -405,20 +392,14 @@ impl Turn {
         }
         let wraps_reply = !is_gated || durability.discards_on_error;
         let is_read_only = (durability.admit)(message, wraps_reply.then_some(&ticket));
-        if message.signal().is_some() {
-            self.begin_step(Access::Hook);
-        } else if !is_read_only {
-            self.begin_step(Access::Write);
-        }
-        if is_gated
-            && let Some(undone) = ticket.gate.transaction()
-            && let Some(session) = self.session()
-        {
-            session.undone = undone;
-            self.set_savepoint(Stage::Transaction);
+        let access = if message.signal().is_some() {
+            Access::Hook
+        } else if is_read_only {
+            Access::Read
         } else {
-            self.allow_claims();
-        }
+            Access::Write
+        };
+        self.prepare_step(access, true);
         true
     }
 
@@ -511,7 +492,7 @@ impl Turn {
         }
         // Only a write lets a grain find the outcome if the coordinator fails.
         if self.has_changed_since_savepoint() {
-            gate.force_write();
+            gate.note(Fact::ChangedCell);
         }
         #[cfg(feature = "cluster")]
         self.before_commit(&*gate, access);
@@ -542,7 +523,7 @@ impl Turn {
     pub(super) fn cancel_after_failed_read(&mut self) -> Poll<Outcome> {
         let Some(error) = self
             .session()
-            .and_then(|session| session.gate.failed_read())
+            .and_then(|session| session.gate.step().failed_read)
         else {
             return Poll::Pending;
         };
@@ -563,7 +544,7 @@ impl Turn {
             && session.open.take().is_some()
         {
             session.trace = None;
-            Arc::clone(&session.gate).roll_back(failure);
+            session.gate.roll_back(failure);
         }
     }
 
@@ -575,10 +556,14 @@ impl Turn {
     /// Continues startup after the state was loaded, or failed to load.
     pub(super) fn recovered(&mut self, outcome: Outcome) {
         let Err(error) = outcome else {
-            if self.drop_outdated_wakeups() {
+            let recovered = self
+                .gate()
+                .map(|gate| gate.take_recovered())
+                .unwrap_or_default();
+            if recovered.is_deleted && self.drop_outdated_wakeups() {
                 return self.end_before_start();
             }
-            self.queue_overdue();
+            self.queue_overdue(recovered.overdue);
             if let Some(outcome) = self.hook(Activity::StartHook) {
                 self.started(outcome);
             }
@@ -618,8 +603,7 @@ impl Turn {
     /// Returns `true` if a grain was activated only for calls that have been deleted with it. Its start
     /// hook could set a reminder, and so bring it back.
     fn drop_outdated_wakeups(&mut self) -> bool {
-        let is_deleted = self.gate().is_some_and(|gate| gate.take_is_deleted());
-        if !is_deleted || self.base().owner().is_none() || self.engine().start != Start::First {
+        if self.base().owner().is_none() || self.engine().start != Start::First {
             return false;
         }
         self.dequeue_ahead(STORE_PAGE);
@@ -643,9 +627,9 @@ impl Turn {
 
     /// Puts the stored calls that a restart has interrupted ahead of the mailbox. At its end, they
     /// would starve as long as it holds a message that fails.
-    fn queue_overdue(&mut self) {
+    fn queue_overdue(&mut self, overdue: Vec<InboundCall>) {
         let new_message = self.vtable().new_message;
-        for call in self.gate().map(Gate::take_overdue).unwrap_or_default() {
+        for call in overdue {
             let mut call = Some(Box::new(call));
             new_message(None, &mut |message| {
                 if let Some(call) = call.take() {
@@ -678,7 +662,7 @@ impl Turn {
         // Supervision decides first, and a kill does not wait for the store.
         if self.engine().held || self.has_failure() || self.engine().stop == Some(StopKind::Kill) {
             if let Some(session) = self.session() {
-                session.gate.leave_queue();
+                session.gate.note(Fact::LeftQueue);
                 // The next message has waited for this actor, not for the node.
                 session.was_idle = false;
             }
@@ -697,7 +681,7 @@ impl Turn {
             self.enter(Phase::New);
             return Next::Phase;
         }
-        match session.gate.status() {
+        match session.gate.poll_ready() {
             Status::Ready | Status::Queued if session.savepoint.is_some() => {
                 self.release_savepoint()
             }
@@ -709,14 +693,13 @@ impl Turn {
             }
             // A handoff waits for a grain that is stopping.
             Status::Queued if is_stopping => {
-                session.gate.leave_queue();
+                session.gate.note(Fact::LeftQueue);
                 return Next::Message;
             }
             Status::InTransaction if !is_stopping => return self.continue_in_transaction(queue),
             Status::Busy | Status::InTransaction | Status::Queued => {
                 return self.wait().map_or(Next::Phase, Next::Exit);
             }
-            Status::Contested => Arc::clone(&session.gate).verify(),
             Status::RolledBack => self.restart_after(Duration::ZERO),
             Status::Failed(error) => match self.base().owner() {
                 // The directory passes the mailbox to the next activation, on whichever node.
@@ -733,23 +716,17 @@ impl Turn {
 
     /// Returns `true` if the state contains changes that may never be committed.
     pub(super) fn is_state_lost(&mut self) -> bool {
-        self.gate().is_some_and(|gate| {
-            matches!(
-                gate.status(),
-                Status::RolledBack | Status::Failed(_) | Status::InTransaction | Status::Aborted
-            )
-        })
+        self.gate().is_some_and(|gate| gate.step().is_state_lost)
     }
 
     /// Returns `true` if a transaction has locked the actor. It is woken when that ends.
     pub(super) fn is_in_transaction(&mut self) -> bool {
-        self.gate()
-            .is_some_and(|gate| matches!(gate.status(), Status::InTransaction))
+        self.gate().is_some_and(|gate| !gate.poll(Until::Unlocked))
     }
 
     /// Returns `true` if termination must wait for writes or held outputs.
     pub(super) fn awaits_flush(&mut self) -> bool {
         self.engine().stop != Some(StopKind::Kill)
-            && self.gate().is_some_and(|gate| !gate.is_flushed())
+            && self.gate().is_some_and(|gate| !gate.poll(Until::Flushed))
     }
 }

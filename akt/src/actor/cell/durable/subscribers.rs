@@ -111,15 +111,16 @@ impl Turn {
         access: Access,
     ) -> bool {
         self.stored()
-            .is_some_and(|state| gate.would_store_state(state, access))
+            .is_some_and(|state| gate.would_store(state, access, false))
     }
 
     /// A message to the grain itself counts, because it would pass for an ordinary call.
     pub(super) fn would_recreate(&mut self, gate: &dyn Gate, access: Access) -> bool {
         self.stays_deleted()
-            && (gate.has_added_record()
-                || self.has_told_itself()
-                || self.would_store_state(gate, access))
+            && (self.has_told_itself()
+                || self
+                    .stored()
+                    .is_some_and(|state| gate.would_store(state, access, true)))
     }
 
     /// Discards the running step, and ends the activation and its subscriptions. The next activation

@@ -7,6 +7,7 @@ use tracing::field::{Empty, display};
 
 use crate::actor::durable::output::Output;
 use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::undo::UndoFlag;
 use crate::base::text::Sanitized;
 
 /// The span of a commit that has not started.
@@ -16,7 +17,7 @@ pub(super) struct CommitTrace {
 }
 
 impl CommitTrace {
-    pub(super) fn new(parent: &Span, gate: Arc<dyn Gate>, step: StepNumber) -> Self {
+    pub(super) fn new(parent: &Span, gate: &dyn Gate, step: StepNumber) -> Self {
         let span = Arc::new(OnceLock::<Span>::new());
         let held = Arc::clone(&span);
         // As the step's first output, this ends the span before its messages are released.
@@ -25,7 +26,7 @@ impl CommitTrace {
                 span.record("otel.status_description", display(Sanitized(&fault)));
             }
         }));
-        gate.hold(step, end);
+        gate.hold(step, &UndoFlag::default(), end);
         let parent = parent.clone();
         Self { parent, span }
     }

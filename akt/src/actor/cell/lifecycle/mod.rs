@@ -541,8 +541,11 @@ impl Turn {
     /// never started.
     fn finish(&mut self) {
         #[cfg(feature = "persistence")]
-        if self.vtable().is_durable() && self.is_state_lost() {
-            self.engine().is_down();
+        if self.vtable().is_durable() {
+            self.leave_admission_queue();
+            if self.is_state_lost() {
+                self.engine().is_down();
+            }
         }
         if self.vtable().remote {
             self.kill_if_superseded();

@@ -446,7 +446,7 @@ impl Turn {
         if kept.message.is_stored_call()
             && let Some(gate) = self.gate()
         {
-            gate.note_deferred();
+            gate.note(crate::actor::durable::Fact::DeferredStoredCall);
         }
         let reason = match options.otherwise {
             WrongStatePolicy::Stash => {

@@ -6,26 +6,24 @@
 //! then, and no row that it writes can be loaded after that without making the commit fail.
 //! If such a part holds the key or a message, it does write, and marks its entity as [`unchanged`].
 
+use std::mem::take;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
-use super::chain::Counts;
-use super::{LocalPart, Part, Prepared, Resolution, TransactionKey, is_error};
+use super::join::TransactionKey;
+use super::queue::commit_in_order;
+use super::{LocalPart, Part, Prepared, Resolution};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::TRANSACTION_READ_CHECKS;
 use crate::base::rng::Rng;
-use crate::persistence::entity::changes::Changes;
-use crate::persistence::entity::driver::{PendingWrite, no_key};
-use crate::persistence::entity::numbers::Epoch;
-use crate::persistence::entity::reminders::ReminderChanges;
+use crate::persistence::entity::driver::writes::{WriteNotice, complete, no_key, write_as_owner};
+use crate::persistence::entity::proto::{Epoch, Found, ReminderChanges, is_error};
+use crate::persistence::epochs::Commit;
 use crate::persistence::journal::{bounded, inspectable};
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
 use crate::persistence::unchanged;
-
-/// A summary of version 0, which says nothing about the entity's keys.
-const EMPTY_SUMMARY: &[u8] = &[0];
 
 pub(crate) fn conflict() -> StoreError {
     let detail = "a grain of the transaction has been loaded again or repaired";
@@ -39,7 +37,7 @@ impl Part {
     }
 
     pub(crate) fn has_claims(&self) -> bool {
-        self.changes.has_claims()
+        self.has_claims
     }
 
     pub(crate) fn has_key(&self) -> bool {
@@ -62,14 +60,14 @@ impl Part {
     /// If the step has nothing to write, returns an empty write with the row that it has read.
     pub(crate) fn as_read(&self) -> Option<Write> {
         // Only a write of its own can tell an entity whether to send its messages after all.
-        let has_effects = !self.changes.is_empty() || self.holds_messages();
+        let has_effects = self.has_changes || self.holds_messages();
         self.row_to_check().filter(|_| !has_effects)
     }
 
     fn row_to_check(&self) -> Option<Write> {
         let entity = &self.entity;
         let can_check = !self.has_key() && entity.journal.is_inspectable();
-        can_check.then(|| entity.state.lock().row.empty_write(entity.id.clone()))
+        can_check.then(|| entity.core().row().empty_write(entity.id.clone()))
     }
 
     /// Fails unless each row is as its write expects it.
@@ -107,13 +105,7 @@ impl Part {
         let is_consistent = if matches!(resolution, Resolution::Committed) {
             earlier.is_ok()
         } else {
-            !self
-                .entity
-                .state
-                .lock()
-                .transactions
-                .chain
-                .is_written(self.step)
+            !self.entity.core().is_part_written(self.step)
         };
         if is_consistent {
             return resolution;
@@ -125,17 +117,13 @@ impl Part {
     /// Returns what a coordinator on this node must pass to [`commit`](Self::commit) with the prepared `write`.
     pub(crate) fn as_local(&self, write: &Write) -> Option<LocalPart> {
         let prepared = self.prepared.as_ref()?;
+        // The next step would read reminders from the store, and must not count as unchanged.
+        let can_end_early = prepared.reminders.is_empty() && !prepared.is_unchanged;
         Some(LocalPart {
             entity: Arc::clone(&self.entity),
             step: self.step,
             earlier: self.earlier.clone(),
-            after: Counts {
-                events: prepared.events,
-                counter: prepared.counter,
-            },
-            bytes: size(write),
-            // The next step would read reminders from the store, and must not count as unchanged.
-            can_end_early: prepared.reminders.is_empty() && !prepared.is_unchanged,
+            early_bytes: can_end_early.then(|| size(write)),
         })
     }
 
@@ -151,37 +139,30 @@ impl Part {
     /// Returns the step's write. With an idempotency key, it also stores `response` under that.
     pub(crate) async fn prepare(&mut self, response: Option<&Bytes>) -> Result<Write, StoreError> {
         let entity = &self.entity;
-        if let Some(TransactionKey { key, owner }) = self.key.take() {
-            entity.add_key(key, owner, response.cloned());
-        }
-        let mut changes = std::mem::take(&mut self.changes);
-        let is_unchanged = changes.is_empty();
-        let events = entity.state.lock().events.after(&changes);
-        let counter;
-        let mut pending: PendingWrite = {
-            let mut state = entity.state.lock();
-            let with_key = std::mem::take(&mut state.open);
-            counter = with_key.counter().or(state.keys.counter());
-            changes.append(with_key.into_changes());
-            entity.pending_write(&mut state, changes, events.last, counter)
+        let is_unchanged = !take(&mut self.has_changes);
+        let mut submission = {
+            let mut core = entity.core();
+            if let Some(TransactionKey { key, owner }) = self.key.take() {
+                core.add_key(&entity.context(), key, owner, response.cloned());
+            }
+            // The commit is shared, so the budget of this grain's call does not judge it.
+            core.waits().turn.budget = None;
+            core.prepare_part(&entity.id, !is_unchanged)
         };
         if is_unchanged {
-            let marked = Box::pin(unchanged::mark(&entity.journal, &mut pending.write));
+            let marked = Box::pin(unchanged::mark(&entity.journal, &mut submission.write));
             marked.await.map_err(StoreError::unwritten)?;
         }
-        entity.complete(&mut pending).await?;
+        complete(entity, &mut submission, Commit::Awaited).await?;
         self.prepared = Some(Prepared {
-            mark: None,
-            events,
-            counter,
-            notice: entity.notice(&pending.write),
-            reminders: ReminderChanges::of(&pending.write),
+            notice: WriteNotice::of(entity, &submission.write),
+            reminders: ReminderChanges::of(&submission.write),
             is_unchanged,
         });
         if self.holds_messages() || self.earlier.is_some() {
-            self.mark(&mut pending.write);
+            self.mark(&mut submission.write);
         }
-        Ok(*pending.write)
+        Ok(submission.write)
     }
 
     /// Commits the writes of all parts, or none of them.
@@ -193,7 +174,7 @@ impl Part {
         if writes.is_empty() {
             return Ok(());
         }
-        match self.entity.commit_in_order(writes, parts).await? {
+        match commit_in_order(&self.entity, writes, parts).await? {
             WriteOutcome::Committed => Ok(()),
             WriteOutcome::Conflict => Err(conflict()),
             WriteOutcome::NoKey => Err(no_key()),
@@ -202,25 +183,15 @@ impl Part {
 
     /// Returns `true` if the step holds anything besides the response to the call that began it.
     fn holds_messages(&self) -> bool {
-        self.entity.state.lock().outputs.count_of(self.step) > 1
+        self.entity.core().holds_messages(self.step)
     }
 
-    /// Appends a random ID to the summary of a write that may have to be recognized later. The epoch
-    /// and sequence cannot identify a write, because a repair changes them in the same way.
-    fn mark(&mut self, write: &mut Write) {
-        if let Some(prepared) = &mut self.prepared
-            && prepared.mark.is_none()
-            && self.entity.journal.is_indexed()
-        {
-            add_mark(write);
-            prepared.mark.clone_from(&write.summary);
+    /// Only an indexed store keeps the summary that has the mark.
+    fn mark(&self, write: &mut Write) {
+        if self.entity.journal.is_indexed() {
+            let random = Rng::fresh().next_u64();
+            self.entity.core().mark_part(self.step, write, random);
         }
-    }
-
-    /// Returns the mark with which the write was last submitted. The earlier parts must be resolved.
-    fn latest_mark(&self) -> Option<Bytes> {
-        let replaced = self.entity.state.lock().transactions.chain.mark();
-        replaced.or_else(|| self.prepared.as_ref()?.mark.clone())
     }
 
     /// Returns `Ok` if the prepared write was committed although `error` leaves that open.
@@ -231,17 +202,15 @@ impl Part {
         let entity = &self.entity;
         if let Err(aborted) = self.wait_for_earlier().await {
             // The earlier write is known to be aborted only if the activation continues.
-            let has_failed = entity.state.lock().steps.failure().is_some();
+            let has_failed = entity.core().failure().is_some();
             return Err(if has_failed { error } else { aborted });
         }
-        if entity.state.lock().transactions.chain.is_written(self.step) {
+        if entity.core().is_part_written(self.step) {
             return Ok(());
         }
         // A former owner must not fence the new one.
-        let is_owner = entity.is_exclusive() != Some(false)
-            && !entity.actor.is_stopped()
-            && !entity.actor.base().is_superseded();
-        if self.latest_mark().is_none() || !is_owner {
+        let is_owner = entity.is_exclusive() != Some(false) && !entity.has_ended();
+        if entity.core().mark().is_none() || !is_owner {
             return Err(error);
         }
         // This raises the epoch, so the write can no longer be applied afterwards.
@@ -252,24 +221,15 @@ impl Part {
         let Ok(Some(loaded)) = load.await else {
             return Err(error);
         };
-        let row = loaded.activation;
-        // The write may have been submitted during the load.
-        let mark = self.latest_mark();
-        let mut state = entity.state.lock();
-        if state.row.writes_until(&row) == Some(0) {
-            self.is_fenced = state.row.precedes(&row);
-            if self.is_fenced {
-                state.row.adopt_epoch(&row);
-            }
-            return Err(error.unwritten());
+        let found = entity
+            .core()
+            .find_outcome(&loaded.activation, loaded.summary.as_ref());
+        self.is_fenced = matches!(found, Found::Fenced);
+        match found {
+            Found::Committed => Ok(()),
+            Found::Fenced | Found::Superseded => Err(error.unwritten()),
+            Found::Unknown => Err(error),
         }
-        // The activation continues, so nothing else may have been written or loaded since.
-        let is_latest = state.row.writes_until(&row) == Some(1) && state.row.precedes(&row);
-        if !is_latest || loaded.summary != mark {
-            return Err(error);
-        }
-        state.row.adopt_epoch(&row);
-        Ok(())
     }
 
     /// Discards the handler's changes, and writes the idempotency key, or else only checks the row.
@@ -281,27 +241,16 @@ impl Part {
         if let Some(read) = self.row_to_check() {
             return self.check_reads(vec![read]).await;
         }
-        self.changes = Changes::default();
+        self.has_changes = false;
         let write = self.prepare(response).await?;
-        let counter = self.prepared.take().and_then(|prepared| prepared.counter);
+        self.prepared = None;
         let entity = &self.entity;
         let bytes = size(&write);
-        let written = entity.write_as_owner(Box::new(write), bytes).await;
+        let written = write_as_owner(entity, Box::new(write), bytes).await;
         written.map_err(StoreError::unwritten)?;
-        let ended = {
-            let mut state = entity.state.lock();
-            state.keys.continue_from(counter);
-            state.steps.last_ended()
-        };
-        entity.written(Ok(()), ended);
+        entity.core().abort_written();
         Ok(())
     }
-}
-
-pub(super) fn add_mark(write: &mut Write) {
-    let id = Rng::fresh().next_u64().to_be_bytes();
-    let summary = write.summary.as_deref().unwrap_or(EMPTY_SUMMARY);
-    write.summary = Some([summary, &id].concat().into());
 }
 
 /// Includes the names of records, because they hold the keys of a collection.

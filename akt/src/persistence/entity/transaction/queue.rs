@@ -1,4 +1,4 @@
-//! Commits the transactions of a [chain](super::chain) in order, and as many as possible together.
+//! Commits the transactions of a chain in order, and as many as possible together.
 //!
 //! A transaction that has seen uncommitted changes waits here until those are committed. Its
 //! coordinator then forms a *group* with the waiting transactions that build on it, merges their
@@ -18,13 +18,14 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use super::chain::{Earlier, LocalPart};
 use super::part::size;
+use super::{Earlier, LocalPart};
 use crate::actor::admission::Operation;
 use crate::actor::durable::StepNumber;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES};
-use crate::persistence::entity::Entity;
+use crate::base::rng::Rng;
+use crate::persistence::entity::env::Env;
 use crate::persistence::index::{has_claims, merge_updates, submit_claims};
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
 
@@ -124,7 +125,10 @@ impl Group {
             if let Some(first) = writer.first
                 && let Some(last) = &writer.last
             {
-                last.set_sequence(first, &mut writer.write);
+                let random = Rng::fresh().next_u64();
+                last.entity
+                    .core()
+                    .sequence_parts(first, last.step, &mut writer.write, random);
             }
             writer.write
         };
@@ -153,10 +157,6 @@ fn append(write: &mut Write, later: Write) {
         summary,
     } = later;
     debug_assert!(require.is_empty(), "a transaction handles no stored call");
-    debug_assert!(
-        write.delete.is_empty(),
-        "no part follows one that deletes records"
-    );
     // A name is unique among the records that one entity writes.
     let replaced: BTreeSet<_> = put
         .iter()
@@ -164,8 +164,9 @@ fn append(write: &mut Write, later: Write) {
         .chain(&delete)
         .collect();
     write.put.retain(|record| !replaced.contains(&record.name));
+    write.delete.retain(|name| !replaced.contains(name));
     write.put.extend(put);
-    write.delete = delete;
+    write.delete.extend(delete);
     write.snapshot = snapshot.or(write.snapshot.take());
     write.events.extend(events);
     write.depends_on.extend(depends_on);
@@ -207,67 +208,69 @@ impl CommitQueue {
     }
 }
 
-impl Entity {
-    /// Commits a transaction that this entity coordinates, after those that it builds on.
-    pub(super) async fn commit_in_order(
-        &self,
-        writes: Vec<Write>,
-        parts: Vec<LocalPart>,
-    ) -> Outcome {
-        if writes.iter().any(has_claims) {
-            return Box::pin(self.commit_claims(Transaction { writes, parts })).await;
-        }
-        if parts.iter().all(|part| part.earlier.is_none()) {
-            parts.iter().for_each(LocalPart::note_queued);
-            return self.submit_transaction(writes).await;
-        }
-        let queue = &self.journal.commit_queue;
-        let transaction = Arc::new(Transaction { writes, parts });
-        let shared = queue.push(Arc::clone(&transaction));
-        transaction.parts.iter().for_each(LocalPart::note_queued);
-        let earlier = transaction.wait_for_earlier().await;
-        let outcome = if queue.remove(&transaction) {
-            earlier.clone()?;
-            let mut group = Group::of(&transaction);
-            let others = queue.fill(&mut group);
-            let outcome = self.submit_transaction(group.into_writes()).await;
-            if others.is_empty() {
-                return outcome;
-            }
-            for other in others {
-                drop(other.coordinator.send(outcome.clone()));
-            }
-            outcome
-        } else {
-            let lost =
-                |_| StoreError::new(StoreErrorKind::OutcomeUnknown, "the store gave no result");
-            shared.await.map_err(lost)?
-        };
-        if outcome? == WriteOutcome::Committed {
-            return Ok(WriteOutcome::Committed);
-        }
-        // The refusal may concern another transaction of the group.
-        earlier?;
-        let writes = Group::of(&transaction).into_writes();
-        self.submit_transaction(writes).await
+/// Commits a transaction that this entity coordinates, after those that it builds on.
+pub(super) async fn commit_in_order(
+    entity: &Env,
+    writes: Vec<Write>,
+    parts: Vec<LocalPart>,
+) -> Outcome {
+    if writes.iter().any(has_claims) {
+        return Box::pin(commit_claims(entity, Transaction { writes, parts })).await;
     }
+    if parts.iter().all(|part| part.earlier.is_none()) {
+        parts.iter().for_each(LocalPart::note_queued);
+        return submit_transaction(entity, writes).await;
+    }
+    let queue = &entity.journal.commit_queue;
+    let transaction = Arc::new(Transaction { writes, parts });
+    let shared = queue.push(Arc::clone(&transaction));
+    transaction.parts.iter().for_each(LocalPart::note_queued);
+    let earlier = transaction.wait_for_earlier().await;
+    let outcome = if queue.remove(&transaction) {
+        earlier.clone()?;
+        let mut group = Group::of(&transaction);
+        let others = queue.fill(&mut group);
+        let outcome = submit_transaction(entity, group.into_writes()).await;
+        if others.is_empty() {
+            return outcome;
+        }
+        for other in others {
+            drop(other.coordinator.send(outcome.clone()));
+        }
+        outcome
+    } else {
+        let lost = |_| StoreError::new(StoreErrorKind::OutcomeUnknown, "the store gave no result");
+        shared.await.map_err(lost)?
+    };
+    if outcome? == WriteOutcome::Committed {
+        return Ok(WriteOutcome::Committed);
+    }
+    // The refusal may concern another transaction of the group.
+    earlier?;
+    let writes = Group::of(&transaction).into_writes();
+    submit_transaction(entity, writes).await
+}
 
-    /// Keeps the grains locked and joins no group, so that a taken value aborts no other transaction.
-    async fn commit_claims(&self, transaction: Transaction) -> Outcome {
-        transaction.wait_for_earlier().await?;
-        let writes = Group::of(&transaction).into_writes();
-        let store = &*self.journal.connect().await?.store;
-        submit_claims(store, &writes, || self.submit_transaction(writes.clone())).await
-    }
+/// Keeps the grains locked and joins no group, so that a taken value aborts no other transaction.
+async fn commit_claims(entity: &Env, transaction: Transaction) -> Outcome {
+    transaction.wait_for_earlier().await?;
+    let writes = Group::of(&transaction).into_writes();
+    let store = &*entity.journal.connect().await?.store;
+    submit_claims(store, &writes, || {
+        submit_transaction(entity, writes.clone())
+    })
+    .await
+}
 
-    async fn submit_transaction(&self, writes: Vec<Write>) -> Outcome {
-        let transactions = &self.journal.connect().await?.transactions;
-        let bytes = writes.iter().map(size).sum();
-        let permit = self.journal.admission.force(None);
-        let outcome = transactions.submit(self.id.clone(), writes, bytes).await?;
-        if outcome == WriteOutcome::Committed {
-            permit.succeed(Operation::Write);
-        }
-        Ok(outcome)
+async fn submit_transaction(entity: &Env, writes: Vec<Write>) -> Outcome {
+    let transactions = &entity.journal.connect().await?.transactions;
+    let bytes = writes.iter().map(size).sum();
+    let permit = entity.journal.admission.force(None);
+    let outcome = transactions
+        .submit(entity.id.clone(), writes, bytes)
+        .await?;
+    if outcome == WriteOutcome::Committed {
+        permit.succeed(Operation::Write);
     }
+    Ok(outcome)
 }

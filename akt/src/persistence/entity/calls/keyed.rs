@@ -1,0 +1,204 @@
+//! Calls with an idempotency key. The reply is stored with the key, and held until the step commits.
+
+use std::convert::identity;
+
+use bytes::Bytes;
+
+use super::{CallStep, reply_with};
+use crate::actor::durable::output::{OpenReply, Verdict};
+use crate::actor::durable::ticket::uncertain;
+use crate::actor::meter::Measure;
+use crate::actor::{AskFault, InboundCall, ReplySink, StoreError, StoreErrorKind};
+use crate::base::text::Sanitized;
+use crate::persistence::digest::Digest;
+use crate::persistence::entity::Entity;
+use crate::persistence::entity::proto::{Handled, Key};
+use crate::persistence::format::rejected;
+use crate::wire::{AlignedBuffer, EncodeError, Purpose};
+
+pub(super) fn admit_keyed(
+    entity: &Entity,
+    text: Bytes,
+    checks_arguments: bool,
+    mut call: InboundCall,
+    decode: &mut dyn FnMut(InboundCall) -> bool,
+) {
+    let mut core = entity.core();
+    let Some(key) = core.key(entity.methods, call.method, text) else {
+        drop(core);
+        // This refuses the call, and names the missing handler.
+        decode(call);
+        return;
+    };
+    let key = key.with_alias_from(&call.body);
+    let cx = entity.context();
+    let earlier = core.admit_key(&cx, &key);
+    drop(core);
+    let earlier = match earlier {
+        Ok(earlier) => earlier,
+        Err(error) => return refuse_keyed(entity, call, error),
+    };
+    let canonical = entity.methods.canonical(call.method, &call.body);
+    let arguments = canonical.map(|canonical| Digest::new(key.handler.fingerprint, &canonical));
+    let has_stable_order = || entity.methods.has_stable_order(call.method, &call.body);
+    if let (Some(earlier), Some(arguments)) = (&earlier, &arguments)
+        && let Some(first) = &earlier.record.arguments
+        && first.differs(arguments, has_stable_order)
+        && let Err(error) = key_reused(entity, &key, checks_arguments)
+    {
+        return refuse_keyed(entity, call, error);
+    }
+    let sink = KeyedSink::new(entity, key.clone(), call.sink.take());
+    if let Some(earlier) = earlier {
+        return sink.repeat(earlier);
+    }
+    call.sink = Some(Box::new(sink));
+    if decode(call) {
+        entity.core().add_key(&cx, key, arguments, None);
+    }
+}
+
+/// Replies to the envelope of a transaction and returns `true`, unless its key is new.
+///
+/// The stored response has the replies of grains that do not authorize this call, so a caller
+/// from outside the cluster gets it only if it is the `owner` that made the first one.
+pub(crate) fn repeat_transaction(
+    entity: &Entity,
+    key: &Key,
+    owner: Option<&Digest>,
+    envelope: &mut InboundCall,
+) -> bool {
+    let earlier = entity.core().admit_key(&entity.context(), key);
+    let Some(earlier) = earlier.transpose() else {
+        return false;
+    };
+    let earlier = earlier.and_then(|earlier| {
+        let first = earlier.record.arguments.as_ref();
+        let is_same = |owner| first.is_some_and(|first| !first.differs(owner, || true));
+        let detail = "another caller has used this key";
+        // An erasure leaves neither the replies nor the owner.
+        if owner.is_none_or(is_same) || earlier.record.reply.is_none() {
+            return Ok(earlier);
+        }
+        Err(StoreError::new(StoreErrorKind::KeyReused, detail))
+    });
+    let caller = envelope.sink.take();
+    match (earlier, caller) {
+        (Ok(earlier), caller) => {
+            let caller = match entity.journal.grains.get() {
+                Some(grains) => caller.map(|caller| grains.unsealing(caller)),
+                None => caller,
+            };
+            KeyedSink::new(entity, key.clone(), caller).repeat(earlier);
+        }
+        (Err(error), Some(caller)) => caller.fault(AskFault::Store(error)),
+        (Err(_), None) => {}
+    }
+    true
+}
+
+fn refuse_keyed(entity: &Entity, call: InboundCall, error: StoreError) {
+    if call.sink.is_none() {
+        tracing::error!(entity = ?entity.path(), error = %Sanitized(&error), "dropping a tell with an idempotency key");
+    }
+    call.refuse(AskFault::Store(error));
+}
+
+/// Reports that a key came with other arguments. Fails if the kind or the call asks for that.
+fn key_reused(entity: &Entity, key: &Key, checks_arguments: bool) -> Result<(), StoreError> {
+    let method = key.handler.name;
+    entity
+        .system
+        .count(Measure::KEY_REUSE, entity.actor.type_name(), 1);
+    if checks_arguments || entity.options.check_arguments {
+        let detail = format!("`{method}` has already handled this key");
+        return Err(entity.named(&StoreError::new(StoreErrorKind::KeyReused, detail)));
+    }
+    tracing::warn!(
+        entity = ?entity.path(),
+        method,
+        key = %key.text.escape_ascii(),
+        "idempotency key reused with other arguments; returning the first call's reply"
+    );
+    Ok(())
+}
+
+struct KeyedSink {
+    step: CallStep,
+    key: Key,
+    caller: Option<Box<dyn ReplySink>>,
+    _open: Option<OpenReply>,
+}
+
+impl KeyedSink {
+    fn new(entity: &Entity, key: Key, caller: Option<Box<dyn ReplySink>>) -> Self {
+        let owner = entity.actor.base().owner().filter(|_| caller.is_some());
+        Self {
+            step: CallStep::current(entity),
+            key,
+            caller,
+            _open: owner.map(OpenReply::new),
+        }
+    }
+
+    /// Replies to a repeated call.
+    fn repeat(self, earlier: Handled) {
+        let outcome = earlier.record.reply.ok_or_else(|| match earlier.running {
+            Some(_) => AskFault::NoReply,
+            None => AskFault::ReplyNotSent(
+                "this idempotency key was handled, but no reply was stored".into(),
+            ),
+        });
+        // The original call may be committed even if this step is not.
+        self.send(outcome, uncertain);
+    }
+
+    fn store(&self, reply: Option<&Bytes>) {
+        let step = self.step.replying();
+        let entity = &self.step.entity;
+        entity
+            .core()
+            .store_reply(&entity.id, &step, &self.key, reply);
+    }
+
+    fn send(mut self, outcome: Result<Bytes, AskFault>, on_failure: fn(AskFault) -> AskFault) {
+        let Some(caller) = self.caller.take() else {
+            return;
+        };
+        let is_result = outcome.is_ok();
+        let claim = self.step.claim.clone();
+        let decide = move |verdict: Verdict| claim.check().and(verdict.map_err(on_failure));
+        let send = move |verdict: Verdict| match decide(verdict).and(outcome) {
+            Ok(reply) => reply_with(caller, &reply),
+            Err(fault) => caller.fault(fault),
+        };
+        let ticket = self.step.ticket();
+        ticket.hold_reply(is_result, Box::new(send));
+    }
+}
+
+impl ReplySink for KeyedSink {
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let mut buffer = AlignedBuffer::new().with_purpose(Purpose::Storage);
+        if let Err(error) = self.step.entity.system.enter(|| encode(&mut buffer)) {
+            // No retry could get this reply, so the call is rolled back while that is possible.
+            let running = self.step.ticket().running();
+            let is_own_step = running.is_some_and(|running| running.step == self.step.number);
+            if is_own_step && matches!(error, EncodeError::Failed(_)) {
+                self.step.entity.core().accept::<()>(Err(rejected(&error)));
+            }
+            return self.fault(AskFault::ReplyNotSent(error.to_string().into()));
+        }
+        let reply = Bytes::copy_from_slice(buffer.as_slice());
+        self.store(Some(&reply));
+        self.send(Ok(reply), identity);
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        self.store(None);
+        self.send(Err(uncertain(fault)), identity);
+    }
+}

@@ -1,0 +1,146 @@
+//! Opens the envelopes of keyed calls, stored calls, reports and transactions, and receives their replies.
+
+pub(super) mod failures;
+pub(super) mod keyed;
+pub(super) mod stored;
+pub(super) mod tasks;
+
+use std::sync::Arc;
+
+use self::keyed::admit_keyed;
+use self::stored::{admit_due, wake_at};
+use self::tasks::admit_report;
+use super::Entity;
+use super::proto::{DueToken, ReplyStep};
+use super::transaction::join::admit_transaction;
+use crate::actor::durable::StepNumber;
+use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
+use crate::actor::{AskFault, InboundCall, ReplySink, Ticket};
+use crate::persistence::format::{Envelope, MALFORMED_ENVELOPE, named_call};
+use crate::persistence::stored_call::StoredCall;
+use crate::persistence::task::Report;
+
+/// Returns `false` if the store must be read before `envelope` can be opened.
+pub(super) fn is_known(entity: &Entity, envelope: &InboundCall) -> bool {
+    let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late()) else {
+        return true;
+    };
+    let mut core = entity.core();
+    if let Envelope::Task(report) = &opened {
+        return Report::decode(report).is_none_or(|report| core.pin_task(report.attempt.name));
+    }
+    let key = core.key_in(entity.methods, &opened);
+    key.is_none_or(|key| core.pin_key(key))
+}
+
+/// Returns the call in `envelope`, if its handler would run.
+pub(super) fn peek(entity: &Entity, envelope: &InboundCall) -> Option<InboundCall> {
+    let opened = Envelope::decode(envelope)?;
+    let mut core = entity.core();
+    if let Some(key) = core.key_in(entity.methods, &opened)
+        && !matches!(core.earlier_call(&entity.context(), &key), Ok(None))
+    {
+        return None;
+    }
+    match opened {
+        Envelope::Keyed { method, body, .. } => Some(named_call(method, body, None)),
+        Envelope::Transaction(call) => Some(named_call(call.method, call.body, None)),
+        Envelope::Due { activation, token } => {
+            let record = core.peek_due(DueToken { activation, token })?;
+            let call = StoredCall::decode(&record.data).ok()?;
+            Some(named_call(call.method, call.body, None))
+        }
+        Envelope::Task(report) => core.peek_report(&report),
+        Envelope::Wake { .. } | Envelope::Probe | Envelope::Load { .. } => None,
+    }
+}
+
+pub(super) fn open(
+    entity: &Entity,
+    mut envelope: InboundCall,
+    decode: &mut dyn FnMut(InboundCall) -> bool,
+) {
+    if entity.options.discards_on_error {
+        entity.core().note_envelope();
+    }
+    match Envelope::decode(&envelope) {
+        _ if envelope.is_late() => return envelope.drop_late(),
+        _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
+        None => return envelope.refuse(AskFault::Decode(MALFORMED_ENVELOPE.into())),
+        Some(Envelope::Keyed {
+            method,
+            key,
+            body,
+            checks_arguments,
+        }) => {
+            let call = named_call(method, body, envelope.sink.take());
+            admit_keyed(entity, key, checks_arguments, call, decode);
+        }
+        Some(Envelope::Due { activation, token }) => {
+            admit_due(entity, DueToken { activation, token }, decode)
+        }
+        Some(Envelope::Wake { now }) => wake_at(entity, now),
+        Some(Envelope::Task(report)) => return admit_report(entity, &report, envelope, decode),
+        Some(Envelope::Transaction(call)) => {
+            return admit_transaction(entity, call, envelope, decode);
+        }
+        Some(Envelope::Load { .. }) => {}
+        Some(Envelope::Probe) => return probe(entity, envelope.sink.take()),
+    }
+    if let Some(sink) = envelope.sink.take() {
+        sink.reply(&mut |_| Ok(()));
+    }
+}
+
+/// Makes the running step write, and reports the outcome.
+pub(super) fn probe(entity: &Entity, sink: Option<Box<dyn ReplySink>>) {
+    let mut core = entity.core();
+    core.force_write();
+    if let Some(sink) = sink {
+        let report = move |verdict: Verdict| match verdict {
+            Ok(()) => sink.reply(&mut |_| Ok(())),
+            Err(fault) => sink.fault(fault),
+        };
+        core.hold_in_step(Output::Run(Box::new(report)));
+    }
+}
+
+/// Sends a reply that is already encoded.
+pub(super) fn reply_with(caller: Box<dyn ReplySink>, reply: &[u8]) {
+    caller.reply(&mut |buffer| {
+        buffer.align();
+        buffer.extend_from_slice(reply);
+        Ok(())
+    });
+}
+
+/// The step that has opened a call, which its reply may outlive.
+pub(super) struct CallStep {
+    entity: Arc<Entity>,
+    number: StepNumber,
+    claim: ClaimOutcome,
+}
+
+impl CallStep {
+    fn current(entity: &Entity) -> Self {
+        let mut core = entity.core();
+        Self {
+            entity: entity.to_arc(),
+            number: core.current(),
+            claim: core.claim_outcome(entity.options),
+        }
+    }
+
+    fn ticket(&self) -> Ticket {
+        self.entity.ticket(self.number)
+    }
+
+    /// Describes a reply that this thread sends now.
+    fn replying(&self) -> ReplyStep {
+        ReplyStep {
+            number: self.number,
+            claim: self.claim.clone(),
+            is_sent_in_step: self.ticket().running().is_some(),
+        }
+    }
+}

@@ -1,0 +1,225 @@
+//! Opens reminders and durable sends, and follows their replies.
+//!
+//! Work that a handler leaves to a deferred reply cannot be stored, so it is reported.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use super::CallStep;
+use super::failures::{ErrorSink, postponed};
+use super::tasks::check_task;
+use crate::actor::durable::StepNumber;
+use crate::actor::reply::Handover;
+use crate::actor::{AskFault, InboundCall, ReplySink};
+use crate::base::time;
+use crate::dispatch::task;
+use crate::persistence::entity::Entity;
+use crate::persistence::entity::proto::{CLOCK_SKEW_MILLIS, DueToken, ReplyUse, next_tick};
+use crate::persistence::format;
+use crate::persistence::format::{Envelope, OnDone, named_call};
+use crate::persistence::store::Record;
+use crate::persistence::stored_call::{CallFailure, ReplyTo, Requester, Response, StoredCall};
+use crate::wire::{AlignedBuffer, EncodeError, MethodId};
+
+/// Handles a wakeup from a node whose clock showed `theirs`. Only this node's clock decides what is
+/// due, so if that is a little behind, the entity reads again once it has caught up.
+pub(super) fn wake_at(entity: &Entity, theirs: u64) {
+    entity.core().request_read();
+    let behind = theirs.saturating_sub(entity.now());
+    if (1..=CLOCK_SKEW_MILLIS).contains(&behind) {
+        let actor = entity.actor.clone();
+        task::spawn_on(entity.system.runtime(), async move {
+            time::sleep(Duration::from_millis(behind)).await;
+            // If the activation has ended, the next scan finds the record again.
+            let _ = actor.deliver_inbound(Envelope::Wake { now: 0 }.into_call(None));
+        });
+    }
+}
+
+/// Returns the envelope of a due record. If it is dropped unopened, a record is read again.
+pub(crate) fn due_envelope(entity: &Entity, due: DueToken) -> InboundCall {
+    let entity = Weak::clone(&entity.this);
+    let forget = OnDone(move || {
+        if let Some(entity) = entity.upgrade() {
+            entity.core().release_due(due);
+        }
+    });
+    let DueToken { activation, token } = due;
+    Envelope::Due { activation, token }.into_call(Some(Box::new(forget)))
+}
+
+pub(super) fn admit_due(
+    entity: &Entity,
+    due: DueToken,
+    decode: &mut dyn FnMut(InboundCall) -> bool,
+) {
+    let mut core = entity.core();
+    let Some(record) = core.admit_due(due) else {
+        return;
+    };
+    // Later calls would otherwise fail if the responder's write does.
+    if core.waits().offers.is_accepted(&record.name) {
+        core.block_next();
+    }
+    drop(core);
+    // The call was sent before this entity was erased.
+    if record.data.is_empty() {
+        if crate::persistence::stored_call::is_lost_by_erasure(&record) {
+            crate::persistence::stored_call::report_erased_sends(&entity.id.kind, 1);
+        }
+        return;
+    }
+    let record = match open_due(entity, &record, decode) {
+        Ok(None) => return,
+        Ok(Some(next)) => next,
+        Err(reason) => postponed(entity, record, &reason),
+    };
+    entity.core().reschedule(record);
+}
+
+/// Passes a stored call to `decode`, and returns the record of its next tick.
+fn open_due(
+    entity: &Entity,
+    record: &Record,
+    decode: &mut dyn FnMut(InboundCall) -> bool,
+) -> Result<Option<Record>, String> {
+    let mut call = StoredCall::decode(&record.data)?;
+    if call.method == crate::persistence::task::METHOD {
+        return check_task(entity, record, &call).map(Some);
+    }
+    let next = next_tick(record, &mut call, entity.now())?;
+    let tracker = ReplyTracker {
+        step: CallStep::current(entity),
+        method: call.method,
+    };
+    let step = tracker.step.number;
+    let sink: Box<dyn ReplySink> = match call.reply_to.clone() {
+        ReplyTo::Requester(to) => Box::new(Responder { tracker, to }),
+        _ => Box::new(ErrorSink::new(tracker, record, &call)),
+    };
+    let is_accepted = decode(named_call(call.method, call.body.clone(), Some(sink)));
+    // A sender that gets a response decides itself whether to retry.
+    if !is_accepted && !matches!(call.reply_to, ReplyTo::Requester(_)) {
+        let refusal = entity
+            .core()
+            .due_call(step)
+            .and_then(|call| call.refusal.take());
+        return Err(refusal.unwrap_or_else(|| "no handler accepts the call".to_owned()));
+    }
+    Ok(next)
+}
+
+/// Stores a call that the running step stashes, and returns the envelope to stash instead.
+pub(crate) fn stash_stored(entity: &Entity, call: InboundCall) -> InboundCall {
+    if let Some(sink) = &call.sink {
+        // The handover reaches this step's tracker only if the reply is that of its stored call.
+        let step = entity.core().current();
+        set_reply_use(entity, step, ReplyUse::Held);
+        sink.passes(Handover::Away);
+    }
+    let stashed = entity.core().stash(&entity.context(), &call);
+    let Some(due) = stashed else {
+        warn_of_unstored_work(entity, call.method);
+        return call;
+    };
+    // This runs user destructors and the sink, so the state must be unlocked.
+    call.refuse(AskFault::NoReply);
+    due_envelope(entity, due)
+}
+
+fn set_reply_use(entity: &Entity, step: StepNumber, reply: ReplyUse) {
+    if let Some(call) = entity.core().due_call(step) {
+        call.reply = reply;
+    }
+}
+
+/// Warns once for each handler.
+pub(crate) fn warn_of_unstored_work(entity: &Entity, method: MethodId) {
+    let handler = (Arc::clone(&entity.id.kind), method.0);
+    if entity.journal.unstored_work.lock().insert(handler) {
+        tracing::warn!(
+            entity = ?entity.path(),
+            method = entity.method_name(method),
+            "a reminder or durable send counts as handled, but its work continues in memory, \
+             where a crash would lose it; keep the work in a stored field"
+        );
+    }
+}
+
+/// Follows the reply to a stored call until it is sent or dropped.
+pub(super) struct ReplyTracker {
+    pub(super) step: CallStep,
+    pub(super) method: MethodId,
+}
+
+impl ReplyTracker {
+    pub(super) fn passes(&self, handover: Handover) {
+        if matches!(handover, Handover::Away) {
+            set_reply_use(&self.step.entity, self.step.number, ReplyUse::Attached);
+        }
+    }
+
+    fn has_outlived_step(&self) -> bool {
+        self.step.entity.core().current() > self.step.number
+    }
+}
+
+impl Drop for ReplyTracker {
+    fn drop(&mut self) {
+        if self.has_outlived_step() {
+            warn_of_unstored_work(&self.step.entity, self.method);
+        }
+    }
+}
+
+/// Sends the reply to a durable send back as another.
+struct Responder {
+    tracker: ReplyTracker,
+    to: Requester,
+}
+
+impl Responder {
+    fn send(self, response: Response) {
+        let Self { tracker, to } = self;
+        let entity = &tracker.step.entity;
+        let step = tracker.step.replying();
+        let mut core = entity.core();
+        let record = core.response_record(&entity.context(), to, response);
+        if core.current() == step.number {
+            core.waits().offers.own_response = Some(record.name.clone());
+        }
+        core.put_with_reply(&step, record);
+    }
+}
+
+impl ReplySink for Responder {
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let system = &self.tracker.step.entity.system;
+        let reply = system.enter(|| format::encode_with(encode));
+        self.send(reply.map_err(|error| CallFailure::ReplyLost(error.to_string())));
+    }
+
+    fn passes(&self, handover: Handover) {
+        self.tracker.passes(handover);
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        let step = &self.tracker.step;
+        let reply = step
+            .entity
+            .core()
+            .due_call(step.number)
+            .map(|call| call.reply);
+        // The step that handles the stashed call responds.
+        if reply == Some(ReplyUse::Stashed) {
+            return;
+        }
+        let is_refusal =
+            fault.not_delivered() || matches!(fault, AskFault::Decode(_) | AskFault::Refused(_));
+        let is_handled = !is_refusal || self.tracker.has_outlived_step();
+        self.send(Err(CallFailure::new(is_handled, fault.to_string())));
+    }
+}

@@ -1,0 +1,245 @@
+//! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
+
+use super::writes::{Sharing, complete_and_write, submit};
+use crate::actor::admission::Operation;
+use crate::actor::durable::{Recovered, Undone};
+use crate::actor::{StoreError, StoreErrorKind, StoredState};
+use crate::base::limits::STORE_RECOVERY_WAIT;
+use crate::base::rng::Rng;
+use crate::base::time;
+use crate::persistence::entity::Entity;
+use crate::persistence::entity::proto::{Changes, EventNumber, Keys, Sequence};
+use crate::persistence::format;
+use crate::persistence::index::index_store;
+use crate::persistence::journal::{Connection, bounded, inspectable, unavailable};
+use crate::persistence::restore::Confirmed;
+use crate::persistence::store::{Activation, PageLimit, Record, Store, Write};
+
+fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
+    StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
+}
+
+/// Raises the entity's epoch and reads it. An indexed store creates nothing for an entity that
+/// it does not have, so that reads of unknown keys leave no rows.
+async fn fence_and_read(
+    entity: &Entity,
+    connection: &Connection,
+) -> Result<(Activation, Keys), StoreError> {
+    if entity.options.indexes().any(|index| !index.is_optional) {
+        index_store(&*connection.store)?;
+    }
+    let id = entity.id.clone();
+    if connection.store.indexed().is_none() {
+        let stored = connection.activations.raise(&id).await?;
+        let keys = Keys::loaded(&stored.records, entity.methods);
+        return Ok((
+            stored,
+            keys.map_err(|reason| corrupt("idempotency key", &reason))?,
+        ));
+    }
+    let loaded = connection.loads.submit(id.clone(), id, 0).await?;
+    let loaded = loaded.unwrap_or_default();
+    if loaded.summary.is_some() {
+        entity.journal.start_expiry(&entity.system);
+    }
+    let keys = Keys::summarized(loaded.summary, Sequence::new(loaded.activation.sequence));
+    Ok((loaded.activation, keys))
+}
+
+/// Reports a restore or a rename that explains why a load, which `began` then, lacks data.
+async fn check_for_lost_data(entity: &Entity, stored: &Activation, began: time::Instant) {
+    let row = Confirmed {
+        entity: entity.id.clone(),
+        epoch: stored.epoch,
+        sequence: stored.sequence,
+    };
+    entity.journal.note_load(&entity.system, row, began).await;
+    if stored.sequence == 0 && entity.actor.base().owner().is_none() {
+        entity.journal.check_for_rename(&entity.system, &entity.id);
+    }
+}
+
+pub(crate) async fn recover(
+    entity: &Entity,
+    fields: &mut dyn StoredState,
+) -> Result<(), StoreError> {
+    let admitted_with = entity
+        .actor
+        .base()
+        .owner()
+        .and_then(|owner| owner.take_permit());
+    let previous = entity.core().waits().previous.take();
+    let mut has_overdue = false;
+    // After a restart, raising the epoch now would fence the writes of the earlier steps.
+    if let Some(previous) = previous {
+        let flushed = previous.core().flushed();
+        drop(flushed.await);
+        entity.codec().reset(fields)?;
+        // Its envelopes are still in the mailbox or the stash, but mean nothing to this activation.
+        let mut previous = previous.core();
+        has_overdue = previous.has_due_records() || !previous.waits().offers.is_empty();
+    }
+    if entity.initial.get().is_none() {
+        let initial = format::encode_state(fields)?;
+        let _ = entity
+            .initial
+            .set(entity.journal.share_initial(&entity.id.kind, initial));
+    }
+    let connection = entity.journal.connect().await?;
+    let admitted = async {
+        if let Some(grains) = entity.journal.grains.get()
+            && entity.actor.base().owner().is_some()
+        {
+            grains.verified().await?;
+        }
+        entity
+            .journal
+            .recoveries
+            .acquire()
+            .await
+            .map_err(unavailable)
+    };
+    let admitted = time::within(STORE_RECOVERY_WAIT, admitted).await;
+    let _permit = admitted.ok_or_else(|| unavailable("timed out waiting to be loaded"))??;
+
+    entity.core().note_contests(entity.contests());
+    let began = time::now();
+    let (stored, keys) = fence_and_read(entity, connection).await?;
+    let key_id = entity.journal.take_key_id(&entity.id);
+    check_for_lost_data(entity, &stored, began).await;
+    // A long replay must not keep other grains from being admitted.
+    if let Some(permit) = admitted_with {
+        permit.succeed(Operation::Load);
+    }
+    // Otherwise, this epoch may be higher than that of the next owner.
+    if entity.is_exclusive() == Some(false) {
+        return Err(unavailable("the node lost its lease while loading"));
+    }
+    let snapshot_event = load_fields(entity, &*connection.store, &stored, fields).await?;
+
+    let random = Rng::fresh().next_u64();
+    entity
+        .core()
+        .loaded(&stored, key_id, snapshot_event, keys, random);
+    let mut recovered = Recovered::default();
+    if stored.sequence > 0
+        && stored.snapshot.state.is_none()
+        && stored.snapshot.event == stored.last_event
+    {
+        recovered.is_deleted = Box::pin(waiting_records(entity, 1)).await?.is_empty();
+    }
+    if entity.options.has_collections {
+        let write = |changes| write_migration(entity, changes);
+        Box::pin(
+            entity
+                .codec()
+                .open_collections(&stored.snapshot, fields, write),
+        )
+        .await?;
+    }
+    if has_overdue {
+        recovered.overdue = Box::pin(super::read_due(entity)).await;
+    }
+    let mut core = entity.core();
+    core.waits().turn.begin();
+    if recovered.is_deleted || has_overdue {
+        core.waits().recovered = Some(Box::new(recovered));
+    }
+    Ok(())
+}
+
+/// Writes before the first step, while there is no driver.
+async fn write_migration(entity: &Entity, mut changes: Changes) -> Result<(), StoreError> {
+    entity.codec().drop_generations(&mut changes);
+    let submission = entity.core().next_write(&entity.id, changes);
+    complete_and_write(entity, submission, Sharing::Never).await?;
+    entity.core().migrated();
+    Ok(())
+}
+
+/// Reads the first reminders and durable sends, whenever they are due.
+pub(crate) async fn waiting_records(
+    entity: &Entity,
+    limit: usize,
+) -> Result<Vec<Record>, StoreError> {
+    let store = &entity.journal.connect().await?.store;
+    bounded(store.due(&entity.id, i64::MAX.cast_unsigned(), limit)).await
+}
+
+/// Gives a new instance the stored fields as they were before the aborted steps.
+pub(crate) async fn rebuild(
+    entity: &Entity,
+    fields: &mut dyn StoredState,
+) -> Result<(), StoreError> {
+    let undo = entity.core().take_undo();
+    if entity.options.has_events || entity.codec().restore(fields, undo).is_err() {
+        // The event hook may maintain transient fields, so it must see the events that a load replays.
+        // All steps before the aborted ones are committed, so the store has them.
+        let store = &*entity.journal.connect().await?.store;
+        let stored = bounded(inspectable(store)?.read(&entity.id))
+            .await?
+            .unwrap_or_default();
+        if stored.last_event != entity.core().last_event().get() {
+            let detail = "another activation or a repair has changed the entity";
+            return Err(StoreError::new(StoreErrorKind::Superseded, detail));
+        }
+        entity.codec().reset(fields)?;
+        load_fields(entity, store, &stored, fields).await?;
+    }
+    entity.core().finish_undo(Undone::NeedsRebuild);
+    Ok(())
+}
+
+/// Loads the snapshot and the later events. Returns the event from which the next snapshot counts.
+async fn load_fields(
+    entity: &Entity,
+    store: &dyn Store,
+    stored: &Activation,
+    fields: &mut dyn StoredState,
+) -> Result<EventNumber, StoreError> {
+    let codec = entity.codec();
+    let snapshot_event = codec
+        .snapshots()
+        .load(store, &stored.snapshot, fields)
+        .await?;
+    let may_differ = codec.may_differ_from_indexes(stored, fields);
+    if stored.snapshot.event < stored.last_event {
+        Box::pin(replay(entity, store, stored, fields)).await?;
+    }
+    if may_differ {
+        Box::pin(codec.resend_indexed_values(store, fields)).await?;
+    }
+    Ok(EventNumber::new(snapshot_event))
+}
+
+async fn replay(
+    entity: &Entity,
+    store: &dyn Store,
+    stored: &Activation,
+    fields: &mut dyn StoredState,
+) -> Result<(), StoreError> {
+    let mut page = Vec::new().into_iter();
+    for after in stored.snapshot.event..stored.last_event {
+        if page.len() == 0 {
+            page = bounded(store.event_page(&entity.id, after, PageLimit::DEFAULT))
+                .await?
+                .into_iter();
+        }
+        let number = after + 1;
+        let Some(event) = page.next().filter(|event| event.number == number) else {
+            // A newer activation may have deleted it. An empty write finds out.
+            let probe = Write::new(entity.id.clone(), stored.epoch, stored.sequence);
+            let mut probe = Box::new(probe);
+            probe.last_event = stored.last_event;
+            submit(entity, probe, 0).await?;
+            return Err(corrupt(format!("event {number}"), "it is missing"));
+        };
+        if event.data.is_empty() {
+            let erased = "the entity was erased while it was loading";
+            return Err(StoreError::new(StoreErrorKind::Superseded, erased));
+        }
+        format::apply_event(fields, &event.data)
+            .map_err(|failure| failure.of(format_args!("event {number}")))?;
+    }
+    Ok(())
+}

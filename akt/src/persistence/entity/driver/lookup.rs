@@ -1,0 +1,119 @@
+//! Reads what envelopes need before they are opened: the keys of many calls at once, or a task.
+
+use std::collections::HashMap;
+
+use bytes::Bytes;
+
+use crate::actor::durable::StepNumber;
+use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::dispatch::task;
+use crate::persistence::entity::Entity;
+use crate::persistence::entity::proto::{Handled, Key, Known, Lookup};
+use crate::persistence::journal::indexed;
+use crate::persistence::key_record::{KeyRecord, key_count};
+use crate::persistence::retired_key;
+use crate::persistence::store::{EntityId, RecordId};
+use crate::persistence::task::StoredTask;
+
+pub(crate) fn start_lookup(entity: &Entity) {
+    let lookup = entity.core().begin_lookup();
+    let this = entity.to_arc();
+    task::spawn_on(entity.system.runtime(), async move {
+        let entity = &*this;
+        if let Some(name) = &lookup.task {
+            let read = Box::pin(read_task(entity, name, lookup.last_step)).await;
+            entity.core().task_read(read);
+        }
+        let found = read_keys(entity, &lookup).await;
+        let judge = |key: &Key| {
+            let record = match &found {
+                Ok(found) => record_of(&entity.id, key, found).map_err(|reason| {
+                    StoreError::new(
+                        StoreErrorKind::Corrupt,
+                        format!("idempotency key: {reason}"),
+                    )
+                }),
+                Err(error) => Err(error.clone()),
+            };
+            match record {
+                Ok(Some(record)) => Known::Handled(Handled::stored(record)),
+                Ok(None) => Known::Absent,
+                Err(error) => Known::Failed(entity.named(&error)),
+            }
+        };
+        let known = lookup.keys.iter().map(judge).collect();
+        entity.core().end_lookup(lookup.keys, known);
+    });
+}
+
+async fn read_task(
+    entity: &Entity,
+    name: &Bytes,
+    after: StepNumber,
+) -> Result<Option<StoredTask>, AskFault> {
+    entity.ticket(after).barrier().await?;
+    let _permit = entity.journal.admission.force(None);
+    let read = StoredTask::read(&entity.journal, &entity.id, name).await;
+    read.map_err(AskFault::Store)
+}
+
+/// Returns the data of the records that exist, by name. That of a retired key is under its own name.
+async fn read_keys(entity: &Entity, lookup: &Lookup) -> Result<HashMap<Bytes, Bytes>, StoreError> {
+    let keys = &lookup.keys;
+    // The lookup is only for a task.
+    if keys.is_empty() {
+        return Ok(HashMap::new());
+    }
+    let _permit = entity.journal.admission.force(None);
+    let connection = entity.journal.connect().await?;
+    // No key is added before the count is known, so the scan misses none.
+    if lookup.needs_count {
+        let count = key_count(indexed(&*connection.store)?, &entity.id).await?;
+        entity.core().keys_counted(count);
+        if count == 0 && !keys.iter().any(Key::is_of_transaction) {
+            return Ok(HashMap::new());
+        }
+    }
+    let id = |name| RecordId {
+        entity: entity.id.clone(),
+        name,
+    };
+    let mut ids: Vec<_> = keys.iter().flat_map(Key::names).map(id).collect();
+    let transactions = keys.iter().filter(|key| key.is_of_transaction());
+    let retired: Vec<_> = transactions
+        .map(|key| retired_key::Location::of(&entity.id, &key.name))
+        .collect();
+    for location in &retired {
+        ids.extend([location.shared.clone(), location.own.clone()]);
+    }
+    let found = connection.find(entity.id.clone(), ids).await?;
+    let found = found.into_iter().map(|record| (record.name, record.data));
+    let mut found: HashMap<_, _> = found.collect();
+    for location in retired {
+        let store = indexed(&*connection.store)?;
+        if let Some(data) = location.select(store, &found).await? {
+            found.insert(location.own.name, data);
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the latest of a key's records, which releases with different aliases may have written.
+fn record_of(
+    id: &EntityId,
+    key: &Key,
+    found: &HashMap<Bytes, Bytes>,
+) -> Result<Option<KeyRecord>, String> {
+    // The record of an entity that is erased, or is being erased, is empty.
+    let own = found.get(&key.name);
+    if key.is_of_transaction() && own.is_none_or(Bytes::is_empty) {
+        let data = own.or_else(|| found.get(&retired_key::Location::of(id, &key.name).own.name));
+        return data.map(|data| retired_key::decode(data)).transpose();
+    }
+    let records = key.names().filter_map(|name| found.get(&name));
+    let records: Result<Vec<_>, _> = records
+        .filter(|data| !data.is_empty())
+        .map(|data| KeyRecord::decode(data))
+        .collect();
+    Ok(records?.into_iter().max_by_key(|record| record.number))
+}

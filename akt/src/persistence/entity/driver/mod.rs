@@ -1,0 +1,191 @@
+//! Does the state machine's jobs, one at a time, and reports their results.
+//!
+//! The driver exists only while there is work, so an idle entity has no task.
+
+mod entries;
+pub(super) mod load;
+pub(super) mod lookup;
+pub(super) mod shared_commit;
+pub(super) mod writes;
+
+use std::future::poll_fn;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+
+use self::writes::{Sharing, complete_and_write};
+use super::Entity;
+use super::calls::failures::claim_refused;
+use super::calls::stored::due_envelope;
+use super::env::Env;
+use super::proto::{Decided, Job, Submission};
+use super::transaction::Part;
+use crate::actor::admission::Operation;
+use crate::actor::call::message_context::Scope;
+use crate::actor::durable::StepNumber;
+use crate::actor::durable::output::Output;
+use crate::actor::durable::ticket::Gated;
+use crate::actor::meter::Measure;
+use crate::actor::reply::refused;
+use crate::actor::{InboundCall, StoreError, StoreErrorKind};
+use crate::base::panic::contain;
+use crate::base::text::Sanitized;
+use crate::base::time;
+use crate::dispatch::task;
+use crate::persistence::store::DueBy;
+
+pub(super) fn spawn(entity: &Entity) {
+    let driver = in_system(entity, run(entity.to_arc()).boxed());
+    task::spawn_on(entity.system.runtime(), driver);
+}
+
+pub(super) fn start_here(entity: &Entity) {
+    let mut driver = in_system(entity, run(entity.to_arc()).boxed());
+    let _outside_the_step = (Gated::enter(None), Scope::enter(None));
+    if (&mut driver).now_or_never().is_none() {
+        task::spawn_on(entity.system.runtime(), driver);
+    }
+}
+
+/// Replies may contain references, which are resolved in the current system.
+pub(super) fn in_system(
+    env: &Env,
+    mut future: BoxFuture<'static, ()>,
+) -> impl Future<Output = ()> + Unpin + use<> {
+    let system = env.system.clone();
+    poll_fn(move |cx| system.enter(|| future.poll_unpin(cx)))
+}
+
+async fn run(entity: Arc<Entity>) {
+    let entity = &*entity;
+    loop {
+        let job = entity.core().poll(&entity.id);
+        match job {
+            None => return,
+            Some(Job::Release(decided)) => release(entity, decided).await,
+            Some(Job::Write(submission)) => write_steps(entity, submission, Sharing::Allowed).await,
+            // A saga would act on the response before the claim is decided.
+            Some(Job::Claim(submission)) => write_steps(entity, submission, Sharing::Never).await,
+            Some(Job::Transact(part)) => {
+                let part = Part::new(entity, part, entity.core().waits());
+                Box::pin(part.run()).await;
+            }
+            Some(Job::CheckAbsent) => {
+                if let Err(error) = Box::pin(check_absent(entity)).await {
+                    let error = report_failed_write(entity, &error.unwritten(), StepNumber::NONE);
+                    entity.core().written(StepNumber::NONE, Err(error));
+                }
+            }
+            Some(Job::ReadDue) => {
+                let _permit = entity.journal.admission.force(None);
+                for envelope in Box::pin(read_due(entity)).await {
+                    // Each envelope that is not delivered is dropped, which releases a record.
+                    if entity.actor.deliver_inbound(envelope).is_err() {
+                        break;
+                    }
+                }
+            }
+        }
+    }
+}
+
+async fn write_steps(entity: &Entity, submission: Box<Submission>, sharing: Sharing) {
+    let start = time::now();
+    let last_step = submission.last_step;
+    let budget = entity.core().waits().turn.budget.take();
+    let permit = entity.journal.admission.force(budget);
+    let result = complete_and_write(entity, submission, sharing).await;
+    entity.time(Measure::STORE_WRITE, start);
+    let result = match result {
+        Ok(()) => {
+            permit.succeed(Operation::Write);
+            Ok(())
+        }
+        Err(error) if sharing == Sharing::Never && error.is_refused_claim() => {
+            let instead = claim_refused(entity, &error);
+            return entity.core().refuse_claim(error, instead);
+        }
+        Err(error) => Err(report_failed_write(entity, &error, last_step)),
+    };
+    entity.core().written(last_step, result);
+}
+
+/// Logs and counts the failure of the write that ends with `last_step`, and adds the entity's name.
+pub(super) fn report_failed_write(
+    entity: &Entity,
+    error: &StoreError,
+    last_step: StepNumber,
+) -> StoreError {
+    let error = entity.named(error);
+    if error.kind() == StoreErrorKind::Superseded {
+        tracing::warn!(error = %Sanitized(&error), "dropping a superseded activation");
+        entity.system.count(Measure::STORE_ERROR, "conflict", 1);
+    } else {
+        entity.system.count(Measure::STORE_ERROR, "write", 1);
+    }
+    let tells = entity.core().count_tells_to(last_step);
+    if tells > 0 && error.kind() == StoreErrorKind::OutcomeUnknown {
+        tracing::warn!(
+            entity = ?entity.path(),
+            tells,
+            "dropping the tells of a write that may have been committed; use `send_durable` \
+             for messages that must arrive"
+        );
+    }
+    error
+}
+
+async fn check_absent(entity: &Entity) -> Result<(), StoreError> {
+    let loads = &entity.journal.connect().await?.loads;
+    match loads
+        .submit(entity.id.clone(), entity.id.clone(), 0)
+        .await?
+    {
+        None => Ok(()),
+        Some(_) => Err(StoreError::new(
+            StoreErrorKind::Superseded,
+            "another activation wrote first",
+        )),
+    }
+}
+
+/// Reads a page of due records, and returns their envelopes.
+async fn read_due(entity: &Entity) -> Vec<InboundCall> {
+    // Taken first, so that the read finds every record that was committed before the offer.
+    let offer = entity.core().waits().offers.received.take();
+    let query = DueBy {
+        entity: entity.id.clone(),
+        now: entity.now(),
+    };
+    let limit = entity.core().page_limit();
+    let read = async { entity.journal.connect().await?.due(query, limit).await };
+    let mut read = read.await.ok();
+    let mut core = entity.core();
+    if let Some(offer) = offer
+        && let Some(page) = &mut read
+        && page.records.is_empty()
+        && !core.has_unwritten_steps()
+    {
+        page.records.extend(core.waits().offers.accept(offer));
+    }
+    let tokens = core.queue_due(read, limit.count, !entity.actor.has_default_mailbox());
+    drop(core);
+    tokens
+        .into_iter()
+        .map(|due| due_envelope(entity, due))
+        .collect()
+}
+
+async fn release(entity: &Entity, decided: Decided) {
+    match (decided.output, decided.verdict) {
+        (Output::Run(run), verdict) => drop(contain(|| run(verdict))),
+        (Output::Send(send), Err(fault)) => drop(refused(fault, || drop(send))),
+        (Output::Send(send), Ok(())) => {
+            if let Ok(Err(letter)) = AssertUnwindSafe(send).catch_unwind().await {
+                entity.system.note_dead_letter(letter);
+            }
+        }
+    }
+}

@@ -1,0 +1,242 @@
+//! Submits an entity's writes, and raises its epoch where a write needs that.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::shared_commit::{role_in_shared_commit, write_shared};
+use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::limits::STORE_PAGE;
+use crate::persistence::entity::Entity;
+use crate::persistence::entity::env::Env;
+use crate::persistence::entity::proto::{Epoch, Submission};
+use crate::persistence::epochs::Commit;
+use crate::persistence::index::{has_claims, submit_claim};
+use crate::persistence::journal::{Journal, bounded, unavailable};
+use crate::persistence::restore::Confirmed;
+use crate::persistence::store::{Activation, EntityId, Record, RecordId, Write, WriteOutcome};
+
+/// How often one write takes the epoch back. Each previous owner can raise it only once.
+const RECLAIMS: usize = 3;
+
+/// Whether a write may [share a commit](super::shared_commit) with a saga's.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sharing {
+    Allowed,
+    Never,
+}
+
+/// What the rest of the node must learn if a write is committed.
+pub(crate) struct WriteNotice {
+    /// The row as the write expects it.
+    pub(crate) row: Confirmed,
+    due: Vec<DueRecord>,
+}
+
+struct DueRecord {
+    entity: EntityId,
+    time: u64,
+}
+
+impl WriteNotice {
+    pub(crate) fn of(env: &Env, write: &Write) -> Self {
+        let due = write.put.iter().filter_map(|record| {
+            let time = record.due?;
+            let entity = record.entity.clone();
+            Some(DueRecord { entity, time })
+        });
+        Self {
+            row: env.row_of(write),
+            due: due.collect(),
+        }
+    }
+
+    pub(crate) fn announce(mut self, env: &Env) {
+        self.row.sequence += 1;
+        env.journal.restore_detector.note_write(self.row);
+        env.journal.notify_written(&env.id.kind);
+        if let Some(grains) = env.journal.grains.get() {
+            for due in self.due {
+                Arc::clone(grains).scheduled(&due.entity, due.time);
+            }
+        }
+    }
+}
+
+pub(crate) fn no_key() -> StoreError {
+    let detail = "this node cannot read the key of the entity or of a recipient; see its log";
+    StoreError::new(StoreErrorKind::Config, detail)
+}
+
+pub(super) async fn complete_and_write(
+    entity: &Entity,
+    mut submission: Box<Submission>,
+    sharing: Sharing,
+) -> Result<(), StoreError> {
+    // See `persistence::epochs` for who may defer the commit of an epoch.
+    let may_defer = entity.actor.base().owner().is_some() && !entity.is_strict();
+    let creation = if may_defer {
+        Commit::Deferred
+    } else {
+        Commit::Awaited
+    };
+    complete(entity, &mut submission, creation).await?;
+    let bytes = submission.bytes;
+    // Boxed, because each future that it is passed through would otherwise have space for it.
+    let write = Box::new(submission.write);
+    if sharing == Sharing::Allowed
+        && let Some(role) = role_in_shared_commit(entity, &write)
+    {
+        return Box::pin(write_shared(entity, role, write, bytes)).await;
+    }
+    write_as_owner(entity, write, bytes).await
+}
+
+/// Waits until the entity may write, and adds what the write needs from the node and the store.
+pub(crate) async fn complete(
+    entity: &Entity,
+    submission: &mut Submission,
+    creation: Commit,
+) -> Result<(), StoreError> {
+    entity.codec().list_indexes(submission);
+    submission.write.time = entity.now();
+    submission
+        .write
+        .summary
+        .take_if(|_| !entity.journal.is_indexed());
+    if entity.is_strict() && !entity.journal.sharing.is_writable() {
+        Box::pin(entity.journal.sharing.until_writable()).await?;
+    }
+    if !submission.unsettled.is_empty() {
+        // No other write is in flight, so the store is current.
+        let names: Vec<_> = submission.unsettled.keys().cloned().collect();
+        let stored = Box::pin(entity.journal.find_reminders(&entity.id, &names)).await;
+        submission.keep_ticks(&stored.map_err(StoreError::unwritten)?);
+    }
+    if Epoch::new(submission.write.epoch) == Epoch::NO_ROW {
+        let created = create_row(entity, creation).await;
+        submission.write.epoch = created.map_err(StoreError::unwritten)?.get();
+    }
+    Ok(())
+}
+
+async fn raise_epoch(entity: &Entity, commit: Commit) -> Result<Activation, StoreError> {
+    let activations = &entity.journal.connect().await?.activations;
+    activations.raise_with(&entity.id, commit).await
+}
+
+/// Creates the row of an entity that had none when it was loaded, and returns its epoch.
+///
+/// A load cannot fence an activation that has no row, so this one checks for itentity. If it is
+/// still the owner once the row exists, every later load finds the row and raises its epoch.
+/// If two activations both find the sequence at 0, the second has raised the epoch above the
+/// first's, whose write then conflicts.
+async fn create_row(entity: &Entity, commit: Commit) -> Result<Epoch, StoreError> {
+    let stored = raise_epoch(entity, commit).await?;
+    let key_id = entity.journal.take_key_id(&entity.id);
+    let mut core = entity.core();
+    let detail = if !core.take_epoch(&stored) {
+        "another activation wrote first"
+    } else if entity.has_ended() {
+        "the activation ended before its first write"
+    } else {
+        core.require_key(key_id);
+        return Ok(Epoch::new(stored.epoch));
+    };
+    Err(StoreError::new(StoreErrorKind::Superseded, detail))
+}
+
+/// Writes, and takes the epoch back if a previous owner's delayed load has raised it.
+///
+/// That owner writes nothing, because it checks its lease after the load. An unchanged sequence
+/// confirms that this activation's state is current.
+pub(crate) async fn write_as_owner(
+    entity: &Entity,
+    mut write: Box<Write>,
+    bytes: usize,
+) -> Result<(), StoreError> {
+    let is_owner = || entity.is_exclusive() == Some(true);
+    for _ in (0..RECLAIMS).take_while(|_| is_owner()) {
+        let conflict = match submit(entity, write.clone(), bytes).await {
+            Err(error) if error.kind() == StoreErrorKind::Superseded && is_owner() => error,
+            result => return result,
+        };
+        let raised = raise_epoch(entity, Commit::Awaited).await;
+        let stored = raised.map_err(StoreError::unwritten)?;
+        if !is_owner() || !entity.core().take_epoch(&stored) {
+            return Err(conflict);
+        }
+        write.epoch = stored.epoch;
+    }
+    submit(entity, write, bytes).await
+}
+
+/// Submits a write, which the store applies only if its epoch and sequence match the row.
+pub(super) async fn submit(
+    entity: &Entity,
+    write: Box<Write>,
+    bytes: usize,
+) -> Result<(), StoreError> {
+    let notice = WriteNotice::of(entity, &write);
+    let connection = entity.journal.connect().await?;
+    let outcome = if has_claims(&write) {
+        Box::pin(submit_claim(connection, &write, bytes)).await
+    } else {
+        let outcome = connection.writes.submit(entity.id.clone(), *write, bytes);
+        outcome.await
+    };
+    match outcome? {
+        WriteOutcome::Committed => notice.announce(entity),
+        WriteOutcome::Conflict => return Err(Box::pin(explain_conflict(entity, &notice.row)).await),
+        WriteOutcome::NoKey => return Err(no_key()),
+    }
+    Ok(())
+}
+
+/// Returns why the store no longer has the row that a write expected.
+async fn explain_conflict(entity: &Entity, expected: &Confirmed) -> StoreError {
+    if !matches!(entity.journal.has_lost(expected).await, Ok(true)) {
+        let detail = "another activation, a repair or a restore has changed the entity";
+        return StoreError::new(StoreErrorKind::Superseded, detail);
+    }
+    let detector = &entity.journal.restore_detector;
+    let restores = detector.restores();
+    // A store that keeps its commits can still lose a deferred epoch.
+    let was_durable = expected.sequence > 0;
+    // After a contest, this is most likely the restore that the activation has yet to act on.
+    if was_durable && !entity.core().is_contested(entity.contests()) {
+        detector.report(&entity.system, restores);
+    }
+    unavailable("the store went back in time, so the entity is reloaded")
+}
+
+impl Journal {
+    /// Reads the reminders with these names, which must be sorted. It may return other records too.
+    pub(in crate::persistence) async fn find_reminders(
+        &self,
+        entity: &EntityId,
+        names: &[Bytes],
+    ) -> Result<Vec<Record>, StoreError> {
+        let Some(last) = names.last() else {
+            return Ok(Vec::new());
+        };
+        let connection = self.connect().await?;
+        if connection.store.indexed().is_some() {
+            let id = |name: &Bytes| RecordId {
+                entity: entity.clone(),
+                name: name.clone(),
+            };
+            let ids = names.iter().map(id).collect();
+            return connection.find(entity.clone(), ids).await;
+        }
+        let mut limit = STORE_PAGE;
+        loop {
+            let always = i64::MAX.cast_unsigned();
+            let found = bounded(connection.store.due(entity, always, limit)).await?;
+            if found.get(limit - 1).is_none_or(|end| end.name >= *last) {
+                return Ok(found);
+            }
+            limit *= 2;
+        }
+    }
+}

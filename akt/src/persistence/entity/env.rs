@@ -1,0 +1,151 @@
+//! An activation's identity, and its view of the node: the clock, the lease, the log and the metrics.
+
+use std::sync::Arc;
+
+use super::proto::Context;
+use crate::actor::durable::methods::MethodTable;
+use crate::actor::meter::Measure;
+use crate::actor::{ActorPath, AnyRef, AskFault, StoreError, StoreErrorKind};
+use crate::base::limits::GRAIN_KEY_BYTES;
+use crate::base::time;
+use crate::persistence::DurableOptions;
+use crate::persistence::index::build_request;
+use crate::persistence::journal::{Journal, unix_millis};
+use crate::persistence::restore::Confirmed;
+use crate::persistence::store::{EntityId, IndexId, Write};
+use crate::system::ActorSystem;
+use crate::wire::MethodId;
+
+pub(crate) struct Env {
+    pub(crate) id: EntityId,
+    pub(super) actor: AnyRef,
+    pub(super) system: ActorSystem,
+    pub(super) journal: Arc<Journal>,
+    pub(super) options: &'static DurableOptions,
+    pub(super) methods: &'static MethodTable,
+}
+
+impl Env {
+    pub(super) fn new(
+        actor: AnyRef,
+        options: &'static DurableOptions,
+        methods: &'static MethodTable,
+    ) -> Result<Self, StoreError> {
+        let invalid = |detail| StoreError::new(StoreErrorKind::Config, detail);
+        let key = match actor.base().owner() {
+            Some(owner) => owner.stored_key(),
+            None => actor.path().as_str().into(),
+        };
+        // The path of an unnamed actor or ancestor differs on every run.
+        if actor.base().owner().is_none() && (key.contains(&b'$') || key.len() > GRAIN_KEY_BYTES) {
+            return Err(invalid(
+                "spawn a durable actor and its ancestors with `.name(…)`, and keep its path within 1,024 bytes",
+            ));
+        }
+        let system =
+            ActorSystem::of_services(actor.services()).ok_or_else(|| invalid("no actor system"))?;
+        let journal = Journal::of(&system);
+        Ok(Self {
+            id: EntityId::new(journal.share_kind(actor.type_name()), key),
+            actor,
+            journal,
+            system,
+            options,
+            methods,
+        })
+    }
+
+    pub(super) fn path(&self) -> ActorPath {
+        self.actor.base().log_path()
+    }
+
+    pub(super) fn time(&self, measure: Measure, start: time::Instant) {
+        self.system.time(measure, self.actor.type_name(), start);
+    }
+
+    /// For an actor that runs under a lease, returns whether it is still the only activation.
+    pub(super) fn is_exclusive(&self) -> Option<bool> {
+        #[cfg(feature = "cluster")]
+        if let Some(grant) = self.actor.base().grant() {
+            return Some(grant.lease.is_valid() && !self.actor.is_stopped());
+        }
+        None
+    }
+
+    /// Returns `true` if the actor runs under a lease.
+    pub(super) fn is_strict(&self) -> bool {
+        #[cfg(feature = "cluster")]
+        if self.actor.base().grant().is_some() {
+            return true;
+        }
+        false
+    }
+
+    /// Counts the occasions on which the store may have stopped matching the state.
+    pub(super) fn contests(&self) -> u32 {
+        let owner = self.actor.base().owner();
+        let mut contests = owner.map_or(0, |owner| owner.contests());
+        if self.is_strict() {
+            contests = contests.wrapping_add(self.journal.sharing.contests());
+        }
+        contests.wrapping_add(self.journal.restore_detector.restores())
+    }
+
+    /// Returns `true` if another activation may have taken this one's place.
+    pub(super) fn has_ended(&self) -> bool {
+        self.actor.is_stopped() || self.actor.base().is_superseded()
+    }
+
+    /// Returns the row that `write` expects.
+    pub(super) fn row_of(&self, write: &Write) -> Confirmed {
+        Confirmed {
+            entity: self.id.clone(),
+            epoch: write.epoch,
+            sequence: write.sequence,
+        }
+    }
+
+    pub(super) fn lost_lease(&self) -> Option<AskFault> {
+        #[cfg(feature = "cluster")]
+        if self
+            .actor
+            .base()
+            .grant()
+            .is_some_and(|grant| !grant.lease.is_valid())
+        {
+            return Some(crate::actor::grant::lease_lost());
+        }
+        None
+    }
+
+    /// Adds the entity's name to an error.
+    pub(super) fn named(&self, error: &StoreError) -> StoreError {
+        error.with_detail(format!("{:?}: {}", self.path().as_str(), error.detail()))
+    }
+
+    pub(crate) fn now(&self) -> u64 {
+        unix_millis(self.system.wall_time())
+    }
+
+    pub(super) fn context(&self) -> Context<'_> {
+        Context {
+            id: &self.id,
+            options: self.options,
+            is_indexed: self.journal.is_indexed(),
+            now: self.now(),
+        }
+    }
+
+    pub(super) fn method_name(&self, method: MethodId) -> String {
+        let handler = self.methods.find(method);
+        handler.map_or_else(|| format!("{method:?}"), |handler| handler.name.to_owned())
+    }
+
+    /// Has the kind's unique indexes built, unless they are complete.
+    pub(super) fn request_index_builds(&self) {
+        for index in self.options.indexes().filter(|index| index.is_unique) {
+            let id = IndexId::new(&*self.id.kind, index.stored_name());
+            build_request(&self.system, id).notify_one();
+        }
+    }
+}

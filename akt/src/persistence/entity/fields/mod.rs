@@ -1,0 +1,179 @@
+//! Turns what a step has done to the stored fields into changes, and takes it back after an abort.
+//!
+//! This runs user code, so it happens between the inputs of the state machine, and cannot see that.
+
+pub(super) mod entries;
+pub(super) mod indexes;
+pub(super) mod snapshot;
+pub(super) mod undo;
+
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+
+use self::snapshot::Carried;
+use super::env::Env;
+use super::proto::{Baseline, Beginning, Draft, Encoded, EventNumber};
+use crate::actor::durable::Access;
+use crate::actor::meter::Measure;
+use crate::actor::{StoreError, StoredState};
+use crate::base::text::Sanitized;
+use crate::persistence::format;
+use crate::persistence::format::rejected;
+use crate::persistence::store::Snapshot;
+
+pub(super) struct FieldCodec<'a> {
+    pub(super) env: &'a Env,
+    pub(super) initial: &'a OnceLock<Arc<Bytes>>,
+    pub(super) carried: &'a Mutex<Carried>,
+}
+
+impl FieldCodec<'_> {
+    pub(super) fn baseline(
+        &self,
+        fields: &dyn StoredState,
+        access: Access,
+        step: &Beginning,
+    ) -> Baseline {
+        let mut baseline = Baseline::default();
+        if access == Access::Read {
+            return baseline;
+        }
+        baseline.undo = step.needs_undo.map(|cause| self.save(fields, cause));
+        if !self.env.options.has_events {
+            baseline.indexed = self.indexed_values(fields, step.last_event);
+        }
+        if self.env.options.has_events || access != Access::Write {
+            baseline.encoded = format::encode_state(fields).ok();
+        }
+        baseline
+    }
+
+    /// Returns `true` if encoding the step would store a state or an event.
+    #[cfg(feature = "cluster")]
+    pub(super) fn would_store(&self, fields: &dyn StoredState, draft: &Draft) -> bool {
+        if self.env.options.has_events || draft.deleted_after.is_some() {
+            return draft.events.len() > draft.deleted_after.unwrap_or(0);
+        }
+        match draft.access {
+            Access::Read => false,
+            Access::Write => true,
+            Access::Hook | Access::Start => {
+                draft.baseline.encoded != format::encode_state(fields).ok()
+            }
+        }
+    }
+
+    /// Brings the fields up to date with a step, and returns what it must write for them.
+    pub(super) fn encode(
+        &self,
+        fields: &mut dyn StoredState,
+        mut draft: Draft,
+    ) -> Result<Encoded, StoreError> {
+        let saved = draft.needs_undo.map(|cause| self.save(fields, cause));
+        let mut encoded = Encoded {
+            undo: draft.baseline.undo.take().or(saved),
+            ..Encoded::default()
+        };
+        if !draft.events.is_empty() {
+            draft.baseline.indexed = self.indexed_values(fields, draft.counts.last);
+        }
+        self.stage_entries(fields, &draft, &mut encoded)?;
+        if let Some(snapshot) = self.fold(fields, &draft, &mut encoded)? {
+            let changes = &mut encoded.changes;
+            let mut snapshot = self.snapshots().complete(snapshot)?;
+            // With `durable(changes)`, each saved state is also appended as an event.
+            if self.env.options.records_changes {
+                changes.push_event(format::encode_change(snapshot.state.as_ref())?);
+                snapshot.event += 1;
+            }
+            changes.delete_events_to(self.last_outdated_event(&snapshot));
+            changes.set_snapshot(Some(snapshot));
+            self.drop_generations(changes);
+        }
+        if encoded.changes.snapshot().is_some() || !draft.events.is_empty() {
+            self.stage_index_changes(fields, &draft, &mut encoded.changes)?;
+        }
+        Ok(encoded)
+    }
+
+    /// Applies the step's events, and returns the snapshot to write, if one is due.
+    fn fold(
+        &self,
+        fields: &mut dyn StoredState,
+        draft: &Draft,
+        encoded: &mut Encoded,
+    ) -> Result<Option<Snapshot>, StoreError> {
+        let Draft {
+            events,
+            deleted_after,
+            ..
+        } = draft;
+        let mut before = draft.baseline.encoded.as_ref();
+        let previous = draft.counts.last;
+        let event = previous.plus(events.len());
+        let saves = if self.env.options.has_events {
+            !events.is_empty()
+                && event.events_since(draft.counts.snapshot) >= self.env.options.snapshot_every
+        } else {
+            draft.access != Access::Read
+        };
+        if let Some(before) = before.take_if(|_| self.env.options.has_events)
+            && *before != format::encode_state(fields)?
+        {
+            return Err(rejected(
+                "a handler, hook or callback changed a stored field without an event; use `ctx.emit`, or mark the field `#[transient]`",
+            ));
+        }
+        // Applying the serialized form shows that recovery can replay it.
+        let (deleted, kept) = events.split_at(deleted_after.unwrap_or(0));
+        for event in deleted {
+            format::apply_event(fields, event).map_err(rejected)?;
+        }
+        if deleted_after.is_some() {
+            self.reset(fields)?;
+        }
+        for event in kept {
+            format::apply_event(fields, event).map_err(rejected)?;
+        }
+        if deleted_after.is_some() {
+            let event = previous.plus(deleted.len()).get();
+            return Ok(Some(Snapshot { state: None, event }));
+        }
+        if !saves {
+            return Ok(None);
+        }
+        match format::encode_changed_state(fields, before) {
+            Ok(state) => Ok(state.is_some().then_some(Snapshot {
+                state,
+                event: event.get(),
+            })),
+            Err(error) if self.env.options.has_events => {
+                // A snapshot only shortens recovery, so the events commit without it. The next attempt
+                // is one interval later, and no event is deleted until one succeeds.
+                tracing::warn!(entity = ?self.env.path(), event = event.get(), error = %Sanitized(&error), "skipping a snapshot");
+                self.env.system.count(Measure::STORE_ERROR, "snapshot", 1);
+                encoded.skipped_snapshot = Some(event);
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the number of the last event that `snapshot` makes unnecessary.
+    fn last_outdated_event(&self, snapshot: &Snapshot) -> EventNumber {
+        let kept = match snapshot.state {
+            _ if self.env.options.records_changes => 1,
+            Some(_) => self.env.options.keep_events,
+            None => 0,
+        };
+        EventNumber::new(snapshot.event.saturating_sub(kept))
+    }
+
+    pub(super) fn reset(&self, fields: &mut dyn StoredState) -> Result<(), StoreError> {
+        self.initial.get().map_or(Ok(()), |initial| {
+            format::load_state(fields, initial).map_err(rejected)
+        })
+    }
+}

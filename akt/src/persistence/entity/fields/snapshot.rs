@@ -1,0 +1,522 @@
+//! Loads and saves states that another release of the program also reads and writes.
+//!
+//! A plain durable state is the only copy of its data, so its unknown fields are carried over to
+//! each save. A snapshot of an event-sourced state is only a cache. Its unknown fields would go
+//! stale as events are applied, so they are dropped, and the release that knows them replays the
+//! events instead. Two metadata fields in the snapshot tell it whether it can and must do so.
+
+use std::collections::BTreeSet;
+use std::mem::take;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+
+use super::FieldCodec;
+use crate::actor::meter::Measure;
+use crate::actor::{StoreError, StoreErrorKind, StoredState};
+use crate::base::limits::DURABLE_STATE_BYTES;
+use crate::base::panic::{catch, discard};
+use crate::base::text::Sanitized;
+use crate::persistence::collections::{mark_if_in_use, prefixes_in};
+use crate::persistence::entity::env::Env;
+use crate::persistence::entity::proto::EventNumber;
+use crate::persistence::format::rejected;
+use crate::persistence::journal::bounded;
+use crate::persistence::store::{EntityId, PageLimit, Snapshot, Store};
+use crate::persistence::{DurableOptions, format};
+use crate::wire::inspect::Composite;
+use crate::wire::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
+
+/// The metadata field with the snapshot's [`Origin`]: an event number, or 0 for a stored state.
+const FIRST_EVENT: &str = "akt.first_event";
+
+/// The metadata field with the `snapshot_version` option. It is omitted for version 1.
+const SNAPSHOT_VERSION: &str = "akt.snapshot_version";
+
+/// What an activation carries from the state that it loaded to those that it saves.
+#[derive(Default, Clone)]
+pub(in crate::persistence) struct Carried {
+    extras: Option<Box<Extras>>,
+    origin: Origin,
+}
+
+/// What most states do not have.
+#[derive(Default, Clone)]
+struct Extras {
+    unknown: Option<Box<UnknownFields>>,
+    /// The prefixes of the collections in the latest state that was loaded or saved.
+    generations: Vec<Bytes>,
+    /// The indexes whose entries may differ from the loaded values.
+    unsent_indexes: Vec<&'static str>,
+}
+
+impl Carried {
+    pub(super) fn add_unsent_index(&mut self, name: &'static str) {
+        self.extras
+            .get_or_insert_default()
+            .unsent_indexes
+            .push(name);
+    }
+
+    pub(super) fn take_unsent_indexes(&mut self) -> Vec<&'static str> {
+        let extras = self.extras.as_mut();
+        extras
+            .map(|it| take(&mut it.unsent_indexes))
+            .unwrap_or_default()
+    }
+
+    pub(super) fn generations(&self) -> &[Bytes] {
+        self.extras
+            .as_ref()
+            .map(|it| it.generations.as_slice())
+            .unwrap_or_default()
+    }
+
+    pub(super) fn set_generations(&mut self, generations: Vec<Bytes>) {
+        if self.extras.is_some() || !generations.is_empty() {
+            self.extras.get_or_insert_default().generations = generations;
+        }
+    }
+
+    fn has_unknown(&self) -> bool {
+        self.extras.as_ref().is_some_and(|it| it.unknown.is_some())
+    }
+
+    fn set_unknown(&mut self, unknown: Option<Box<UnknownFields>>) {
+        if self.extras.is_some() || unknown.is_some() {
+            self.extras.get_or_insert_default().unknown = unknown;
+        }
+    }
+}
+
+/// What an event-sourced state was built from. For a plain state, `Event` means that none is stored.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Origin {
+    /// The initial state and the events from this number on. Earlier ones belong to a deleted state.
+    Event(u64),
+    /// A state that was stored before the kind had events, or that an operator has changed.
+    StoredState,
+    /// The snapshot does not say, because it is damaged, or it or the one that it was built on was
+    /// written by akt 0.1.1.
+    #[default]
+    Unknown,
+}
+
+impl Origin {
+    fn of(snapshot: &Snapshot) -> Self {
+        match &snapshot.state {
+            None => Self::Event(snapshot.event + 1),
+            Some(_) if snapshot.event == 0 => Self::StoredState,
+            Some(state) => match metadata(state, FIRST_EVENT) {
+                Some(0) => Self::StoredState,
+                Some(first) => Self::Event(first),
+                None => Self::Unknown,
+            },
+        }
+    }
+
+    fn stored(self) -> Option<u64> {
+        match self {
+            Self::Event(first) => Some(first),
+            Self::StoredState => Some(0),
+            Self::Unknown => None,
+        }
+    }
+}
+
+/// Returns the event from which a replay onto the initial state leads to `snapshot`, if there is one.
+#[cfg(all(feature = "cluster", feature = "json"))]
+pub(in crate::persistence) fn first_replayable_event(snapshot: &Snapshot) -> Option<u64> {
+    match Origin::of(snapshot) {
+        Origin::Event(first) => Some(first),
+        Origin::StoredState => None,
+        Origin::Unknown => Some(1),
+    }
+}
+
+fn metadata(state: &[u8], name: &str) -> Option<u64> {
+    format::read(state, |bytes| Ok(read_metadata(bytes, name))).ok()?
+}
+
+/// Returns the fields of a stored state, unless it is too damaged to tell them apart.
+fn parse(state: &[u8]) -> Option<Composite<'_>> {
+    Composite::parse(format::payload(state).ok()?)
+}
+
+/// Why a snapshot was not rebuilt from the events.
+enum RebuildError {
+    /// The store failed, so another attempt may succeed.
+    Store(StoreError),
+    Impossible(String),
+}
+
+impl RebuildError {
+    fn impossible(reason: &str) -> Self {
+        Self::Impossible(reason.to_owned())
+    }
+}
+
+const EVENTS_DELETED: &str = "some of its events were deleted";
+
+const NOT_REPRODUCED: &str = "its events do not reproduce its other fields";
+
+const ORIGIN_UNKNOWN: &str = "its events are not known to reproduce it, and it may hold older state that akt 0.1.1 \
+    stored (if this kind has always had events and has never had `keep_events`, add `complete_history` to `durable`)";
+
+/// Where a replay starts, and how its result is checked.
+struct Replay {
+    first: u64,
+    check: Option<Check>,
+}
+
+/// Requires a replay to reproduce the fields as they are before it.
+struct Check {
+    /// The fields that the snapshot lacks.
+    ignored: BTreeSet<String>,
+    /// The reason to report if it does not.
+    failure: &'static str,
+}
+
+/// Loads and saves the snapshots of an entity, for its activation or for an operator.
+pub(in crate::persistence) struct Snapshots<'a> {
+    id: &'a EntityId,
+    options: &'static DurableOptions,
+    carried: &'a Mutex<Carried>,
+    /// The stored fields as the actor was created. Only loading needs them.
+    initial: Option<&'a Bytes>,
+    /// Only an activation logs and counts what it finds.
+    activation: Option<&'a Env>,
+}
+
+impl FieldCodec<'_> {
+    pub(crate) fn snapshots(&self) -> Snapshots<'_> {
+        Snapshots {
+            initial: self.initial.get().map(|initial| &**initial),
+            activation: Some(self.env),
+            ..Snapshots::new(&self.env.id, self.env.options, self.carried)
+        }
+    }
+}
+
+impl<'a> Snapshots<'a> {
+    pub(in crate::persistence) fn new(
+        id: &'a EntityId,
+        options: &'static DurableOptions,
+        carried: &'a Mutex<Carried>,
+    ) -> Self {
+        Self {
+            id,
+            options,
+            carried,
+            initial: None,
+            activation: None,
+        }
+    }
+
+    pub(in crate::persistence) fn with_initial(self, initial: &'a Bytes) -> Self {
+        let initial = Some(initial);
+        Self { initial, ..self }
+    }
+
+    /// Returns `false` if the entity has had no snapshot or event since it was created or deleted.
+    pub(super) fn has_state(&self, last_event: EventNumber) -> bool {
+        match self.carried.lock().origin {
+            Origin::Event(first) => self.options.has_events && first <= last_event.get(),
+            Origin::StoredState | Origin::Unknown => true,
+        }
+    }
+
+    /// Sets the fields to the state as of `snapshot.event`.
+    ///
+    /// Returns the event from which the distance to the next snapshot counts. It is 0 after a
+    /// rebuild, so that the next event replaces the snapshot.
+    pub(in crate::persistence) async fn load(
+        &self,
+        store: &dyn Store,
+        snapshot: &Snapshot,
+        fields: &mut dyn StoredState,
+    ) -> Result<u64, StoreError> {
+        let Some(state) = &snapshot.state else {
+            self.carried.lock().origin = Origin::of(snapshot);
+            return Ok(snapshot.event);
+        };
+        self.carried.lock().set_generations(prefixes_in(state));
+        if !self.options.has_events {
+            let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
+            let unknown = format::read(state, load).map_err(|failure| failure.of("state"))?;
+            self.carried.lock().set_unknown(unknown);
+            self.carried.lock().origin = Origin::StoredState;
+            return Ok(snapshot.event);
+        }
+
+        self.carried.lock().origin = Origin::of(snapshot);
+        let load = |bytes: &[u8]| read_noting_missing(bytes, &mut |input| fields.load(input));
+        let missing = format::read(state, load).map_err(|failure| failure.of("state"));
+        let version = metadata(state, SNAPSHOT_VERSION).unwrap_or(1);
+        let is_discarded = version < self.options.snapshot_version;
+        if !is_discarded && missing.as_ref().is_ok_and(BTreeSet::is_empty) {
+            return Ok(snapshot.event);
+        }
+
+        let rebuild = self.rebuild(store, snapshot, fields, missing.as_ref().ok(), is_discarded);
+        let reason = match Box::pin(rebuild).await {
+            Ok(()) => {
+                if let Some(entity) = self.activation {
+                    if let Err(error) = missing {
+                        tracing::warn!(entity = ?entity.path(), error = %Sanitized(&error), "replayed the events of an undecodable snapshot");
+                    }
+                    entity.system.count(Measure::STATE_MISMATCH, "replayed", 1);
+                }
+                return Ok(0);
+            }
+            Err(RebuildError::Store(error)) => return Err(error),
+            Err(RebuildError::Impossible(reason)) => reason,
+        };
+        let missing = missing.map_err(|error| {
+            let detail = format!("{}; it is not replayed, because {reason}", error.detail());
+            error.with_detail(detail)
+        })?;
+        if is_discarded {
+            let detail = format!(
+                "`snapshot_version` discards the snapshot, but {reason}; to keep the snapshot, set it back to {version}"
+            );
+            return Err(StoreError::new(StoreErrorKind::Config, detail));
+        }
+        if let Some(entity) = self.activation {
+            tracing::warn!(
+                entity = ?entity.path(),
+                fields = ?missing,
+                "new fields start from their defaults at the last snapshot, because {}", Sanitized(&reason)
+            );
+            entity.system.count(Measure::STATE_MISMATCH, "defaulted", 1);
+        }
+        format::load_state(fields, state).map_err(rejected)?;
+        Ok(snapshot.event)
+    }
+
+    /// Replaces the fields with the result of replaying the events up to `snapshot.event`.
+    ///
+    /// If the snapshot could be loaded, the fields hold it, and `missing` names those that it lacks.
+    async fn rebuild(
+        &self,
+        store: &dyn Store,
+        snapshot: &Snapshot,
+        fields: &mut dyn StoredState,
+        missing: Option<&BTreeSet<String>>,
+        is_discarded: bool,
+    ) -> Result<(), RebuildError> {
+        let Replay { first, check } = self
+            .plan_replay(store, snapshot, fields, missing, is_discarded)
+            .await?;
+        let comparable =
+            |fields: &dyn StoredState| format::comparable_state(fields, &check.as_ref()?.ignored);
+        let expected = comparable(fields);
+
+        if let Some(initial) = self.initial {
+            let reset = format::load_state(fields, initial);
+            reset.map_err(|failure| RebuildError::Store(rejected(failure)))?;
+        }
+        self.apply_history(store, first, snapshot.event, fields)
+            .await?;
+        if let Some(check) = &check
+            && (expected.is_none() || expected != comparable(fields))
+        {
+            return Err(RebuildError::impossible(check.failure));
+        }
+        self.carried.lock().origin = Origin::Event(first);
+        Ok(())
+    }
+
+    /// Decides how to replay. If the result has a check, the fields hold the snapshot.
+    async fn plan_replay(
+        &self,
+        store: &dyn Store,
+        snapshot: &Snapshot,
+        fields: &mut dyn StoredState,
+        missing: Option<&BTreeSet<String>>,
+        is_discarded: bool,
+    ) -> Result<Replay, RebuildError> {
+        let origin = Origin::of(snapshot);
+        let first = match origin {
+            Origin::Event(first) => first,
+            Origin::StoredState => {
+                return Err(RebuildError::impossible(
+                    "the state is older than its events, or was repaired",
+                ));
+            }
+            Origin::Unknown => {
+                let oldest = bounded(store.events(self.id, 0, 1)).await;
+                let oldest = oldest.map_err(RebuildError::Store)?;
+                let first = oldest.first().map_or(u64::MAX, |event| event.number);
+                // Without `keep_events`, the events before the first belong to a deleted state.
+                if first > 1 && self.options.keep_events != u64::MAX {
+                    return Err(RebuildError::impossible(EVENTS_DELETED));
+                }
+                first
+            }
+        };
+        if first > snapshot.event + 1 {
+            return Err(RebuildError::impossible(EVENTS_DELETED));
+        }
+
+        // Adding a field must not change the others, even if `apply` has changed too.
+        if let Some(missing) = missing.filter(|_| !is_discarded) {
+            let check = Some(Check {
+                ignored: missing.clone(),
+                failure: NOT_REPRODUCED,
+            });
+            return Ok(Replay { first, check });
+        }
+        if origin != Origin::Unknown || self.options.has_complete_history {
+            return Ok(Replay { first, check: None });
+        }
+
+        // The snapshot may be the only copy of a state from before the first event. That cannot be
+        // told from a change to `apply`, so only a replay that reproduces it may replace it.
+        let ignored = match (missing, snapshot.state.as_deref().and_then(parse)) {
+            (Some(missing), _) => Some(missing.clone()),
+            (None, Some(stored)) => self.load_by_name(&stored, fields),
+            // Nothing can be read from it, so the events are all that is left.
+            (None, None) if first == 1 => return Ok(Replay { first, check: None }),
+            (None, None) => None,
+        };
+        let check = Some(Check {
+            ignored: ignored.ok_or_else(|| RebuildError::impossible(ORIGIN_UNKNOWN))?,
+            failure: ORIGIN_UNKNOWN,
+        });
+        Ok(Replay { first, check })
+    }
+
+    /// Loads a state regardless of its `version`, and returns the names of the fields that it lacks.
+    /// Returns `None` unless each of its values fits a field of the same name.
+    fn load_by_name(
+        &self,
+        stored: &Composite<'_>,
+        fields: &mut dyn StoredState,
+    ) -> Option<BTreeSet<String>> {
+        let overlay = parse(self.initial?)?.overlaid_with(stored)?;
+        let load = read_noting_missing(&overlay.encoded, &mut |input| fields.load(input));
+        let mut missing = load.ok()?;
+        missing.extend(overlay.untouched);
+        Some(missing)
+    }
+
+    async fn apply_history(
+        &self,
+        store: &dyn Store,
+        first: u64,
+        last: u64,
+        fields: &mut dyn StoredState,
+    ) -> Result<(), RebuildError> {
+        let mut page = Vec::new().into_iter();
+        for number in first..=last {
+            if page.len() == 0 {
+                let events =
+                    bounded(store.event_page(self.id, number - 1, PageLimit::DEFAULT)).await;
+                page = events.map_err(RebuildError::Store)?.into_iter();
+            }
+            let Some(event) = page.next().filter(|event| event.number == number) else {
+                return Err(RebuildError::impossible(EVENTS_DELETED));
+            };
+            // A program may no longer support events that its snapshots have covered for long.
+            let reason = match catch(|| format::apply_event(fields, &event.data)) {
+                Ok(Ok(())) => continue,
+                Ok(Err(failure)) => format!("event {number} cannot be decoded ({failure})"),
+                Err(payload) => {
+                    discard(payload);
+                    format!("applying event {number} panicked")
+                }
+            };
+            return Err(RebuildError::Impossible(reason));
+        }
+        Ok(())
+    }
+
+    /// Adds what the activation carries to a snapshot that is about to be written.
+    pub(in crate::persistence) fn complete(
+        &self,
+        mut snapshot: Snapshot,
+    ) -> Result<Snapshot, StoreError> {
+        match &mut snapshot.state {
+            None => {
+                let mut carried = self.carried.lock();
+                carried.set_unknown(None);
+                carried.origin = Origin::Event(snapshot.event + 1);
+            }
+            Some(state) if self.options.has_events => self.add_metadata(state),
+            Some(state) => {
+                self.carried.lock().origin = Origin::StoredState;
+                self.complete_plain(state)?;
+            }
+        }
+        Ok(snapshot)
+    }
+
+    /// Like [`complete`](Self::complete), for a state that the events do not lead to.
+    #[cfg(feature = "cluster")]
+    pub(in crate::persistence) fn complete_replaced(
+        &self,
+        state: &mut Bytes,
+    ) -> Result<(), StoreError> {
+        if !self.options.has_events {
+            return self.complete_plain(state);
+        }
+        self.carried.lock().origin = Origin::StoredState;
+        self.add_metadata(state);
+        Ok(())
+    }
+
+    pub(super) fn add_metadata(&self, state: &mut Bytes) {
+        let first_event = self.carried.lock().origin.stored();
+        let mut metadata = Vec::from_iter(first_event.map(|first| (FIRST_EVENT, first)));
+        if self.options.snapshot_version > 1 {
+            metadata.push((SNAPSHOT_VERSION, self.options.snapshot_version));
+        }
+        *state = format::rewrite(state, |value, out| {
+            write_with_metadata(value, &metadata, out)
+        });
+    }
+
+    fn complete_plain(&self, state: &mut Bytes) -> Result<(), StoreError> {
+        self.add_unknown_fields(state)?;
+        // An unknown field may be a collection too.
+        if self.options.has_collections || self.carried.lock().has_unknown() {
+            mark_if_in_use(state);
+        }
+        Ok(())
+    }
+
+    fn add_unknown_fields(&self, state: &mut Bytes) -> Result<(), StoreError> {
+        let mut carried = self.carried.lock();
+        let Some(unknown) = carried.extras.as_mut().and_then(|it| it.unknown.as_mut()) else {
+            return Ok(());
+        };
+        // A rollback ends the activation, and an abort restores a copy, so the fields can be updated already.
+        let mut dropped = None;
+        *state = format::rewrite(state, |value, out| {
+            dropped = Some(unknown.write(value, out))
+        });
+        drop(carried);
+        if state.len() > DURABLE_STATE_BYTES {
+            return Err(rejected(format!(
+                "state too large with the fields of another release ({} bytes, limit {DURABLE_STATE_BYTES}); \
+                 list obsolete fields in `drop_fields`",
+                state.len()
+            )));
+        }
+        if let Some(dropped) = dropped.filter(|dropped| dropped.count > 0)
+            && let Some(entity) = self.activation
+        {
+            tracing::warn!(
+                entity = ?entity.path(),
+                fields = ?dropped.names,
+                count = dropped.count,
+                "dropping stored fields that this release does not know, because the values that held them changed"
+            );
+            entity
+                .system
+                .count(Measure::STATE_MISMATCH, "dropped", dropped.count);
+        }
+        Ok(())
+    }
+}

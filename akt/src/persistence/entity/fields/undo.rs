@@ -1,0 +1,73 @@
+//! Takes the changes of an aborted transaction or a lost claim out of the stored fields.
+
+use super::FieldCodec;
+use super::snapshot::Carried;
+use crate::actor::durable::Undone;
+use crate::actor::{StoreError, StoredState};
+use crate::persistence::entity::proto::ChangedBy;
+use crate::persistence::format::{StateCopy, rejected};
+use crate::persistence::{DurableOptions, format};
+
+/// The entity before a step changed its fields.
+pub(crate) struct Undo {
+    /// `None` if they cannot be encoded.
+    fields: Option<StateCopy>,
+    carried: Carried,
+    cause: ChangedBy,
+}
+
+impl Undo {
+    pub(in crate::persistence) fn new(
+        fields: Option<StateCopy>,
+        carried: Carried,
+        cause: ChangedBy,
+    ) -> Box<Self> {
+        Box::new(Self {
+            fields,
+            carried,
+            cause,
+        })
+    }
+
+    /// Returns what undoes two successive steps.
+    pub(crate) fn merge(earlier: Option<Box<Self>>, later: Option<Box<Self>>) -> Option<Box<Self>> {
+        let Some(mut earlier) = earlier else {
+            return later;
+        };
+        earlier.cause = later.map_or(earlier.cause, |it| it.cause.max(earlier.cause));
+        Some(earlier)
+    }
+
+    pub(crate) fn size(&self) -> usize {
+        self.fields.as_ref().map_or(0, |copy| copy.encoded.len())
+    }
+
+    /// Returns `true` if restoring the stored fields may leave changes of the step in the actor.
+    pub(crate) fn is_incomplete(&self, options: &DurableOptions) -> bool {
+        let has_coded_value = self.fields.as_ref().is_some_and(|it| it.has_coded_value);
+        has_coded_value || (options.has_transient_fields && self.cause == ChangedBy::MutableCode)
+    }
+}
+
+impl FieldCodec<'_> {
+    pub(super) fn save(&self, fields: &dyn StoredState, cause: ChangedBy) -> Box<Undo> {
+        let copy = format::copy_state(fields).ok();
+        Undo::new(copy, self.carried.lock().clone(), cause)
+    }
+
+    pub(crate) fn restore(
+        &self,
+        fields: &mut dyn StoredState,
+        undo: Option<Box<Undo>>,
+    ) -> Result<Undone, StoreError> {
+        let Some(undo) = undo else {
+            return Ok(Undone::Unchanged);
+        };
+        let saved = undo
+            .fields
+            .ok_or_else(|| rejected("the state cannot be encoded"))?;
+        format::load_state(fields, &saved.encoded).map_err(rejected)?;
+        *self.carried.lock() = undo.carried;
+        Ok(Undone::InPlace)
+    }
+}

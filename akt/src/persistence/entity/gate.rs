@@ -1,0 +1,273 @@
+//! Passes the inputs of the actor's cell to the state machine, and runs user code between them.
+
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+
+use super::admission::{decide_turn, request_turn};
+use super::calls::failures::not_handled;
+use super::calls::is_known;
+use super::calls::stored::{stash_stored, warn_of_unstored_work};
+use super::calls::tasks::warn_of_repeated_task;
+use super::driver::in_system;
+use super::driver::load::{rebuild, recover};
+use super::driver::lookup::start_lookup;
+use super::proto::Encoded;
+use super::transaction::Part;
+use super::{Entity, calls};
+use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::durable::output::{ClaimOutcome, HeldReply, OpenReply, Output};
+use crate::actor::durable::{
+    Access, Decision, Fact, Gate, Recovered, Status, StepInfo, StepNumber, Transient, Undoable,
+    Undone, Until, Visit,
+};
+use crate::actor::meter::Measure;
+use crate::actor::undo::UndoFlag;
+use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
+use crate::base::time;
+use crate::dispatch::task;
+use crate::persistence::format::Envelope;
+
+impl Gate for Entity {
+    fn load(
+        self: Arc<Self>,
+        fields: &mut dyn StoredState,
+    ) -> BoxFuture<'_, Result<(), StoreError>> {
+        if self.core().is_undoing() {
+            return Box::pin(async move {
+                let rebuilt = rebuild(&self, fields).await;
+                rebuilt.map_err(|error| self.named(&error).unwritten())
+            });
+        }
+        Box::pin(async move {
+            let start = time::now();
+            let loaded = recover(&self, fields).await;
+            self.time(Measure::STORE_LOAD, start);
+            loaded.map_err(|error| {
+                self.system.count(Measure::STORE_ERROR, "load", 1);
+                let error = self.named(&error).unwritten();
+                self.core().written(StepNumber::NONE, Err(error.clone()));
+                error
+            })
+        })
+    }
+
+    fn take_recovered(&self) -> Recovered {
+        let recovered = self.core().waits().recovered.take();
+        recovered.map(|recovered| *recovered).unwrap_or_default()
+    }
+
+    fn poll_ready(&self) -> Status {
+        let contests = self.contests();
+        if self.state.lock().is_ready(contests) {
+            return Status::Ready;
+        }
+        let mut core = self.core();
+        core.waits().turn.release();
+        match core.poll_ready(contests) {
+            Status::Ready if core.waits().turn.is_queued() => Status::Queued,
+            status => status,
+        }
+    }
+
+    fn poll(&self, until: Until<'_>) -> bool {
+        match until {
+            Until::Unlocked => self.core().poll_unlocked(),
+            Until::Flushed => self.core().poll_flushed(),
+            Until::Known(envelope) => is_known(self, envelope),
+            Until::Verified if must_verify_message(self) => {
+                self.core().verify_after(self.contests());
+                false
+            }
+            Until::Verified => true,
+            // Without an index, an entity can neither recognize a write nor forget an aborted key.
+            Until::Chained(_) if !self.journal.is_indexed() || must_verify_message(self) => false,
+            Until::Chained(envelope) => {
+                let Some(envelope @ Envelope::Transaction(_)) = Envelope::decode(envelope) else {
+                    return false;
+                };
+                let mut core = self.core();
+                let key = core.key_in(self.methods, &envelope);
+                !core.waits().turn.is_queued() && core.poll_chain(key.as_ref(), self.contests())
+            }
+        }
+    }
+
+    fn admit(
+        &self,
+        budget: Option<TimeBudget>,
+        was_idle: bool,
+        needs_turn: &mut dyn FnMut() -> bool,
+    ) -> Decision {
+        match decide_turn(self, budget, was_idle) {
+            Decision::Wait if needs_turn() => request_turn(self, budget),
+            Decision::Wait => Decision::Run,
+            decision => decision,
+        }
+    }
+
+    fn look_up(&self, for_each_envelope: &mut dyn FnMut(Visit<'_>)) {
+        for_each_envelope(&|envelope| {
+            if let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late()) {
+                let mut core = self.core();
+                if let Some(key) = core.key_in(self.methods, &opened) {
+                    core.want_key(key);
+                }
+            }
+        });
+        start_lookup(self);
+    }
+
+    fn peek(&self, envelope: &InboundCall) -> Option<InboundCall> {
+        calls::peek(self, envelope)
+    }
+
+    fn open(&self, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool) {
+        calls::open(self, envelope, decode);
+    }
+
+    fn stash(&self, call: InboundCall) -> InboundCall {
+        stash_stored(self, call)
+    }
+
+    fn begin(
+        &self,
+        fields: &dyn StoredState,
+        access: Access,
+        is_handler: bool,
+    ) -> Option<Undoable> {
+        let may_write = self.options.has_events || access != Access::Read;
+        let may_claim = is_handler && may_write && self.options.has_unique_index();
+        let beginning = self.core().begin_step(access, may_claim);
+        let baseline = self.codec().baseline(fields, access, &beginning);
+        if !baseline.is_empty() {
+            self.core().set_baseline(baseline);
+        }
+        beginning.undoable
+    }
+
+    fn step(&self) -> StepInfo {
+        self.core().describe_step()
+    }
+
+    fn note(&self, fact: Fact) {
+        match fact {
+            Fact::ChangedCell => self.core().force_write(),
+            Fact::HandlerError => self.core().note_handler_error(),
+            Fact::DeferredStoredCall => self.core().note_deferred(),
+            Fact::LeftQueue => self.core().waits().turn.abandon(),
+            Fact::UnstoredStash => {
+                if let Some(call) = self.stored_call() {
+                    warn_of_unstored_work(self, call.method);
+                }
+            }
+            #[cfg(feature = "cluster")]
+            Fact::ChangingView => {
+                if self.system.is_first_warning("changing view", &self.id.kind) {
+                    tracing::warn!(
+                        entity = ?self.path(),
+                        "a watched handler emits an event or deletes the state, so each read of its view \
+                         causes another; watch a handler that only reads"
+                    );
+                }
+            }
+        }
+    }
+
+    #[cfg(feature = "cluster")]
+    fn would_store(&self, fields: &dyn StoredState, access: Access, counts_records: bool) -> bool {
+        let core = self.core();
+        let adds_record = counts_records && core.changes().puts_any_record();
+        let draft = core.draft(access);
+        drop(core);
+        adds_record || self.codec().would_store(fields, &draft)
+    }
+
+    fn commit(&self, fields: &mut dyn StoredState, access: Access) -> Result<(), StoreError> {
+        let draft = self.core().close_step(access, self.options);
+        let encoded = draft.and_then(|draft| match draft {
+            Some(draft) => self.codec().encode(fields, draft),
+            None => Ok(Encoded::default()),
+        });
+        let encoded = encoded.map_err(|error| self.named(&error))?;
+        if access == Access::Start && encoded.changes.snapshot().is_none() {
+            warn_of_repeated_task(self);
+        }
+        let mut core = self.core();
+        let part = core.end_step(encoded, self.lost_lease());
+        let part = part.map(|part| Part::new(self, part, core.waits()));
+        core.drive_here();
+        if let Some(part) = part {
+            task::spawn_on(self.system.runtime(), in_system(self, part.run().boxed()));
+        }
+        Ok(())
+    }
+
+    fn roll_back(&self, failure: Option<AskFault>) {
+        let mut core = self.core();
+        let failed = core.stored_call().cloned().zip(failure.as_ref());
+        let instead = failed.map(|(record, fault)| not_handled(self, &mut core, record, fault));
+        core.roll_back(failure, instead);
+    }
+
+    fn undo(&self, fields: &mut dyn StoredState, transient: Transient) -> Undone {
+        let mut core = self.core();
+        let undo = core.begin_undo();
+        if transient == Transient::Rebuild
+            && undo.is_some_and(|undo| undo.is_incomplete(self.options))
+        {
+            let can_rebuild = !self.options.has_events || self.journal.is_inspectable();
+            return if can_rebuild {
+                Undone::NeedsRebuild
+            } else {
+                Undone::NeedsReload
+            };
+        }
+        let undo = core.take_undo();
+        drop(core);
+        let Ok(undone) = self.codec().restore(fields, undo) else {
+            return Undone::NeedsReload;
+        };
+        self.core().finish_undo(undone);
+        undone
+    }
+
+    fn open_reply(&self) -> Option<HeldReply> {
+        let mut claim = ClaimOutcome::default();
+        // A kind with neither needs no lock.
+        if self.options.discards_on_error || self.options.has_unique_index() {
+            let mut core = self.core();
+            if core.is_from_envelope() {
+                return None;
+            }
+            claim = core.claim_outcome(self.options);
+        }
+        let open = self.actor.base().owner().map(OpenReply::new);
+        Some(HeldReply { claim, open })
+    }
+
+    fn allow_discard(&self) -> bool {
+        self.options.discards_on_error && self.core().allow_discard()
+    }
+
+    fn check_wait(&self) -> Result<(), AskFault> {
+        self.core().check_wait()
+    }
+
+    fn hold(&self, step: StepNumber, undone: &UndoFlag, output: Output) {
+        self.core().hold(step, undone, output);
+    }
+
+    fn is_released(&self, step: StepNumber) -> bool {
+        self.core().is_released(step)
+    }
+}
+
+/// Returns `true` if a message may only run after a check of the store that follows its arrival.
+fn must_verify_message(entity: &Entity) -> bool {
+    // The sharing may have ended since the cell asked for the status.
+    entity.is_strict()
+        && (entity.journal.sharing.may_be_shared(&entity.id.kind)
+            || entity.core().is_contested(entity.contests()))
+}

@@ -1,0 +1,102 @@
+//! What handlers and hooks do to the running step. An invalid change fails the step.
+
+use bytes::Bytes;
+
+use super::Entity;
+use super::calls::tasks::announce_task;
+use super::proto::{Changes, task_record};
+use crate::actor::StoreError;
+use crate::base::rng::Rng;
+use crate::persistence::FailedCall;
+use crate::persistence::store::{EntityId, Record};
+use crate::persistence::stored_call::{Repeat, StoredCall};
+use crate::persistence::task::{StoredTask, TaskEvent, record_name};
+
+/// A reminder that a handler sets.
+pub(crate) struct NewReminder {
+    /// `None` if its schedule has ended.
+    pub(crate) due: Option<u64>,
+    pub(crate) call: StoredCall,
+}
+
+impl Entity {
+    pub(in crate::persistence) fn emit(&self, event: Result<Bytes, StoreError>) {
+        self.core().stage(event, Changes::push_event);
+    }
+
+    pub(in crate::persistence) fn delete_state(&self) {
+        self.core().delete_state();
+    }
+
+    /// Adds a durable send.
+    pub(crate) fn send(&self, call: Result<(EntityId, StoredCall), StoreError>) {
+        let mut core = self.core();
+        let record = call.and_then(|(to, call)| core.send_record(&self.context(), to, call));
+        core.stage(record, Changes::put);
+    }
+
+    #[cfg(all(feature = "cluster", feature = "cron"))]
+    pub(crate) fn is_starting(&self) -> bool {
+        self.core().is_starting()
+    }
+
+    pub(crate) fn set_reminder(&self, name: Bytes, reminder: Result<NewReminder, StoreError>) {
+        let repeats = reminder
+            .as_ref()
+            .is_ok_and(|it| it.call.repeat != Repeat::Never);
+        let record = reminder.and_then(|reminder| {
+            Ok(Record {
+                entity: self.id.clone(),
+                name,
+                data: reminder.call.encode()?,
+                due: reminder.due,
+            })
+        });
+        self.core().set_reminder(record, repeats, self.now());
+    }
+
+    pub(crate) fn cancel_reminder(&self, name: Bytes) {
+        self.core().cancel_reminder(name);
+    }
+
+    /// Starts or replaces a task.
+    pub(crate) fn start_task(&self, name: &str, kind: &str, input: Result<Bytes, StoreError>) {
+        let mut core = self.core();
+        let Some(name) = core.accept(record_name(name)) else {
+            return;
+        };
+        let Some(input) = core.accept(input) else {
+            return;
+        };
+        let random = || Rng::fresh().next_u64();
+        let task = StoredTask {
+            kind: kind.to_owned(),
+            key: format!("{:016x}{:016x}", random(), random()),
+            attempt: 0,
+            node: None,
+            input,
+            failures: 0,
+        };
+        core.put_task_record(task_record(&self.context(), &name, task.clone()));
+        announce_task(self, &mut core, name, TaskEvent::Started(task));
+    }
+
+    pub(crate) fn cancel_task(&self, name: &str) {
+        // No task has an invalid name.
+        if let Ok(name) = record_name(name) {
+            let mut core = self.core();
+            core.cancel_reminder(name.clone());
+            announce_task(self, &mut core, name, TaskEvent::Canceled);
+        }
+    }
+
+    /// Returns the reminder or durable send that the step handles.
+    pub(super) fn stored_call(&self) -> Option<StoredCall> {
+        StoredCall::decode(&self.core().stored_call()?.data).ok()
+    }
+
+    /// Returns the failure that the running step's call reports, if it is a sender's callback.
+    pub(crate) fn failed_call(&self) -> Option<FailedCall> {
+        FailedCall::decode(&self.stored_call()?.cause?).ok()
+    }
+}

@@ -1,0 +1,214 @@
+//! The changes of one or more steps, merged into one write.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::numbers::EventNumber;
+use super::pipeline::Submission;
+use super::reminders::{KeepsTick, has_ended};
+use crate::actor::durable::StepNumber;
+use crate::persistence::record_kind::RecordKind;
+use crate::persistence::store::{IndexChange, Record, RecordId, Snapshot, Write};
+
+/// Counted per event or record, so that the size limit also bounds their number.
+const OVERHEAD: usize = 64;
+
+#[derive(Default, Clone)]
+pub(crate) struct Changes {
+    snapshot: Option<Snapshot>,
+    events: Vec<Bytes>,
+    delete_events_to: EventNumber,
+    /// The changed values, by the name of the index. There are none without a snapshot or events.
+    indexes: BTreeMap<&'static str, IndexChange>,
+    /// By name, which is unique among the records that one entity writes. `None` deletes.
+    records: BTreeMap<Bytes, Option<Record>>,
+    /// The reminders in `records` that must still be compared with the stored ones.
+    unsettled: BTreeMap<Bytes, KeepsTick>,
+    /// The stored sends that the steps have handled.
+    required: Vec<Bytes>,
+    depends_on: Vec<RecordId>,
+    /// The size of the events and records. Snapshots replace each other, so they are not counted.
+    bytes: usize,
+}
+
+impl Changes {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.snapshot.is_none() && self.bytes == 0
+    }
+
+    /// Returns the size of the events and records.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    pub(crate) fn snapshot(&self) -> Option<&Snapshot> {
+        self.snapshot.as_ref()
+    }
+
+    pub(crate) fn set_snapshot(&mut self, snapshot: Option<Snapshot>) {
+        self.snapshot = snapshot;
+    }
+
+    pub(crate) fn events(&self) -> &[Bytes] {
+        &self.events
+    }
+
+    pub(crate) fn delete_events_to(&mut self, last: EventNumber) {
+        self.delete_events_to = last;
+    }
+
+    pub(crate) fn change_index(&mut self, name: &'static str, change: IndexChange) {
+        self.indexes.insert(name, change);
+    }
+
+    pub(crate) fn has_claims(&self) -> bool {
+        let mut changes = self.indexes.values();
+        changes.any(|change| matches!(change, IndexChange::Claim(_)))
+    }
+
+    /// Makes the step write even if it changes nothing, so that the store checks its activation.
+    pub(crate) fn force_write(&mut self) {
+        self.bytes += OVERHEAD;
+    }
+
+    pub(crate) fn push_event(&mut self, event: Bytes) {
+        self.bytes += event.len() + OVERHEAD;
+        self.events.push(event);
+    }
+
+    pub(crate) fn put(&mut self, record: Record) {
+        self.bytes += record.name.len() + record.data.len() + OVERHEAD;
+        self.unsettled.remove(&record.name);
+        self.records.insert(record.name.clone(), Some(record));
+    }
+
+    pub(crate) fn put_unsettled(&mut self, reminder: Record, keeps_tick: KeepsTick) {
+        let name = reminder.name.clone();
+        self.put(reminder);
+        self.unsettled.insert(name, keeps_tick);
+    }
+
+    pub(crate) fn delete(&mut self, name: Bytes) {
+        self.bytes += name.len() + OVERHEAD;
+        self.unsettled.remove(&name);
+        self.records.insert(name, None);
+    }
+
+    /// Returns the names of the records that are put or deleted.
+    pub(crate) fn record_names(&self) -> impl Iterator<Item = &Bytes> {
+        self.records.keys()
+    }
+
+    /// Returns `true` if the record is put or deleted.
+    pub(crate) fn affects(&self, name: &Bytes) -> bool {
+        self.records.contains_key(name)
+    }
+
+    pub(crate) fn deletes(&self, name: &Bytes) -> bool {
+        matches!(self.records.get(name), Some(None))
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(crate) fn puts_any_record(&self) -> bool {
+        self.records.values().any(Option::is_some)
+    }
+
+    /// Returns the record that is put under `name`.
+    pub(crate) fn record(&self, name: &Bytes) -> Option<&Record> {
+        self.records.get(name)?.as_ref()
+    }
+
+    pub(crate) fn is_unsettled(&self, name: &Bytes) -> bool {
+        self.unsettled.contains_key(name)
+    }
+
+    /// Leaves a record as it is stored. The changes keep their size, so they are still written.
+    pub(crate) fn revert(&mut self, name: &Bytes) {
+        self.records.remove(name);
+    }
+
+    /// [Reverts](Self::revert) the puts for which `is_reverted` returns `true`.
+    #[cfg(feature = "saga")]
+    pub(crate) fn revert_puts(&mut self, mut is_reverted: impl FnMut(&Record) -> bool) {
+        self.records
+            .retain(|_, record| !record.as_ref().is_some_and(&mut is_reverted));
+    }
+
+    /// Applies the changes to a due record from the store, and settles the reminder of that name.
+    /// Returns `None` if they have handled, canceled or replaced it.
+    pub(crate) fn still_due(&mut self, stored: Record) -> Option<Record> {
+        let Some(staged) = self.records.get_mut(&stored.name) else {
+            return Some(stored);
+        };
+        let keeps_tick = self.unsettled.remove(&stored.name)?;
+        let merged = keeps_tick.merge(&stored, staged.as_ref()?);
+        staged.take_if(|new| has_ended(new));
+        let record = merged?;
+        *staged = Some(record.clone());
+        Some(record)
+    }
+
+    /// Makes the write conflict unless the store still has a call that was read from it.
+    ///
+    /// A restore can take back a send and its sender's changes, but leave the recipient's row as it
+    /// is. A reminder needs no such check, because the write that set it has changed the row.
+    pub(crate) fn require_call(&mut self, name: &Bytes) {
+        let is_unwritten = matches!(self.records.get(name), Some(Some(_)));
+        if RecordKind::Send.matches(name) && !is_unwritten {
+            self.required.push(name.clone());
+        }
+    }
+
+    #[cfg(feature = "saga")]
+    pub(crate) fn depend_on(&mut self, record: RecordId) {
+        self.depends_on.push(record);
+    }
+
+    pub(crate) fn append(&mut self, later: Self) {
+        for name in &later.required {
+            self.require_call(name);
+        }
+        self.snapshot = later.snapshot.or(self.snapshot.take());
+        self.events.extend(later.events);
+        self.depends_on.extend(later.depends_on);
+        self.indexes.extend(later.indexes);
+        self.delete_events_to = self.delete_events_to.max(later.delete_events_to);
+        self.unsettled
+            .retain(|name, _| !later.records.contains_key(name));
+        self.unsettled.extend(later.unsettled);
+        if self.records.is_empty() {
+            self.records = later.records;
+        } else {
+            self.records.extend(later.records);
+        }
+        self.bytes += later.bytes;
+    }
+
+    pub(super) fn into_submission(
+        self,
+        mut write: Write,
+        last_step: StepNumber,
+    ) -> Box<Submission> {
+        let state = self.snapshot().and_then(|snapshot| snapshot.state.as_ref());
+        let bytes = self.bytes + state.map_or(0, Bytes::len);
+        write.snapshot = self.snapshot;
+        write.events = self.events;
+        write.delete_events_to = self.delete_events_to.get();
+        write.require = self.required;
+        write.depends_on = self.depends_on;
+        for (name, record) in self.records {
+            match record {
+                Some(record) => write.put.push(record),
+                None => write.delete.push(name),
+            }
+        }
+        Box::new(Submission {
+            write,
+            last_step,
+            bytes,
+            indexes: self.indexes,
+            unsettled: self.unsettled,
+        })
+    }
+}

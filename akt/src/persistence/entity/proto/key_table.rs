@@ -1,0 +1,393 @@
+//! What an activation knows about its idempotency keys.
+
+use std::collections::{HashMap, VecDeque};
+use std::mem::take;
+use std::sync::Arc;
+
+use bytes::{Buf, Bytes};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::changes::Changes;
+use super::keys::Key;
+use super::numbers::Sequence;
+use crate::actor::StoreError;
+use crate::actor::durable::StepNumber;
+use crate::actor::durable::methods::{Handler, MethodTable};
+use crate::base::limits::{IDEMPOTENCY_HASHES, IDEMPOTENCY_UNINDEXED_KEYS};
+use crate::persistence::format::TRANSACTION_METHOD;
+use crate::persistence::key_record::{KeyRecord, Retention};
+use crate::persistence::record_kind::RecordKind;
+use crate::persistence::store::Record;
+use crate::wire::MethodId;
+
+/// The first byte of an entity's summary.
+const SUMMARY_VERSION: u8 = 1;
+
+#[derive(Default)]
+pub(crate) struct Keys {
+    /// As of the last step that ended. `None` until the keys in the store have been counted.
+    counter: Option<Counter>,
+    /// By record name. A key stays here while the store may not have its latest record, so the
+    /// store's answer for any other key is current.
+    known: HashMap<Bytes, Known>,
+    rest: Rest,
+    /// The key of the call that is about to be handled. It must stay known until then.
+    pinned: Option<Bytes>,
+    pinned_alias: Option<Box<Key>>,
+    /// The keys for the next lookup.
+    wanted: Vec<Key>,
+    is_looking_up: bool,
+    handlers: Vec<Arc<Handler>>,
+    /// The entity may have been deleted, and so may have [retired](crate::persistence::retired_key) keys.
+    may_have_retired: bool,
+}
+
+/// The keys of an idle entity. Those of one that has handled no keyed call take no allocation.
+#[derive(Default)]
+pub(crate) enum IdleKeys {
+    #[default]
+    Uncounted,
+    None,
+    Some(Box<Keys>),
+}
+
+impl From<Keys> for IdleKeys {
+    fn from(keys: Keys) -> Self {
+        // Every use of a key registers its handler first.
+        match (&keys.counter, &keys.rest, keys.handlers.is_empty()) {
+            (None, Rest::Nothing, true) => Self::Uncounted,
+            (
+                Some(Counter {
+                    count: 0,
+                    sweep_due: 0,
+                }),
+                Rest::Hashes(_),
+                true,
+            ) => Self::None,
+            _ => Self::Some(Box::new(keys)),
+        }
+    }
+}
+
+impl From<IdleKeys> for Keys {
+    fn from(idle: IdleKeys) -> Self {
+        match idle {
+            IdleKeys::Uncounted => Self::default(),
+            IdleKeys::None => Self::summarized(None, Sequence::UNWRITTEN),
+            IdleKeys::Some(keys) => *keys,
+        }
+    }
+}
+
+/// What is known about the keys that are not in memory.
+#[derive(Default)]
+enum Rest {
+    #[default]
+    Nothing,
+    /// This activation wrote all of them, and these are their hashes. That spares a new entity the
+    /// lookups.
+    Hashes(Vec<u64>),
+    /// There are none, because the store cannot look keys up. These are all keys, oldest first.
+    Loaded(VecDeque<Key>),
+}
+
+pub(crate) enum Known {
+    Wanted,
+    Absent,
+    Handled(Handled),
+    Failed(StoreError),
+}
+
+#[derive(Clone)]
+pub(crate) struct Handled {
+    pub(crate) record: KeyRecord,
+    /// The step of a call whose reply is still to come.
+    pub(crate) running: Option<StepNumber>,
+    /// The record was read from the store, and not written by this activation.
+    pub(crate) is_stored: bool,
+}
+
+impl Handled {
+    pub(crate) fn stored(record: KeyRecord) -> Self {
+        Self {
+            record,
+            running: None,
+            is_stored: true,
+        }
+    }
+}
+
+/// The numbers that an entity keeps in its summary.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Counter {
+    /// The keyed calls that the entity has handled.
+    pub(super) count: u64,
+    /// When the last task to delete its expired keys is due.
+    pub(super) sweep_due: u64,
+}
+
+impl Counter {
+    /// Returns the summary of the write that raises the entity's sequence to `sequence`.
+    pub(crate) fn summary(self, sequence: Sequence) -> Option<Bytes> {
+        let numbers = [sequence.get(), self.count, self.sweep_due].map(u64::to_be_bytes);
+        (self.count > 0).then(|| [&[SUMMARY_VERSION], numbers.as_flattened()].concat().into())
+    }
+
+    /// Returns `None` unless the summary is from the entity's last write. An earlier release adds
+    /// keys without updating it.
+    fn from_summary(mut summary: Bytes, sequence: Sequence) -> Option<Self> {
+        let is_current = summary.try_get_u8().ok()? == SUMMARY_VERSION
+            && summary.try_get_u64().ok()? == sequence.get();
+        is_current.then_some(Self {
+            count: summary.try_get_u64().ok()?,
+            sweep_due: summary.try_get_u64().ok()?,
+        })
+    }
+}
+
+impl Keys {
+    /// Returns the keys of an entity with `sequence` writes in an indexed store.
+    pub(crate) fn summarized(summary: Option<Bytes>, sequence: Sequence) -> Self {
+        let mut keys = Self::default();
+        if sequence == Sequence::UNWRITTEN {
+            keys.counted(0);
+        } else {
+            keys.counter = summary.and_then(|summary| Counter::from_summary(summary, sequence));
+        }
+        keys
+    }
+
+    /// Returns the keys among all of an entity's records.
+    pub(crate) fn loaded(records: &[Record], methods: &MethodTable) -> Result<Self, String> {
+        let mut keys = Self::default();
+        let mut found = Vec::new();
+        for record in records {
+            let Some((id, text)) = KeyRecord::parse_name(&record.name) else {
+                continue;
+            };
+            // The key of a removed handler still takes its place in the window.
+            let handler = keys.handler(methods, id);
+            let handler = handler.unwrap_or_else(|| Arc::new(Handler::absent(id)));
+            let key = Key::new(handler, record.name.slice_ref(text));
+            found.push((key, KeyRecord::decode(&record.data)?));
+        }
+        found.sort_unstable_by_key(|(_, record)| record.number);
+        keys.counted(found.last().map_or(0, |(_, record)| record.number + 1));
+        keys.rest = Rest::Loaded(VecDeque::new());
+        for (key, record) in found {
+            keys.insert(key, Handled::stored(record));
+        }
+        Ok(keys)
+    }
+
+    /// Returns `true` if all keys are in memory.
+    pub(super) fn is_complete(&self) -> bool {
+        matches!(self.rest, Rest::Loaded(_))
+    }
+
+    /// Returns `None` until the keys in the store have been counted.
+    pub(crate) fn counter(&self) -> Option<Counter> {
+        self.counter
+    }
+
+    /// Makes the next step continue from `counter`. That is `None` if it precedes the first count.
+    pub(super) fn continue_from(&mut self, counter: Option<Counter>) {
+        self.counter = counter.or(self.counter);
+    }
+
+    /// Records how many keys a scan of the store has found. The scan does not see retired keys.
+    pub(super) fn counted_in_store(&mut self, count: u64) {
+        self.counted(count);
+        self.may_have_retired = true;
+    }
+
+    fn counted(&mut self, count: u64) {
+        self.counter = Some(Counter {
+            count,
+            sweep_due: 0,
+        });
+        if count == 0 {
+            self.rest = Rest::Hashes(Vec::new());
+        }
+    }
+
+    pub(super) fn handler(&mut self, methods: &MethodTable, id: MethodId) -> Option<Arc<Handler>> {
+        let answers = |handler: &&Arc<Handler>| handler.id == id || handler.aliases.contains(&id);
+        if let Some(handler) = self.handlers.iter().find(answers) {
+            return Some(Arc::clone(handler));
+        }
+        let handler = Arc::new(match id {
+            TRANSACTION_METHOD => Handler::absent(id),
+            id => methods.find(id)?,
+        });
+        self.handlers.push(Arc::clone(&handler));
+        Some(handler)
+    }
+
+    /// Returns `None` if only the store knows.
+    pub(super) fn get(&self, key: &Key) -> Option<&Known> {
+        self.known.get(&key.name).or_else(|| {
+            let is_absent = match &self.rest {
+                Rest::Nothing => false,
+                Rest::Hashes(_) if self.may_have_retired && key.is_of_transaction() => false,
+                Rest::Hashes(hashes) => !hashes.contains(&xxh3_64(&key.name)),
+                Rest::Loaded(_) => true,
+            };
+            is_absent.then_some(&Known::Absent)
+        })
+    }
+
+    pub(super) fn handled_mut(&mut self, key: &Key) -> Option<&mut Handled> {
+        match self.known.get_mut(&key.name)? {
+            Known::Handled(call) => Some(call),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` if `key` is known, and keeps it so until the next call. Otherwise, begins a
+    /// lookup with it.
+    pub(super) fn pin(&mut self, key: Key) -> bool {
+        self.pinned = Some(key.name.clone());
+        self.pinned_alias.clone_from(&key.alias);
+        if key.spellings().all(|key| self.get(key).is_some()) {
+            return true;
+        }
+        // The results of the last lookup are dropped, which bounds the memory for calls that were
+        // never handled. Those that are still in the mailbox are looked up again.
+        self.known
+            .retain(|_, known| matches!(known, Known::Handled(call) if !call.is_stored));
+        self.want(key);
+        false
+    }
+
+    /// Adds `key` to the next lookup, unless it is known.
+    pub(super) fn want(&mut self, mut key: Key) {
+        if let Some(alias) = key.alias.take() {
+            self.want(*alias);
+        }
+        if self.get(&key).is_none() {
+            self.known.insert(key.name.clone(), Known::Wanted);
+            self.wanted.push(key);
+        }
+    }
+
+    /// Returns the keys to look up. The actor waits until [`end_lookup`](Self::end_lookup).
+    pub(super) fn begin_lookup(&mut self) -> Vec<Key> {
+        self.is_looking_up = true;
+        take(&mut self.wanted)
+    }
+
+    pub(super) fn end_lookup(&mut self) {
+        self.is_looking_up = false;
+    }
+
+    pub(crate) fn is_looking_up(&self) -> bool {
+        self.is_looking_up
+    }
+
+    /// Records the result of a lookup.
+    pub(super) fn found(&mut self, key: Key, known: Known) {
+        self.known.insert(key.name, known);
+    }
+
+    /// Drops the result of a lookup after its call was admitted, so that a retry asks again.
+    pub(super) fn consume(&mut self, key: &Key) {
+        if let Some(alias) = &key.alias {
+            self.consume(alias);
+        }
+        self.pinned = None;
+        self.pinned_alias = None;
+        let is_own =
+            matches!(self.known.get(&key.name), Some(Known::Handled(call)) if !call.is_stored);
+        if !is_own && !self.is_complete() {
+            self.known.remove(&key.name);
+        }
+    }
+
+    pub(super) fn insert(&mut self, key: Key, call: Handled) {
+        let replaced = self.known.insert(key.name.clone(), Known::Handled(call));
+        match &mut self.rest {
+            Rest::Nothing => {}
+            Rest::Hashes(hashes) if hashes.len() < IDEMPOTENCY_HASHES => {
+                hashes.push(xxh3_64(&key.name));
+            }
+            Rest::Hashes(_) => self.rest = Rest::Nothing,
+            Rest::Loaded(order) => {
+                if replaced.is_some() {
+                    order.retain(|other| other.name != key.name);
+                }
+                order.push_back(key);
+            }
+        }
+    }
+
+    /// Returns the names of the handled keys that are in memory.
+    #[cfg(feature = "saga")]
+    pub(super) fn names(&self) -> Vec<Bytes> {
+        let handled = self
+            .known
+            .iter()
+            .filter(|(_, known)| matches!(known, Known::Handled(_)));
+        handled.map(|(name, _)| name.clone()).collect()
+    }
+
+    pub(crate) fn remove(&mut self, name: &Bytes) {
+        self.known.remove(name);
+        if let Rest::Loaded(order) = &mut self.rest {
+            order.retain(|key| key.name != name);
+        }
+    }
+
+    /// Forgets the keys of a step that is not committed.
+    pub(super) fn remove_added_by(&mut self, dropped: &Changes) {
+        for name in dropped
+            .record_names()
+            .filter(|name| RecordKind::Key.matches(name))
+        {
+            self.remove(name);
+        }
+    }
+
+    /// Removes and returns the expired keys, if all keys are in memory.
+    pub(super) fn evict(&mut self, retention: Retention, count: u64, now: u64) -> Vec<Key> {
+        let Rest::Loaded(order) = &mut self.rest else {
+            return Vec::new();
+        };
+        let limit = retention.window.max(IDEMPOTENCY_UNINDEXED_KEYS);
+        let mut expired = Vec::new();
+        while let Some(oldest) = order.front() {
+            if let Some(Known::Handled(call)) = self.known.get(&oldest.name)
+                && retention.keeps(&call.record, count, now)
+                && order.len() as u64 <= limit
+            {
+                break;
+            }
+            self.known.remove(&oldest.name);
+            expired.extend(order.pop_front());
+        }
+        expired
+    }
+
+    /// Drops this activation's keys that the store now has. No write may be in flight, so that
+    /// `is_unwritten` covers all others.
+    pub(crate) fn written(&mut self, is_unwritten: impl Fn(&Bytes) -> bool) {
+        if self.is_complete() {
+            return;
+        }
+        self.known.retain(|name, known| match known {
+            Known::Handled(call) if !call.is_stored => {
+                call.running.is_some()
+                    || is_unwritten(name)
+                    || self.pinned.as_ref() == Some(name)
+                    || self
+                        .pinned_alias
+                        .as_ref()
+                        .is_some_and(|alias| alias.name == *name)
+            }
+            _ => true,
+        });
+        if self.known.is_empty() {
+            self.known.shrink_to_fit();
+        }
+    }
+}

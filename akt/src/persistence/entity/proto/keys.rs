@@ -1,0 +1,318 @@
+//! Idempotency keys. A key is committed with the step that handled its call.
+//!
+//! An activation does not load its keys. It looks up those of the calls in its mailbox,
+//! and otherwise holds only the ones that the store does not have yet.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::key_table::{Handled, Known};
+use super::step::ReplyStep;
+use super::{Context, Core};
+use crate::actor::StoreError;
+use crate::actor::durable::StepNumber;
+use crate::actor::durable::methods::{Handler, MethodTable};
+use crate::base::limits::{
+    IDEMPOTENCY_REPLY_BYTES, IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME,
+};
+use crate::persistence::digest::Digest;
+use crate::persistence::format::{Envelope, SAGA_KEY_PREFIX, TRANSACTION_METHOD};
+use crate::persistence::journal::{millis, unavailable};
+use crate::persistence::key_record::{KeyRecord, Retention};
+#[cfg(feature = "saga")]
+use crate::persistence::record_kind::RecordKind;
+use crate::persistence::store::{EntityId, Record};
+use crate::persistence::{expiry, key_alias};
+use crate::wire::MethodId;
+
+/// An idempotency key of one handler.
+#[derive(Clone)]
+pub(crate) struct Key {
+    pub(crate) handler: Arc<Handler>,
+    pub(crate) text: Bytes,
+    /// The name of its record under the handler's current ID.
+    pub(crate) name: Bytes,
+    /// [Another spelling](key_alias), which has its own record.
+    pub(super) alias: Option<Box<Self>>,
+}
+
+impl Key {
+    pub(crate) fn new(handler: Arc<Handler>, text: Bytes) -> Self {
+        let name = KeyRecord::name(handler.id, &text);
+        Self {
+            handler,
+            text,
+            name,
+            alias: None,
+        }
+    }
+
+    pub(crate) fn with_alias_from(mut self, arguments: &[u8]) -> Self {
+        let text = key_alias::read(&self.text, arguments);
+        self.alias = text.map(|text| Box::new(Self::new(Arc::clone(&self.handler), text)));
+        self
+    }
+
+    pub(crate) fn spellings(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(self.alias.as_deref())
+    }
+
+    pub(crate) fn is_of_transaction(&self) -> bool {
+        self.handler.id == TRANSACTION_METHOD
+    }
+
+    /// Returns the record's name under each ID of the handler. It is read and written under all of
+    /// them, so that a retry is recognized after a rename and also after its rollback.
+    pub(crate) fn names(&self) -> impl Iterator<Item = Bytes> {
+        let aliases = self.handler.aliases.iter();
+        let aliases = aliases.map(|alias| KeyRecord::name(*alias, &self.text));
+        std::iter::once(self.name.clone()).chain(aliases)
+    }
+
+    fn records(&self, entity: &EntityId, record: &KeyRecord) -> impl Iterator<Item = Record> {
+        let data = record.encode();
+        self.names().map(move |name| Record {
+            entity: entity.clone(),
+            name,
+            data: data.clone(),
+            due: None,
+        })
+    }
+}
+
+impl Core {
+    /// Leaves it to the store to know the keys that no step has yet to write. No write may be in flight.
+    pub(super) fn forget_written_keys(&mut self) {
+        let unwritten = [&self.pipeline.pending, &self.step.changes];
+        self.keys.written(|name| {
+            self.chain.has_key(name) || unwritten.iter().any(|changes| changes.affects(name))
+        });
+    }
+
+    /// Returns `None` if no handler has this ID.
+    pub(crate) fn key(
+        &mut self,
+        methods: &MethodTable,
+        method: MethodId,
+        text: Bytes,
+    ) -> Option<Key> {
+        Some(Key::new(self.keys.handler(methods, method)?, text))
+    }
+
+    /// Returns the key of the call in an envelope.
+    pub(crate) fn key_in(&mut self, methods: &MethodTable, envelope: &Envelope) -> Option<Key> {
+        match envelope {
+            Envelope::Keyed {
+                method, key, body, ..
+            } => Some(
+                self.key(methods, *method, key.clone())?
+                    .with_alias_from(body),
+            ),
+            Envelope::Transaction(call) => self.key(methods, TRANSACTION_METHOD, call.key.clone()?),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` if the next call's key is known. Otherwise, a lookup must [begin](Self::begin_lookup).
+    pub(crate) fn pin_key(&mut self, key: Key) -> bool {
+        self.failure().is_some() || self.keys.pin(key)
+    }
+
+    /// Adds the key of a later call to that lookup.
+    pub(crate) fn want_key(&mut self, key: Key) {
+        self.keys.want(key);
+    }
+
+    /// The actor handles no message until [`end_lookup`](Self::end_lookup). An earlier write may still
+    /// be in flight, but its keys are in memory and so are not looked up.
+    pub(crate) fn begin_lookup(&mut self) -> Lookup {
+        Lookup {
+            keys: self.keys.begin_lookup(),
+            needs_count: self.keys.counter().is_none(),
+            task: self.tasks.wanted.clone(),
+            last_step: self.steps.last_ended(),
+        }
+    }
+
+    pub(crate) fn keys_counted(&mut self, count: u64) {
+        self.keys.counted_in_store(count);
+    }
+
+    pub(crate) fn end_lookup(&mut self, keys: Vec<Key>, found: Vec<Known>) {
+        for (key, known) in keys.into_iter().zip(found) {
+            self.keys.found(key, known);
+        }
+        self.keys.end_lookup();
+        self.effects.wake_actor = true;
+    }
+
+    /// Returns the earlier call with this key, unless the key is new or has expired.
+    pub(crate) fn earlier_call(
+        &self,
+        cx: &Context<'_>,
+        key: &Key,
+    ) -> Result<Option<Handled>, StoreError> {
+        for key in key.spellings() {
+            match (self.keys.get(key), self.keys.counter()) {
+                (Some(Known::Failed(error)), _) => return Err(error.clone().unwritten()),
+                (Some(Known::Absent), Some(_)) => {}
+                (Some(Known::Handled(call)), Some(counter)) => {
+                    if Retention::of(cx.options).keeps(&call.record, counter.count, cx.now) {
+                        return Ok(Some(call.clone()));
+                    }
+                }
+                _ => return Err(unavailable("the idempotency key was not looked up")),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Like [`earlier_call`](Self::earlier_call), for the call that the running step handles.
+    pub(crate) fn admit_key(
+        &mut self,
+        cx: &Context<'_>,
+        key: &Key,
+    ) -> Result<Option<Handled>, StoreError> {
+        let earlier = self.earlier_call(cx, key);
+        self.keys.consume(key);
+        earlier
+    }
+
+    /// Adds a key to the running step. Without a `reply`, the handler has yet to give one.
+    pub(crate) fn add_key(
+        &mut self,
+        cx: &Context<'_>,
+        mut key: Key,
+        arguments: Option<Digest>,
+        reply: Option<Bytes>,
+    ) {
+        // The counter advances when the step ends, so both spellings take one place in the window.
+        if let Some(alias) = key.alias.take() {
+            self.add_key(cx, *alias, arguments.clone(), reply.clone());
+        }
+        let now = cx.now;
+        let retention = Retention::of(cx.options);
+        let mut counter = self.keys.counter().unwrap_or_default();
+        let mut time = now;
+        if key.text.starts_with(SAGA_KEY_PREFIX.as_bytes()) {
+            // The saga repeats its call for up to one period. The second allows for clock skew, and
+            // rounding lets one task delete many keys.
+            let period = millis(SAGA_FOREIGN_CALL_TIME);
+            time = (now + 2 * period).next_multiple_of(period);
+            if !self.keys.is_complete() {
+                let due = time.saturating_add(retention.ttl);
+                let task = expiry::key_task(cx.id, retention, due);
+                self.step.changes.put(task);
+                self.effects.start_expiry = true;
+            }
+        }
+        let record = KeyRecord {
+            number: counter.count,
+            time: Some(time),
+            arguments,
+            retention: Some(retention),
+            reply,
+            precedes_rename: false,
+        };
+        counter.count += 1;
+        for record in key.records(cx.id, &record) {
+            self.step.changes.put(record);
+        }
+        let call = Handled {
+            running: record.reply.is_none().then_some(self.steps.current()),
+            record,
+            is_stored: false,
+        };
+        self.keys.insert(key, call);
+        for expired in self.keys.evict(retention, counter.count, now) {
+            expired
+                .names()
+                .for_each(|name| self.step.changes.delete(name));
+        }
+        // The key that leaves the window now is no younger than this one, so it has expired by
+        // `now + ttl`. One task covers all keys that expire before it is due.
+        let delay = match retention.ttl {
+            0 => millis(IDEMPOTENCY_SWEEP_DELAY),
+            ttl => ttl + ttl.div_ceil(2),
+        };
+        // A task that is due later than a new one would be was written under a longer `ttl`.
+        let is_covered = (now + retention.ttl.max(1)..=now + delay).contains(&counter.sweep_due);
+        if !self.keys.is_complete() && counter.count > retention.window && !is_covered {
+            counter.sweep_due = now + delay;
+            let task = expiry::key_task(cx.id, retention, counter.sweep_due);
+            self.step.changes.put(task);
+            self.effects.start_expiry = true;
+        }
+        // A step that is rolled back must not use up a number, which would shorten the window.
+        self.step.counter = Some(counter);
+    }
+
+    /// Stores the reply to a keyed call, or notes that it has none.
+    pub(crate) fn store_reply(
+        &mut self,
+        id: &EntityId,
+        step: &ReplyStep,
+        key: &Key,
+        reply: Option<&Bytes>,
+    ) {
+        for key in key.spellings() {
+            let call = self.keys.handled_mut(key);
+            // A refused claim has removed the key, so a retry may have added it again.
+            let Some(call) = call.filter(|call| call.running == Some(step.number)) else {
+                continue;
+            };
+            call.running = None;
+            call.record.reply = reply
+                .filter(|reply| reply.len() <= IDEMPOTENCY_REPLY_BYTES)
+                .cloned();
+            if call.record.reply.is_some() {
+                let records: Vec<_> = key.records(id, &call.record).collect();
+                for record in records {
+                    self.put_with_reply(step, record);
+                }
+            }
+        }
+    }
+}
+
+/// What must be read from the store before the next envelope can be opened.
+pub(crate) struct Lookup {
+    pub(crate) keys: Vec<Key>,
+    /// The stored keys must be [counted](Core::keys_counted) first.
+    pub(crate) needs_count: bool,
+    /// The name of a task's record, which is current once `last_step` is committed.
+    pub(crate) task: Option<Bytes>,
+    pub(crate) last_step: StepNumber,
+}
+
+/// A saga's host drops keys before they expire.
+#[cfg(feature = "saga")]
+impl Core {
+    pub(crate) fn discard_key(&mut self) {
+        self.step.counter = None;
+        self.step.changes.revert_puts(|record| {
+            let is_key = RecordKind::Key.matches(&record.name) && record.due.is_none();
+            if is_key {
+                self.keys.remove(&record.name);
+            }
+            is_key
+        });
+    }
+
+    pub(crate) fn key_names(&self) -> Vec<Bytes> {
+        self.keys.names()
+    }
+
+    /// Deletes keys of earlier steps in the running one.
+    pub(crate) fn delete_keys(&mut self, names: Vec<Bytes>) {
+        for name in names {
+            if !self.step.changes.affects(&name) {
+                self.keys.remove(&name);
+                self.step.changes.delete(name);
+            }
+        }
+        // A lookup could find them until the deletion is written.
+        self.block_next();
+    }
+}

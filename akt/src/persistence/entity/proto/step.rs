@@ -1,0 +1,413 @@
+//! The step that is running, and the inputs of its handler.
+
+use std::mem::take;
+
+use bytes::Bytes;
+
+use super::chain::Joined;
+use super::changes::Changes;
+use super::key_table::Counter;
+use super::numbers::EventNumber;
+use super::row::EventCounts;
+use super::stored_calls::DueCall;
+use super::{Core, Ending, Phase};
+use crate::actor::durable::output::{ClaimOutcome, Output};
+use crate::actor::durable::{Access, StepInfo, StepNumber, Undoable};
+use crate::actor::undo::UndoFlag;
+use crate::actor::{AskFault, StoreError};
+use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES};
+use crate::persistence::DurableOptions;
+use crate::persistence::entity::fields::indexes::IndexedValues;
+use crate::persistence::entity::fields::undo::Undo;
+use crate::persistence::journal::unavailable;
+use crate::persistence::store::Record;
+
+#[derive(Default)]
+pub(super) struct Step {
+    pub(super) origin: StepOrigin,
+    prospect: Prospect,
+    pub(super) changes: Changes,
+    /// If its handler's error may discard the step, what it then commits: the idempotency key, the
+    /// deletion or next tick of its record, and its response or failure.
+    call_changes: Option<Box<Changes>>,
+    /// If the step deletes the state, the number of events that it had emitted by then.
+    deleted_after: Option<usize>,
+    /// The entity's counter, if the step adds an idempotency key.
+    pub(super) counter: Option<Counter>,
+    /// No other step may run until this one is written.
+    pub(super) blocks_next: bool,
+    pub(super) baseline: Baseline,
+    pub(super) undone: UndoFlag,
+    /// Set if a reply depends on the step's claim to a unique value.
+    pub(super) claim: Option<ClaimOutcome>,
+}
+
+/// What a step handles.
+#[derive(Default)]
+pub(super) enum StepOrigin {
+    #[default]
+    Plain,
+    /// Nothing yet, but an abort has just replaced the actor's instance.
+    Rebuilt,
+    /// After an abort, the start hooks run again only for the transient fields.
+    StartHook {
+        is_rebuild: bool,
+    },
+    /// A keyed call or a task's report.
+    Envelope,
+    Stored(Box<DueCall>),
+    Transaction(Box<Joined>),
+}
+
+/// How the step would end now.
+#[derive(Default)]
+enum Prospect {
+    #[default]
+    Commit,
+    Discard,
+    /// It is rolled back, with the changes of its call.
+    Fail(StoreError),
+    /// The same, and its handler cannot continue.
+    FailRead(StoreError),
+}
+
+/// The fields before a step, in the forms that its end needs.
+#[derive(Default)]
+pub(crate) struct Baseline {
+    /// Set if the end must find out whether they have changed.
+    pub(crate) encoded: Option<Bytes>,
+    pub(crate) indexed: IndexedValues,
+    pub(crate) undo: Option<Box<Undo>>,
+}
+
+impl Baseline {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.encoded.is_none() && self.indexed.is_empty() && self.undo.is_none()
+    }
+}
+
+/// What is about to change fields that an undo may have to restore.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ChangedBy {
+    Deletion,
+    /// A handler or the event hook has `&mut self`, and so may change transient fields too.
+    MutableCode,
+}
+
+/// What must be saved before a handler runs.
+pub(crate) struct Beginning {
+    pub(crate) undoable: Option<Undoable>,
+    pub(crate) needs_undo: Option<ChangedBy>,
+    pub(crate) last_event: EventNumber,
+}
+
+/// A step whose handler has returned, and whose fields have yet to be encoded.
+pub(crate) struct Draft {
+    pub(crate) number: StepNumber,
+    pub(crate) access: Access,
+    pub(crate) events: Vec<Bytes>,
+    pub(crate) deleted_after: Option<usize>,
+    /// The size of its events and records.
+    pub(crate) bytes: usize,
+    /// As of the step before it.
+    pub(crate) counts: EventCounts,
+    pub(crate) baseline: Baseline,
+    pub(crate) needs_undo: Option<ChangedBy>,
+    pub(crate) can_be_undone: bool,
+}
+
+/// What the fields add to a [`Draft`].
+#[derive(Default)]
+pub(crate) struct Encoded {
+    pub(crate) changes: Changes,
+    pub(crate) undo: Option<Box<Undo>>,
+    /// Tells the collections that their entries are committed.
+    pub(crate) confirmation: Option<Output>,
+    /// The event at which a snapshot was due, but could not be encoded.
+    pub(crate) skipped_snapshot: Option<EventNumber>,
+}
+
+/// The step of a call whose reply is being sent.
+pub(crate) struct ReplyStep {
+    pub(crate) number: StepNumber,
+    pub(crate) claim: ClaimOutcome,
+    /// The running step sends the reply, and not another task.
+    pub(crate) is_sent_in_step: bool,
+}
+
+impl Step {
+    pub(super) fn is_empty(&self) -> bool {
+        // There is no `..`, so that a new field cannot be forgotten.
+        let Self {
+            origin: StepOrigin::Plain,
+            prospect: Prospect::Commit,
+            changes,
+            call_changes: None,
+            deleted_after: None,
+            counter: None,
+            blocks_next: false,
+            baseline,
+            undone,
+            claim: None,
+        } = self
+        else {
+            return false;
+        };
+        changes.is_empty() && baseline.is_empty() && !undone.is_settable()
+    }
+
+    pub(super) fn transaction(&self) -> Option<&Joined> {
+        match &self.origin {
+            StepOrigin::Transaction(joined) => Some(joined),
+            _ => None,
+        }
+    }
+
+    pub(super) fn ending(&self) -> Option<Ending> {
+        match self.prospect {
+            _ if self.transaction().is_some() => Some(Ending::Vote),
+            Prospect::Discard => Some(Ending::Discard),
+            _ => self.changes.has_claims().then_some(Ending::Claim),
+        }
+    }
+
+    fn needs_undo(&self, access: Access) -> Option<ChangedBy> {
+        if !self.undone.is_settable() || self.baseline.undo.is_some() {
+            None
+        } else if access != Access::Read || !self.changes.events().is_empty() {
+            Some(ChangedBy::MutableCode)
+        } else {
+            self.deleted_after.map(|_| ChangedBy::Deletion)
+        }
+    }
+}
+
+impl Core {
+    pub(crate) fn describe_step(&self) -> StepInfo {
+        let step = &self.step;
+        StepInfo {
+            number: self.current(),
+            handles_stored_call: self.stored_call().is_some(),
+            has_emitted_or_deleted: !step.changes.events().is_empty()
+                || step.deleted_after.is_some(),
+            can_send: self.outputs.len() < DURABLE_OUTPUTS_MAX,
+            is_state_lost: self.uncommitted_status().is_some(),
+            failed_read: match &step.prospect {
+                Prospect::FailRead(error) => Some(error.clone()),
+                _ => None,
+            },
+        }
+    }
+
+    pub(crate) fn changes(&self) -> &Changes {
+        &self.step.changes
+    }
+
+    /// Precedes a handler or hook. Only its end shows whether it claims a value, so each that
+    /// `may_claim` one is prepared for an undo.
+    pub(crate) fn begin_step(&mut self, access: Access, may_claim: bool) -> Beginning {
+        let step = &mut self.step;
+        if access == Access::Start {
+            let is_rebuild = matches!(step.origin, StepOrigin::Rebuilt);
+            step.origin = StepOrigin::StartHook { is_rebuild };
+        }
+        let undoable = if step.transaction().is_some() {
+            Some(Undoable::Transaction(step.undone.clone()))
+        } else if may_claim || step.call_changes.is_some() {
+            step.undone = UndoFlag::settable();
+            Some(Undoable::Alone(step.undone.clone()))
+        } else {
+            None
+        };
+        Beginning {
+            undoable,
+            needs_undo: step.needs_undo(access),
+            last_event: self.events.last,
+        }
+    }
+
+    pub(crate) fn set_baseline(&mut self, baseline: Baseline) {
+        self.step.baseline = baseline;
+    }
+
+    pub(crate) fn note_envelope(&mut self) {
+        self.step.origin = StepOrigin::Envelope;
+    }
+
+    pub(crate) fn is_from_envelope(&self) -> bool {
+        matches!(
+            self.step.origin,
+            StepOrigin::Envelope | StepOrigin::Stored(_) | StepOrigin::Transaction(_)
+        )
+    }
+
+    /// Precedes the handler, so the changes so far belong to its call. Returns `false` in a transaction.
+    pub(crate) fn allow_discard(&mut self) -> bool {
+        if self.step.transaction().is_none() {
+            self.step.call_changes = Some(Box::new(self.step.changes.clone()));
+        }
+        self.step.call_changes.is_some()
+    }
+
+    pub(crate) fn note_handler_error(&mut self) {
+        if self.step.call_changes.is_some() && matches!(self.step.prospect, Prospect::Commit) {
+            self.step.prospect = Prospect::Discard;
+        }
+    }
+
+    /// Returns what the reply to the running step's call must check before it is sent.
+    pub(crate) fn claim_outcome(&mut self, options: &DurableOptions) -> ClaimOutcome {
+        if options.has_unique_index() {
+            self.step.claim.get_or_insert_with(ClaimOutcome::undecided);
+        }
+        self.step.claim.clone().unwrap_or_default()
+    }
+
+    pub(crate) fn delete_state(&mut self) {
+        self.step.deleted_after = Some(self.step.changes.events().len());
+    }
+
+    pub(crate) fn force_write(&mut self) {
+        self.step.changes.force_write();
+    }
+
+    /// Keeps later steps from running until this one is written.
+    pub(crate) fn block_next(&mut self) {
+        self.step.blocks_next = true;
+    }
+
+    /// Adds a change to the running step. An error fails the step when it ends.
+    pub(crate) fn stage<T>(&mut self, value: Result<T, StoreError>, add: fn(&mut Changes, T)) {
+        if let Some(value) = self.accept(value) {
+            add(&mut self.step.changes, value);
+        }
+    }
+
+    /// Returns the value of a change, unless it or an earlier one fails the step.
+    pub(crate) fn accept<T>(&mut self, change: Result<T, StoreError>) -> Option<T> {
+        let error = match change {
+            _ if matches!(
+                self.step.prospect,
+                Prospect::Fail(_) | Prospect::FailRead(_)
+            ) =>
+            {
+                return None;
+            }
+            Ok(value) if self.step.changes.bytes() <= DURABLE_PENDING_BYTES => return Some(value),
+            Ok(_) => StoreError::too_large(format!(
+                "one handler's events and messages exceed {DURABLE_PENDING_BYTES} bytes"
+            )),
+            Err(error) => error,
+        };
+        self.step.prospect = Prospect::Fail(error);
+        None
+    }
+
+    /// Makes the cell drop the running handler, which could not read a collection.
+    pub(crate) fn fail_read(&mut self, error: StoreError, is_outage: bool) {
+        let error = self.failure().cloned().unwrap_or(error).unwritten();
+        // The call is not at fault, so the activation ends as after a failed write. A rollback alone
+        // would postpone a durable send, or tell a saga that its handler has failed.
+        if is_outage && !self.may_be_writing() {
+            self.written(StepNumber::NONE, Err(error.clone()));
+        }
+        // The handler can still return, if it has raced the read with another future.
+        self.abort_transaction(AskFault::Store(error.clone()));
+        self.step.prospect = Prospect::FailRead(error);
+        self.effects.wake_actor = true;
+    }
+
+    /// Adds a record that a reply causes. It commits with the step that sends the reply, or else on its own.
+    pub(crate) fn put_with_reply(&mut self, call: &ReplyStep, record: Record) {
+        // The call of a deferred reply may already have failed.
+        if call.claim.check().is_err() {
+            return;
+        }
+        let is_own_step = call.number == self.current();
+        if is_own_step && let Some(changes) = &mut self.step.call_changes {
+            changes.put(record.clone());
+        }
+        if is_own_step || call.is_sent_in_step {
+            self.step.changes.put(record);
+        } else {
+            self.pipeline.pending.put(record);
+            self.drive();
+        }
+    }
+
+    /// Returns the running step as it is so far. Its baseline has only the encoded fields.
+    pub(crate) fn draft(&self, access: Access) -> Draft {
+        let step = &self.step;
+        Draft {
+            number: self.current(),
+            access,
+            events: step.changes.events().to_vec(),
+            deleted_after: step.deleted_after,
+            bytes: step.changes.bytes(),
+            counts: self.events,
+            baseline: Baseline {
+                encoded: step.baseline.encoded.clone(),
+                ..Baseline::default()
+            },
+            needs_undo: step.needs_undo(access),
+            can_be_undone: step.undone.is_settable(),
+        }
+    }
+
+    /// Follows the handler, and returns the step unless its fields are not stored. After an error, it
+    /// must be [rolled back](Self::roll_back), and otherwise [ended](Self::end_step).
+    pub(crate) fn close_step(
+        &mut self,
+        access: Access,
+        options: &DurableOptions,
+    ) -> Result<Option<Draft>, StoreError> {
+        let is_transaction = self.step.transaction().is_some();
+        // The envelope of a late or repeated transaction is a step too, but runs no handler.
+        let interrupts_chain = !self.chain.is_idle()
+            && self.can_continue()
+            && !is_transaction
+            && access != Access::Read;
+        // Such a step has seen uncommitted changes.
+        if !matches!(self.phase, Phase::Running) || interrupts_chain {
+            return Err(unavailable("the grain is in a transaction"));
+        }
+        if is_transaction && !self.close_transaction() {
+            return Ok(None);
+        }
+        match &self.step.prospect {
+            Prospect::Fail(error) | Prospect::FailRead(error) => Err(error.clone()),
+            Prospect::Discard => {
+                let kept = self.step.call_changes.take().unwrap_or_default();
+                let dropped = std::mem::replace(&mut self.step.changes, *kept);
+                self.inbox.reread_reminders(&dropped);
+                // Only a write shows that the error was not decided on a stale state.
+                if access == Access::Write {
+                    self.force_write();
+                }
+                Ok(None)
+            }
+            Prospect::Commit => {
+                let mut draft = self.draft(access);
+                draft.baseline = take(&mut self.step.baseline);
+                // From here on, only a transaction or a claim can undo the step.
+                draft
+                    .needs_undo
+                    .take_if(|_| !is_transaction && !options.has_unique_index());
+                Ok(Some(draft))
+            }
+        }
+    }
+
+    pub(super) fn add_encoded(&mut self, encoded: Encoded) {
+        self.step.changes.append(encoded.changes);
+        if encoded.undo.is_some() {
+            self.step.baseline.undo = encoded.undo;
+        }
+        if let Some(output) = encoded.confirmation {
+            self.hold_in_step(output);
+        }
+        if let Some(event) = encoded.skipped_snapshot {
+            self.events.snapshot = event;
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Opens the envelope of a transaction, and receives the result of its handler.
+
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+
+use super::Request;
+use crate::actor::durable::StepNumber;
+use crate::actor::durable::methods::Canonical;
+use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::{AskFault, InboundCall, ReplySink};
+use crate::base::identity::Identity;
+use crate::persistence::digest::Digest;
+use crate::persistence::entity::Entity;
+use crate::persistence::entity::calls::keyed::repeat_transaction;
+use crate::persistence::entity::calls::reply_with;
+use crate::persistence::entity::proto::Key;
+use crate::persistence::format::{TRANSACTION_METHOD, TransactionCall, named_call, note, rejected};
+use crate::wire::{AlignedBuffer, EncodeError, Purpose};
+
+/// The call that began a part.
+pub(crate) struct PartCall {
+    pub(crate) request: Request,
+    pub(crate) key: Option<TransactionKey>,
+}
+
+pub(crate) struct TransactionKey {
+    pub(crate) key: Key,
+    /// A hash of the caller, unless that is internal. It takes the place of the arguments.
+    pub(super) owner: Option<Digest>,
+}
+
+/// Leaves out the claims, which may change between an attempt and its retry.
+fn owner_of(envelope: &InboundCall) -> Option<Digest> {
+    let context = envelope.context_with_caller()?;
+    let caller = Some(context.caller()).filter(|caller| !caller.is_internal())?;
+    let user = caller.user().map(str::to_owned);
+    let datacenter = caller.datacenter().map(str::to_owned);
+    let names = note(&(user, datacenter, caller.certificate_names().to_vec()));
+    // A user could choose a name with another's digest. Releases before 0.1.4 keep the hash of
+    // `ordered`, and do not compare it.
+    let Identity(identity) = Identity::of(&[&names]);
+    let canonical = Canonical {
+        unordered: names,
+        ordered: Some(Bytes::copy_from_slice(&identity.to_be_bytes())),
+    };
+    Some(Digest::new(0, &canonical))
+}
+
+pub(crate) fn admit_transaction(
+    entity: &Entity,
+    call: TransactionCall,
+    mut envelope: InboundCall,
+    decode: &mut dyn FnMut(InboundCall) -> bool,
+) {
+    let key = call
+        .key
+        .and_then(|text| entity.core().key(entity.methods, TRANSACTION_METHOD, text));
+    let key = key.map(|key| TransactionKey {
+        key,
+        owner: owner_of(&envelope),
+    });
+    if let Some(TransactionKey { key, owner }) = &key
+        && repeat_transaction(entity, key, owner.as_ref(), &mut envelope)
+    {
+        return;
+    }
+    let response = Arc::new(OnceLock::<Bytes>::new());
+    let request = Request {
+        plan: call.plan,
+        context: envelope.context(),
+        outsider: envelope.outsider.clone(),
+        response: Arc::clone(&response),
+    };
+    let mut core = entity.core();
+    if let Some(caller) = envelope.sink.take() {
+        let respond = move |verdict: Verdict| match (response.get(), verdict) {
+            (None, Err(fault)) => caller.fault(fault),
+            (response, _) => reply_with(caller, response.map_or(&[], |response| response)),
+        };
+        // Every way in which the step can end releases this, also a failure of an earlier one.
+        core.hold_in_step(Output::Run(Box::new(respond)));
+    }
+    core.join(Box::new(PartCall { request, key }));
+    let step = core.current();
+    drop(core);
+    let entity = entity.to_arc();
+    let sink = Box::new(HandlerSink { entity, step });
+    decode(named_call(call.method, call.body, Some(sink)));
+}
+
+/// Receives the result of a handler that runs in a transaction.
+struct HandlerSink {
+    entity: Arc<Entity>,
+    step: StepNumber,
+}
+
+impl ReplySink for HandlerSink {
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let mut buffer = AlignedBuffer::new().with_purpose(Purpose::Storage);
+        let reply = match self.entity.system.enter(|| encode(&mut buffer)) {
+            Ok(()) => Ok(Bytes::copy_from_slice(buffer.as_slice())),
+            Err(error) => Err(AskFault::Store(rejected(error))),
+        };
+        self.entity.core().reply_in_transaction(self.step, reply);
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        self.entity
+            .core()
+            .reply_in_transaction(self.step, Err(fault));
+    }
+}
