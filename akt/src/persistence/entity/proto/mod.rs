@@ -456,3 +456,6 @@ enum Kept {
     Changes,
     Nothing,
 }
+
+#[cfg(test)]
+mod tests;
