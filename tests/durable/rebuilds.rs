@@ -108,11 +108,22 @@ struct Poller {
     polls: u64,
 }
 
+/// The key of a poller that opens in the callback of a pipe.
+const SLOW: u64 = u64::MAX;
+
 #[handlers]
 impl Poller {
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) {
-        ctx.this().open().tell().unwrap();
+        match *ctx.key::<u64>() {
+            SLOW => ctx.this().open_later().tell().unwrap(),
+            _ => ctx.this().open().tell().unwrap(),
+        }
+    }
+
+    #[handler]
+    pub fn open_later(&self, ctx: &mut Ctx<Self>) {
+        ctx.pipe(pass(2)).then(|me: &mut Self, ctx, _| me.open(ctx));
     }
 
     #[handler]
@@ -167,6 +178,22 @@ async fn state_is_kept_if_a_caller_made_the_switch_before_the_tell_of_the_hook()
     poller.freeze().await.unwrap();
     node.transaction(poller.decline()).await.unwrap_err();
     pass(1).await;
+    assert_eq!(poller.polls().timeout(secs(1)).await, Ok(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn state_is_kept_if_the_pipe_of_a_caller_made_the_switch_before_that_of_the_hook() {
+    let node = builder(MemoryStore::new()).grain::<Poller>();
+    let node = node.start().await.unwrap();
+    let poller = node.grain::<Poller>(SLOW);
+    poller.open_later().await.unwrap();
+    poller.freeze().await.unwrap();
+    pass(1).await;
+    // The hook's pipe may have opened it again.
+    poller.open().await.unwrap();
+    poller.freeze().await.unwrap();
+    node.transaction(poller.decline()).await.unwrap_err();
+    pass(3).await;
     assert_eq!(poller.polls().timeout(secs(1)).await, Ok(1));
 }
 

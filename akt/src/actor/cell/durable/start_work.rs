@@ -28,6 +28,8 @@ pub(in crate::actor::cell) struct StartWork {
     running: Option<Callback>,
     /// Any other handler or callback has run.
     has_handled: bool,
+    /// Messages were waiting in the initial state when other work ran, which may have released them.
+    had_waiters: bool,
     /// The behavior state in which the first start hooks ended.
     initial: Behavior,
     /// If the grain only waited for the callbacks in that state, the one to which they switched.
@@ -51,11 +53,12 @@ struct Callback {
 }
 
 impl StartWork {
-    /// A caller can run a handler before the hook's tell does. That tell then finds the state already
+    /// A caller's handler or pipe can run before that of the hook. The latter then finds the state already
     /// switched, but would switch it again after a rebuild.
     pub(in crate::actor::cell) fn note_state_set(&mut self) {
         if let Some(callback) = &mut self.running {
-            callback.is_awaited |= callback.follows_hook && self.ready.is_none();
+            callback.is_awaited |=
+                (callback.follows_hook || self.had_waiters) && self.ready.is_none();
         }
     }
 }
@@ -94,11 +97,17 @@ impl Turn {
 
     /// Notes the wait or deferred message that is about to be handled.
     pub(in crate::actor::cell) fn enter_work(&mut self, id: u64) {
-        if self
-            .start_work()
-            .is_some_and(|start| start.ids.contains(&id))
-        {
-            self.enter_callback(false);
+        let Some(start) = self.start_work() else {
+            return;
+        };
+        if start.ids.contains(&id) {
+            return self.enter_callback(false);
+        }
+        if self.work_if_any().is_some_and(|work| work.stashed() > 0) {
+            let behavior = self.behavior();
+            if let Some(start) = self.start_work() {
+                start.had_waiters |= behavior == start.initial;
+            }
         }
     }
 
