@@ -3,8 +3,6 @@
 //! A scenario is a list of calls. Either of two activations may handle each call, and their handlers,
 //! loads, commits and acknowledgments happen in every order. One acknowledgment may be lost, before or
 //! after its commit, and one activation may crash. [`World::violation`] has the rules.
-//!
-//! `AKT_MODEL_CALLS=3` checks every list of three calls instead of the default lists.
 
 mod world;
 
@@ -12,6 +10,7 @@ use std::hash::{Hash, Hasher};
 
 use stateright::{Checker, Model, Property};
 
+use self::world::Call::{Claim, Discard, Due, Keyed, Panic, Read, Transaction, Write};
 use self::world::{Action, Call, World};
 
 struct Scenario(Vec<Call>);
@@ -80,39 +79,35 @@ impl Model for Scenario {
     }
 }
 
-fn scenarios() -> Vec<Vec<Call>> {
-    use Call::{Claim, Discard, Due, Keyed, Panic, Read, Transaction, Write};
-
-    let Ok(length) = std::env::var("AKT_MODEL_CALLS") else {
-        return vec![
-            vec![Write, Read],
-            vec![Write, Panic],
-            vec![Discard, Write],
-            vec![Keyed, Keyed],
-            vec![Claim, Keyed],
-            vec![Due, Due],
-            vec![Transaction, Transaction],
-        ];
-    };
-    let calls = [Write, Read, Keyed, Discard, Claim, Panic, Due, Transaction];
-    let mut lists = vec![Vec::new()];
-    for _ in 0..length.parse().unwrap() {
-        let extend = |list: Vec<Call>| calls.map(|call| [&list[..], &[call]].concat());
-        lists = lists.into_iter().flat_map(extend).collect();
+fn check(calls: &[Call]) {
+    let checker = Scenario(calls.to_vec()).checker().spawn_bfs().join();
+    println!("{calls:?}: {} states", checker.unique_state_count());
+    if let Some(path) = checker.discovery("durable") {
+        panic!("{calls:?}: {:?}", path.last_state());
     }
-    // Two panics end both activations, and so leave none for a further call.
-    lists.retain(|list| list.iter().filter(|call| **call == Panic).count() < 2);
-    lists
+    checker.assert_properties();
 }
 
 #[test]
 fn every_order_keeps_the_durability_rules() {
-    for calls in scenarios() {
-        let checker = Scenario(calls.clone()).checker().spawn_bfs().join();
-        println!("{calls:?}: {} states", checker.unique_state_count());
-        if let Some(path) = checker.discovery("durable") {
-            panic!("{calls:?}: {:?}", path.last_state());
+    check(&[Write, Panic]);
+    check(&[Discard, Write]);
+    check(&[Keyed, Keyed]);
+    check(&[Claim, Keyed]);
+    check(&[Due, Due]);
+    check(&[Transaction, Read]);
+}
+
+#[test]
+#[ignore = "takes minutes; `.ci/full faults` runs it"]
+fn all_pairs_and_calls_around_a_transaction_keep_the_rules() {
+    let calls = [Write, Read, Keyed, Discard, Claim, Panic, Due, Transaction];
+    for first in calls {
+        for second in calls {
+            check(&[first, second]);
         }
-        checker.assert_properties();
+    }
+    for call in calls.into_iter().filter(|call| *call != Transaction) {
+        check(&[call, Transaction, call]);
     }
 }
