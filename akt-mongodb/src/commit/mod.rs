@@ -38,6 +38,14 @@ struct Group {
     transactions: Vec<Vec<Write>>,
 }
 
+/// Returns the IDs of the records that must exist, or else the write conflicts.
+fn required_ids(write: &Write) -> impl Iterator<Item = String> {
+    let own = write.require.iter().map(|name| (&write.entity, name));
+    let others = write.depends_on.iter().map(|id| (&id.entity, &id.name));
+    own.chain(others)
+        .map(|(entity, name)| layout::record_id(entity, name))
+}
+
 impl Group {
     fn writes(&self) -> impl Iterator<Item = &Write> {
         self.transactions.iter().flatten()
@@ -66,12 +74,7 @@ impl Group {
             if !write.events.is_empty() {
                 ids.push(layout::head_id(&entity.kind, entity.slice()));
             }
-            ids.extend(
-                write
-                    .require
-                    .iter()
-                    .map(|name| layout::record_id(entity, name)),
-            );
+            ids.extend(required_ids(write));
             // Reading from a recipient's shard advances the cluster time past its earlier records.
             ids.extend(
                 write

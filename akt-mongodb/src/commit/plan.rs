@@ -46,10 +46,7 @@ impl Inputs {
         let Some(row) = self.found.get(&layout::entity_id(&write.entity)) else {
             return Ok(false);
         };
-        let mut required = write
-            .require
-            .iter()
-            .map(|name| layout::record_id(&write.entity, name));
+        let mut required = super::required_ids(write);
         Ok(layout::number(row, "epoch")? == write.epoch
             && layout::number(row, "sequence")? == write.sequence
             && required.all(|id| self.found.contains_key(&id)))

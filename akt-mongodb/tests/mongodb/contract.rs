@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use akt::persistence::encryption::{KeyStore, StoredKey};
-use akt::persistence::store::{EntityId, Store};
+use akt::persistence::store::{EntityId, Record, RecordId, Store, Write, WriteOutcome};
 use akt_mongodb::{MongoKeyStore, MongoStore};
 use futures_util::future::try_join_all;
 
@@ -80,4 +80,36 @@ async fn key_store_lists_in_order_and_keeps_the_highest_revision() {
     }
     let found = other.load(vec![entity.clone()]).await.unwrap();
     assert_eq!(found, [key(&entity, 8, "raced")]);
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn write_conflicts_without_the_record_that_it_depends_on() {
+    let set = ReplicaSet::single().await;
+    let store = MongoStore::connect(&set.url("akt")).await.unwrap();
+    let begin = async |key: &'static str| {
+        let id = EntityId::new("dependent", key);
+        let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+        Write::new(id, row.epoch, row.sequence)
+    };
+    let mut first = begin("a").await;
+    let owner = first.entity.clone();
+    first.put.push(Record {
+        entity: owner.clone(),
+        name: "kept".into(),
+        data: "data".into(),
+        due: None,
+    });
+    store.commit(vec![first]).await.unwrap();
+    for (name, outcome) in [
+        ("lost", WriteOutcome::Conflict),
+        ("kept", WriteOutcome::Committed),
+    ] {
+        let mut write = begin("b").await;
+        write.depends_on.push(RecordId {
+            entity: owner.clone(),
+            name: name.into(),
+        });
+        assert_eq!(store.commit(vec![write]).await, Ok(vec![outcome]));
+    }
 }
