@@ -217,11 +217,10 @@ impl Fetcher {
             "tell with baggage" => MessageContext::new()
                 .with("tenant", "acme")
                 .enter(|| tell(ctx.this())),
-            "tell from a callback" => {
+            _ => {
                 ctx.pipe(async {})
                     .then(move |_: &mut Self, ctx, _| tell(ctx.this()));
             }
-            _ => self.fetch("hook".into(), ctx),
         }
     }
 
@@ -251,7 +250,6 @@ async fn hook_and_caller_that_share_a_handler_each_keep_their_pipe() {
         "tell by key",
         "tell with baggage",
         "tell from a callback",
-        "call",
     ];
     let mut failures = Vec::new();
     for is_active in [false, true] {

@@ -22,8 +22,6 @@ pub(in crate::actor::cell) struct StartWork {
     ids: BTreeSet<u64>,
     /// The messages to the actor itself that have yet to run.
     told: Vec<Told>,
-    /// The callbacks of the waits that the latest rebuild has canceled, until the hooks start them again.
-    canceled: Vec<TypeId>,
     /// Set while such a callback or message runs.
     running: Option<Callback>,
     /// Any other handler or callback has run.
@@ -260,17 +258,11 @@ impl Turn {
                 canceled.extend(work.end_wait(id));
             }
         }
-        if let Some(start) = &mut work.start {
-            start.canceled = canceled.iter().filter_map(|wait| wait.callback).collect();
-        }
         self.discard_waits(canceled);
     }
 
     /// A start hook may resume a job that the stored fields list, although a handler's pipe is still
     /// running it. So each wait up to `last_id` takes the place of a later one with the same callback.
-    ///
-    /// The hooks first get back the waits that the rebuild canceled. Those ran beside the handlers'
-    /// waits, so they were other work.
     fn cancel_repeated_waits(&mut self, last_id: u64) {
         let Some(work) = self.work_if_any() else {
             return;
@@ -286,9 +278,10 @@ impl Turn {
                 continue;
             }
             // The `started` hook must not cancel what the start hook has kept.
-            let is_kept = work.start.as_mut().is_some_and(|start| {
-                start.ids.contains(&id) || take_one(&mut start.canceled, callback)
-            });
+            let is_kept = work
+                .start
+                .as_ref()
+                .is_some_and(|start| start.ids.contains(&id));
             if !is_kept && take_one(&mut running, callback) {
                 repeated.extend(work.end_wait(id));
             }
