@@ -235,12 +235,19 @@ pub(super) async fn end(
         None => false,
     };
     // The copy may be behind, and a node that does not host the kind has none.
-    if is_in_copy
-        || matches!(
-            time::within(PROPAGATION, is_listed(&service, kind, key)).await,
-            Some(Ok(true))
-        )
-    {
+    let listed = if is_in_copy {
+        Some(Ok(true))
+    } else {
+        time::within(PROPAGATION, is_listed(&service, kind, key)).await
+    };
+    let Some(Ok(is_kept)) = listed else {
+        tracing::warn!(
+            ?kind,
+            "deleting a grain without a quorum; if it is kept alive, delete it again later"
+        );
+        return Ok(());
+    };
+    if is_kept {
         set(service, kind, KeyBytes::unchecked(key), false).await?;
     }
     Ok(())

@@ -29,8 +29,10 @@ impl Grains {
             .entity(key.as_slice().to_vec().into());
         let entity = EntityId::new(kind_of::<G>().text, stored.key().clone());
         let system = self.cluster().system();
+        let mut unlisted = Ok(());
         if system.extension::<Encryption>().is_some() {
-            stored.end_keep_alive().await.map_err(AskFault::Store)?;
+            // A missing quorum must not prevent the erasure, so it is reported afterward.
+            unlisted = stored.end_keep_alive().await;
             match Box::pin(stored.prepare_erasure()).await {
                 Ok(()) => {}
                 // A key or a store that does not allow this must not prevent the erasure.
@@ -43,6 +45,7 @@ impl Grains {
         let erased = bounded(async { journal.connect().await?.store.erase(&entity).await });
         erased.await.map_err(AskFault::Store)?;
         let unconfirmed = super::discard(&self.service, &entity).await;
+        unlisted.map_err(AskFault::Store)?;
         let view = self.service.coordinator().view();
         let owner = view
             .layout

@@ -344,9 +344,11 @@ impl StoredKind {
             Ok(false) => {}
             Ok(true) => {
                 // Only the commit shows that the grain has expired. Its activation lasts until the stop.
-                let ended = entity.end_keep_alive().await;
+                if let Err(error) = entity.end_keep_alive().await {
+                    // Failing the sweep would cancel other purges between their commits and their stops.
+                    tracing::error!(kind = %entity.id.kind, %error, "an expired grain may be activated again");
+                }
                 entity.stop().await;
-                ended?;
             }
             Err(error) if error.is_transient() => {
                 entity.stop().await;
