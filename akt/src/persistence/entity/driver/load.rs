@@ -59,26 +59,30 @@ async fn check_for_lost_data(entity: &Entity, stored: &Activation, began: time::
     }
 }
 
+/// Waits for the activation before a restart, and returns `true` if that has left due records.
+async fn follow_previous(
+    entity: &Entity,
+    fields: &mut dyn StoredState,
+) -> Result<bool, StoreError> {
+    let Some(previous) = entity.core().waits().previous.take() else {
+        return Ok(false);
+    };
+    // Raising the epoch now would fence the writes of its steps.
+    let flushed = previous.core().flushed();
+    drop(flushed.await);
+    entity.codec().reset(fields)?;
+    // Its envelopes are still in the mailbox or the stash, but mean nothing to this activation.
+    let mut previous = previous.core();
+    Ok(previous.has_due_records() || !previous.waits().offers.is_empty())
+}
+
 pub(crate) async fn recover(
     entity: &Entity,
     fields: &mut dyn StoredState,
 ) -> Result<(), StoreError> {
-    let admitted_with = entity
-        .actor
-        .base()
-        .owner()
-        .and_then(|owner| owner.take_permit());
-    let previous = entity.core().waits().previous.take();
-    let mut has_overdue = false;
-    // After a restart, raising the epoch now would fence the writes of the earlier steps.
-    if let Some(previous) = previous {
-        let flushed = previous.core().flushed();
-        drop(flushed.await);
-        entity.codec().reset(fields)?;
-        // Its envelopes are still in the mailbox or the stash, but mean nothing to this activation.
-        let mut previous = previous.core();
-        has_overdue = previous.has_due_records() || !previous.waits().offers.is_empty();
-    }
+    let owner = entity.actor.base().owner();
+    let admitted_with = owner.and_then(|owner| owner.take_permit());
+    let has_overdue = follow_previous(entity, fields).await?;
     if entity.initial.get().is_none() {
         let initial = format::encode_state(fields)?;
         let _ = entity
@@ -88,7 +92,7 @@ pub(crate) async fn recover(
     let connection = entity.journal.connect().await?;
     let admitted = async {
         if let Some(grains) = entity.journal.grains.get()
-            && entity.actor.base().owner().is_some()
+            && owner.is_some()
         {
             grains.verified().await?;
         }

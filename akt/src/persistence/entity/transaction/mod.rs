@@ -201,7 +201,7 @@ impl Part {
             }
             Resolution::Failed(error) if self.is_fenced || is_conflict(&error) => {
                 let fault = AskFault::Store(entity.named(&error));
-                // The store does not say which of the grains is stale, so each finds out for itentity.
+                // The store does not say which of the grains is stale, so each finds out for itself.
                 let is_current = match self.as_read().filter(|_| self.prepared.is_none()) {
                     Some(read) => self.check_reads(vec![read]).await.is_ok(),
                     None => false,

@@ -99,7 +99,7 @@ fn every_order_keeps_the_durability_rules() {
 }
 
 #[test]
-#[ignore = "takes minutes; `.ci/full faults` runs it"]
+#[ignore = "slow; run by .ci/full"]
 fn all_pairs_and_calls_around_a_transaction_keep_the_rules() {
     let calls = [Write, Read, Keyed, Discard, Claim, Panic, Due, Transaction];
     for first in calls {
