@@ -50,6 +50,31 @@ async fn transaction_runs_once_although_its_outcome_is_lost() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn result_of_a_repeated_ask_is_not_recorded_after_a_restore_has_lost_its_transaction() {
+    for operation in 0..8 {
+        let world = World::default();
+        let node = world.node(0, PAY_3).await;
+        node.grain::<Account>(1).deposit(10).await.unwrap();
+        let saga = node.saga::<Script>("a");
+        world.store.inject(Fault::Slow(secs(1) / 10));
+        saga.start(Script).await.unwrap();
+        let backup = world.store.backup();
+        world.store.inject(Fault::LostAck);
+        tokio::time::sleep(Duration::from_millis(10)).await;
+        world.store.inject(Fault::Slow(secs(1) / 10));
+        tokio::time::sleep(Duration::from_millis(25 + 100 * operation)).await;
+        world.store.restore(&backup);
+        world.store.heal();
+        pass(5).await;
+
+        saga.signal(Approval(1)).await.unwrap();
+        assert_eq!(saga.result().await, Ok(7), "operation {operation}");
+        assert_eq!(balances(&node).await, (7, 3), "operation {operation}");
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn transaction_is_not_retried_after_a_failover_has_lost_its_saga() {
     let world = World::default();
     let node = world.node(0, PAY_3).await;

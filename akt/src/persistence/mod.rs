@@ -34,6 +34,7 @@ pub(crate) mod entity;
 mod epochs;
 pub(crate) mod expiry;
 mod failed_call;
+mod find;
 pub(crate) mod format;
 pub(crate) mod generations;
 pub(crate) mod index;

@@ -74,6 +74,19 @@ impl KeyedAction {
         matches!(self.request, KeyedRequest::Transaction(_)) && Journal::of(system).is_indexed()
     }
 
+    async fn depend_on_attempt(&mut self, caller: &Caller) -> Result<(), AttemptError> {
+        if let KeyedRequest::Transaction(begin) = &mut self.request
+            && let Some(record) = &caller.record
+        {
+            let journal = Journal::of(&caller.system);
+            let connection = journal.connect().await;
+            let connection =
+                connection.map_err(|error| AttemptError::Unknown(error.to_string()))?;
+            begin.depend_on(connection.store.id(), record.clone());
+        }
+        Ok(())
+    }
+
     /// Sends the call until it has an outcome. `may_have_run` says that an earlier activation has sent it.
     pub(super) async fn run(
         mut self,
@@ -86,15 +99,7 @@ impl KeyedAction {
         let Some(row) = caller.activation.upgrade().map(|saga| saga.committed_row()) else {
             return Err(AttemptError::Unknown(AskFault::Stopped.to_string()));
         };
-        if let KeyedRequest::Transaction(begin) = &mut self.request
-            && let Some(record) = &caller.record
-        {
-            let journal = Journal::of(&caller.system);
-            let connection = journal.connect().await;
-            let connection =
-                connection.map_err(|error| AttemptError::Unknown(error.to_string()))?;
-            begin.depend_on(connection.store.id(), record.clone());
-        }
+        self.depend_on_attempt(&caller).await?;
         let mut attempt = AttemptGuard {
             system: caller.system,
             saga: caller.name,
@@ -191,7 +196,30 @@ impl KeyedAction {
                 reply.await.map(Ok)
             }
             KeyedRequest::Transaction(begin) => {
-                begin.ask(grains, idempotency_key, key_record).await
+                let ask = || begin.ask(grains, idempotency_key.clone(), key_record);
+                let response = ask().await?;
+                let journal = Journal::of(grains.cluster().system());
+                // Only the ask that commits is told the record of the key, so a repeat looks for it.
+                let needs_record =
+                    response.is_ok() && key_record.get().is_none() && journal.is_indexed();
+                let Some(coordinator) = begin.coordinator().filter(|_| needs_record) else {
+                    return Ok(response);
+                };
+                match journal
+                    .find_transaction_key(coordinator, &idempotency_key)
+                    .await
+                {
+                    Ok(Some(record)) => drop(key_record.set(record)),
+                    // After a restore, this runs the transaction again. After a purge or a rename, it changes nothing.
+                    Ok(None) => {
+                        // The first ask may have committed, so no fault of this one shows that nothing ran.
+                        let again = ask().await.flatten();
+                        return again.map(Ok).map_err(|_| AskFault::Timeout);
+                    }
+                    // The store's own error could say that nothing was written.
+                    Err(_) => return Err(AskFault::Timeout),
+                }
+                Ok(response)
             }
         }
     }

@@ -19,7 +19,7 @@ use crate::persistence::digest::Digest;
 use crate::persistence::format::{Envelope, TransactionCall};
 use crate::persistence::renamed_keys;
 #[cfg(feature = "saga")]
-use crate::persistence::store::RecordId;
+use crate::persistence::store::{EntityId, RecordId};
 use crate::remote::{QUALIFIED, cbor, decode_fault};
 use crate::system::ActorSystem;
 use crate::wire::{Encoding, MethodId};
@@ -64,6 +64,9 @@ struct ListedCall {
     /// Its place in the order that the caller gave.
     index: usize,
     target: Box<dyn Target>,
+    /// `None` on a client.
+    #[cfg(feature = "saga")]
+    kind: Option<&'static str>,
     handler: &'static str,
     methods: MethodTable,
     call: GrainCall,
@@ -167,6 +170,8 @@ impl CallList {
         Ok(ListedCall {
             index,
             target: Box::new(target.clone()),
+            #[cfg(feature = "saga")]
+            kind: target.durable_kind(),
             handler,
             methods: MethodTable::of::<P>(),
             call: GrainCall {
@@ -200,6 +205,8 @@ pub(crate) struct EncodedTransaction<T, E> {
 /// The call to the coordinator.
 pub(crate) struct Begin {
     first: GrainCall,
+    #[cfg(feature = "saga")]
+    kind: Option<&'static str>,
     role: Role,
 }
 
@@ -212,6 +219,12 @@ impl Begin {
             body: self.first.body.clone(),
         });
         envelope.into_call(None)
+    }
+
+    /// Returns the grain that keeps the idempotency key.
+    #[cfg(feature = "saga")]
+    pub(crate) fn coordinator(&self) -> Option<EntityId> {
+        Some(EntityId::new(self.kind?, self.first.key.clone()))
     }
 
     /// Makes the commit conditional on `record`, which is in the store with this ID.
@@ -302,6 +315,8 @@ impl<T, E> EncodedTransaction<T, E> {
         };
         Some(Begin {
             first: first.call.clone(),
+            #[cfg(feature = "saga")]
+            kind: first.kind,
             role,
         })
     }

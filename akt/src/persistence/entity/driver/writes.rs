@@ -2,19 +2,16 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
-
 use super::shared_commit::{role_in_shared_commit, write_shared};
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::limits::STORE_PAGE;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
 use crate::persistence::entity::proto::{Epoch, Submission};
 use crate::persistence::epochs::Commit;
 use crate::persistence::index::{has_claims, submit_claim};
-use crate::persistence::journal::{Journal, bounded, unavailable};
+use crate::persistence::journal::unavailable;
 use crate::persistence::restore::Confirmed;
-use crate::persistence::store::{Activation, EntityId, Record, RecordId, Write, WriteOutcome};
+use crate::persistence::store::{Activation, EntityId, Write, WriteOutcome};
 
 /// How often one write takes the epoch back. Each previous owner can raise it only once.
 const RECLAIMS: usize = 3;
@@ -127,7 +124,7 @@ async fn raise_epoch(entity: &Entity, commit: Commit) -> Result<Activation, Stor
 
 /// Creates the row of an entity that had none when it was loaded, and returns its epoch.
 ///
-/// A load cannot fence an activation that has no row, so this one checks for itentity. If it is
+/// A load cannot fence an activation that has no row, so this one checks for itself. If it is
 /// still the owner once the row exists, every later load finds the row and raises its epoch.
 /// If two activations both find the sequence at 0, the second has raised the epoch above the
 /// first's, whose write then conflicts.
@@ -208,35 +205,4 @@ async fn explain_conflict(entity: &Entity, expected: &Confirmed) -> StoreError {
         detector.report(&entity.system, restores);
     }
     unavailable("the store went back in time, so the entity is reloaded")
-}
-
-impl Journal {
-    /// Reads the reminders with these names, which must be sorted. It may return other records too.
-    pub(in crate::persistence) async fn find_reminders(
-        &self,
-        entity: &EntityId,
-        names: &[Bytes],
-    ) -> Result<Vec<Record>, StoreError> {
-        let Some(last) = names.last() else {
-            return Ok(Vec::new());
-        };
-        let connection = self.connect().await?;
-        if connection.store.indexed().is_some() {
-            let id = |name: &Bytes| RecordId {
-                entity: entity.clone(),
-                name: name.clone(),
-            };
-            let ids = names.iter().map(id).collect();
-            return connection.find(entity.clone(), ids).await;
-        }
-        let mut limit = STORE_PAGE;
-        loop {
-            let always = i64::MAX.cast_unsigned();
-            let found = bounded(connection.store.due(entity, always, limit)).await?;
-            if found.get(limit - 1).is_none_or(|end| end.name >= *last) {
-                return Ok(found);
-            }
-            limit *= 2;
-        }
-    }
 }
