@@ -10,6 +10,7 @@ use futures_util::{StreamExt, TryStreamExt, future};
 
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::{Durability, StoredSchema, StoredState};
+#[cfg(feature = "metrics")]
 use crate::base::ordered::CompactSort;
 use crate::grain::kind::{Registration, unbox};
 use crate::grain::spec::{Shown, kind_of};
