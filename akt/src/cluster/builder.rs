@@ -95,6 +95,18 @@ impl ClusterBuilder {
     }
 
     /// Sets a directory for this node alone, where it keeps the member list and the control log.
+    ///
+    /// The start fails if the directory is damaged, in use, from another cluster or in a newer format. It
+    /// also fails for a copy of a reachable node's directory, and for a backup if a running member has seen
+    /// that voter's later votes or entries. If two nodes warn that they share a directory's identity, stop
+    /// one at once. After a crash, a node with a new address waits until its old one has been silent for 15
+    /// gossip intervals.
+    ///
+    /// The directory also records the cluster's size, a majority of which is needed to form it again or to
+    /// create the control log. Joins and graceful leaves change the size at once. Crashes lower it once a
+    /// majority has been stable for ten times `down_after`, but not below `expected_size` or the number of
+    /// seeds. Keep `expected_size` accurate, or a cluster that shrinks during a partition can later have two
+    /// majorities.
     pub fn data_dir(mut self, path: impl Into<PathBuf>) -> Self {
         self.data_dir = Some(path.into());
         self

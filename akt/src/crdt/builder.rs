@@ -99,6 +99,9 @@ impl ReplicatorBuilder {
     }
 
     /// Sets the age at which a writer's metadata may be pruned. See [`limits::CRDT_PRUNE_AFTER`].
+    ///
+    /// A node becomes a new writer at each start, and after a quarter of this time. A replica warns of lost
+    /// updates if a key is pruned while it lacks eight or more of its writers, even if it only fell behind.
     pub fn prune_after(mut self, duration: Duration) -> Self {
         self.config.prune_after = duration;
         self
@@ -106,6 +109,10 @@ impl ReplicatorBuilder {
 
     /// Sets the number of keys at which this node stops creating more, and the number of deleted
     /// keys that it remembers by name. See [`limits::CRDT_KEYS`].
+    ///
+    /// A replica can hold a quarter more tombstones, and discards none while another replica is down and
+    /// still counts. A discarded key never returns; that takes 32 bytes for each process that created such
+    /// keys, and at most as much for each stored key.
     pub fn max_keys(mut self, count: usize) -> Self {
         self.config.max_keys = count;
         self

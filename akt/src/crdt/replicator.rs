@@ -131,6 +131,9 @@ impl Replicator {
     /// the latest [`max_keys`](ReplicatorBuilder::max_keys) that were deleted. After that, an update
     /// creates a new key.
     ///
+    /// Reusing the name can lose updates: those of a replica that returns with the old key, until it has
+    /// fetched the new one, and all of them if a replica that has not seen the new key deletes it again.
+    ///
     /// # Errors
     ///
     /// See [`update`](Self::update).

@@ -103,6 +103,8 @@ impl Grains {
     /// This neither activates the grain nor delays its passivation. It sends a request to each host
     /// of the kind, and the result can be out of date when it arrives.
     ///
+    /// The result is `false` during a handoff. The call fails if the grain's home is another datacenter.
+    ///
     /// # Errors
     /// Fails if no host reports an activation and one could not be asked, if no member hosts the
     /// kind, or if the key is invalid.

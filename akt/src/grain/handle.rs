@@ -318,6 +318,8 @@ impl GrainsBuilder {
 
     /// Sets how long calls wait for the pipes of a moving grain, before those end with
     /// [`PipeError::Interrupted`](crate::actor::PipeError::Interrupted). Defaults to 500 ms.
+    ///
+    /// If no call is waiting and the grain is not strict, its pipes can run for 90% of the drain timeout.
     pub fn pipe_grace(mut self, limit: Duration) -> Self {
         self.hosting.pipe_grace = limit;
         self

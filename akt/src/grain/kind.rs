@@ -299,6 +299,9 @@ impl<G: Grain> GrainKind<G> {
 
     /// Lets grains of this kind [stay active](crate::actor::Ctx::keep_alive) without being called.
     /// Set it on every host of the kind.
+    ///
+    /// Hosts read the list of such grains every second, so one can be activated for a second after its
+    /// removal.
     pub fn allow_keep_alive(mut self) -> Self {
         self.erased.kept = Some(KeptKeys::default());
         self
@@ -328,6 +331,9 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// That spreads the grains more evenly over many hosts, but the hosts wait for each other's
     /// commits. It applies as soon as one host of the kind sets it.
+    ///
+    /// By default, each host owns its weighted share of the 64 slices, which are split if there are more
+    /// hosts. The hosts of a grouped kind also wait for each other's commits.
     #[cfg(feature = "persistence")]
     pub fn place_by_key(mut self) -> Self {
         self.erased.is_by_slice = false;
@@ -389,6 +395,10 @@ impl<G: Grain> GrainKind<G> {
     /// `home` returns the name of the datacenter for a key. It must be fast, and return the same
     /// name on every node of every datacenter. References go to the home from anywhere, and no
     /// other datacenter activates the grain, even if the home is unreachable.
+    ///
+    /// To detect conflicting functions, a node sends hashes of the kind's last 1,024 activated keys to
+    /// trusted datacenters every five refresh intervals. After it starts, it also scans 256 stored keys per
+    /// second for data whose home is elsewhere. Both checks only log warnings.
     #[cfg(feature = "datacenter")]
     pub fn home<S: Into<String>>(
         mut self,

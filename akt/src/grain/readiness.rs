@@ -7,6 +7,23 @@ use thiserror::Error;
 use crate::grain::Grains;
 
 /// Why a node cannot serve all grains. See [`Grains::readiness`].
+///
+/// # Broken links
+/// One end of each broken link withdraws. The nodes choose as few as they can, spare the only host of a kind,
+/// and then prefer the node with fewer kinds, and the younger one. A withdrawn node gives up its lease, and
+/// keeps only the projections that no other node runs. It returns once its links have worked for 3 s. That
+/// time doubles, up to 48 s, for each new failure within five minutes. A node that joins with a broken link
+/// fails to start unless it can return within 30 s.
+///
+/// # CPU starvation
+/// A node is starved while its timers are at least 250 ms late, its threads wait for a CPU at least half of
+/// the time, and it gets less than 5% of a core. It returns after about 13 s on time, and later if it is
+/// starved again within five minutes.
+///
+/// # Loss of the store
+/// A node hands over its durable grains if it could not write for 4 s, and another node then reaches the
+/// store for 4 s more. It takes them back once the store has worked for 4 s. An idle node tests the store and
+/// the key store up to twice a second.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum NotReady {

@@ -121,6 +121,15 @@ impl Api {
     ///
     /// All APIs of a system share one limit, so the last call wins. Once it is set, a body whose parsed
     /// form would take more than half of it is refused with 413.
+    ///
+    /// Bodies of up to 16 KiB, connection buffers and omitted `Option` fields are not counted. Uploads get at
+    /// most half of the limit, and a chunked one counts as `body_limit` until it is read. Parsing counts as 2
+    /// to 10 times the JSON's length. A blocked stream counts as 1 MiB more. Streams of `events` reserve 1
+    /// MiB while they are busy, from a separate limit of half this size.
+    ///
+    /// At the limit, a client that makes no progress for 2 seconds is dropped, instead of after the write
+    /// timeout of 60. If responses hold over half of the limit, each reply or event must also be read within
+    /// 3 seconds.
     pub fn memory_limit(self, bytes: usize) -> Self {
         Budget::of(&self.system).set_limit(bytes);
         self

@@ -47,6 +47,9 @@ const EVICTION_TIMEOUT: Duration = Duration::from_millis(100);
 /// On Linux, this raises the process's soft limit on open files. A connection that would leave too few
 /// for the rest of the node, or exceed [`HTTP_CONNECTIONS`], replaces an idle one or gets 503.
 ///
+/// The body of a refused request is read and discarded, so that a proxy gets the response. That ends after 5
+/// seconds, or 1 second without input.
+///
 /// # Errors
 /// Fails if the system is already shutting down.
 ///

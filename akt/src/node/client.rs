@@ -39,6 +39,10 @@ pub enum Balancing {
 ///
 /// It hosts no grains, accepts no connections, and learns of the members from its contact points.
 /// Clones share the client, which runs until [`shutdown`](Self::shutdown).
+///
+/// When grains move, the client holds new calls to keep them in order. That takes three round trips, or a
+/// connection timeout if a member crashes meanwhile. A leaving member waits up to 5 seconds for its clients
+/// to switch.
 #[derive(Clone)]
 pub struct Client {
     members: Arc<Members>,

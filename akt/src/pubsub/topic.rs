@@ -88,6 +88,10 @@ impl<M: Wire + Clone> ClusterTopic<M> {
     /// this topic acknowledges the message without delivering it again. It keeps track of each
     /// group separately, so a retry still reaches a group that lacks the message.
     ///
+    /// The ID is recorded once any mailbox accepts the message, so a retry can skip a subscriber that was
+    /// full. Nodes do not share IDs, so a retry can reach a second member of a group whose nodes have
+    /// changed.
+    ///
     /// # Errors
     ///
     /// See [`publish_acked`](Self::publish_acked).

@@ -135,6 +135,13 @@ impl RemoteBuilder {
     /// One peer can use half of it, and its calls to one actor a sixteenth. Defaults to
     /// [`REMOTE_BACKLOG_BYTES`](crate::base::limits::REMOTE_BACKLOG_BYTES), and must be at least
     /// 16 MiB.
+    ///
+    /// At the limit, the node stops reading from each peer that has over 4 MiB waiting. From half of the
+    /// peer's or the node's limit, the share of one actor falls to 1 MiB. Each connection also buffers up to
+    /// 4 MiB per lane.
+    ///
+    /// A remote `send` can exceed a bounded mailbox by two flow control windows, which grow from 32 to 65,536
+    /// messages while the actor keeps up. `tell` is not paced.
     pub fn backlog_limit(mut self, bytes: usize) -> Self {
         self.options.backlog_bytes = bytes;
         self
@@ -217,6 +224,18 @@ impl RemoteBuilder {
     /// A refused call fails with [`Unauthorized`](crate::actor::SendFault::Unauthorized), and activates
     /// nothing. Calls from members are not checked. The policy must not block, and a panic refuses the
     /// call. Set it on every member.
+    ///
+    /// For a saga, the kind is its `NAME` and the key its ID. Allow only `start`, `signal`, `status`,
+    /// `result`, `history`, `control`, `signal_existing` and `result_existing`, as needed; its other handlers
+    /// are for akt's own use.
+    ///
+    /// An index query has the method `indexes/{name}` and an empty key, and reveals the whole index.
+    /// `is_active` has the method `akt/is_active`. Neither runs `#[on(call)]`, so for a kind with that hook,
+    /// both are refused unless the node has a policy.
+    ///
+    /// Unknown handlers are refused, and so are compound keys that are ambiguous because a part before the
+    /// last contains `/`. A client's call to another datacenter is checked by the member that forwards it,
+    /// which must host the kind.
     pub fn authorize_call(
         mut self,
         policy: impl Fn(&CallInfo) -> bool + Send + Sync + 'static,

@@ -6,6 +6,10 @@ use std::str::FromStr;
 ///
 /// Certificates, authorization and delivery guarantees are the same for all of them. A node never
 /// falls back from one to the other, so each must accept what its peers connect with.
+///
+/// A TCP proxy must pass the bytes on unchanged. If it resets a connection, no message is lost, provided that
+/// the node reconnects within the idle timeout. An incoming connection must authenticate within that timeout,
+/// or 5 seconds if that is longer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum Transport {

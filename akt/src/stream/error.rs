@@ -12,6 +12,11 @@ use crate::base::panic::discard;
 pub type BoxError = Box<dyn StdError + Send + Sync>;
 
 /// The error that ends a stream. Cheap to clone.
+///
+/// Ordered stages and fan-outs emit earlier elements first, including a partial batch. `fold` and `sliding`
+/// discard their unfinished result. In merges, zips, `group_by` and unordered stages, the error can overtake
+/// earlier elements, which are discarded. A panic also discards what the fused stages after it hold, up to
+/// the next queue, named stage, `recover` or restart.
 // One word, so that a small element and its `Result` pass between stages in registers.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error(transparent)]

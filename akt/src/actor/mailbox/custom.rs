@@ -14,6 +14,10 @@ use std::fmt;
 /// A faulty implementation cannot lose a message. A panic in `push` rejects it, and if `pop` panics
 /// or returns nothing although it has accepted messages, the oldest is handled.
 ///
+/// Timers go first. Watch notifications, reminders and durable sends follow the messages that arrived before
+/// them, and the mailbox does not see them. It cannot reject messages that waited for a grain's activation. A
+/// rejected `send` fails instead of waiting.
+///
 /// [`MailboxKind::custom`]: super::kind::MailboxKind::custom
 pub trait Mailbox: Send + 'static {
     /// Offers a new message. Keep its `entry` to accept it.
@@ -62,6 +66,8 @@ impl MessageInfo<'_> {
     }
 
     /// Returns the argument that the handler calls `name`, if it has one of type `T`.
+    ///
+    /// This decodes a remote call, or one with an idempotency key, once more. A stream in that copy is empty.
     #[must_use]
     pub fn argument<T: Any>(&self, name: &str) -> Option<&T> {
         self.arguments.get(name)?.downcast_ref()

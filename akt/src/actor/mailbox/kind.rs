@@ -5,6 +5,10 @@ use crate::actor::mailbox::custom::{Mailbox, MailboxFactory};
 /// The capacity and ordering of a mailbox.
 ///
 /// Mailboxes survive restarts and track their length. System messages, such as a stop, bypass them.
+///
+/// Messages that an exclusive request or the in-flight limit holds back count toward the capacity, but timers
+/// and watch notifications do not. A busy actor's mailbox can report full up to 16 messages early. Waiting
+/// senders are served in order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum MailboxKind {

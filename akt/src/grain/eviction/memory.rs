@@ -15,6 +15,11 @@ const READING_LIFETIME: Duration = Duration::from_millis(25);
 ///
 /// Memory is measured only on Linux, and never in a simulation. Elsewhere, no threshold has an
 /// effect. The page cache does not count as memory in use.
+///
+/// At the threshold, the node limits its evictable grains to 90% of their number. Each further 1% of memory
+/// lowers that limit by 10%, or by up to 57% if earlier evictions freed too little. The limit rises while
+/// memory is steady below 110% of the threshold, and is removed below 95%. Memory is checked every 50 ms
+/// while grains are being activated, and otherwise every second. Under nested cgroups, the fullest counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum MemoryThreshold {

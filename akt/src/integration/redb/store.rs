@@ -18,6 +18,10 @@ use crate::wire::Wire;
 /// A file that stores durable queues. Cheap to clone. The file is closed when all clones and all of
 /// its queues have been dropped.
 ///
+/// After three failed attempts at a write, the producer or pool ends with `DeliveryFault::Queue`, and that
+/// write may or may not be stored. Fix the cause, and start a new one on the same store. The store cannot
+/// detect data that a failed `fsync` has left only in the page cache.
+///
 /// ```
 /// # #[cfg(feature = "macros")] {
 /// use akt::integration::redb::DeliveryStore;

@@ -135,6 +135,9 @@ impl<M> fmt::Debug for WorkPoolBuilder<M> {
 ///
 /// After the last clone is dropped, the pool completes its accepted jobs and terminates.
 ///
+/// A job that is in flight to a node that becomes unreachable counts as a failed attempt, since it may have
+/// run.
+///
 /// ```
 /// # #[cfg(feature = "macros")] {
 /// use akt::pattern::delivery::{Delivery, WorkPool};
