@@ -32,6 +32,14 @@ const CONCURRENT_COMMITS: usize = 4;
 /// A store in a MongoDB database. Clones share their connections.
 ///
 /// Its collections start with `akt_`. It has no SQL, so projections cannot write tables to it.
+///
+/// A write that deletes thousands of events hides them at once, and the nodes remove them in the background. A
+/// kind's lists of failed calls and suspended sagas are each on one shard.
+///
+/// If a replica set becomes the first shard of a cluster, restart all nodes with the routers' URL. The first node to
+/// restart shards the collections. Once there is a second shard, the store of a node with the old URL fails with
+/// `Config`. MongoDB itself refuses that node, unless it has the role `root` or authentication is off. In those two
+/// cases, the node checks once a second, so do not move a range right after adding the shard.
 #[derive(Clone)]
 pub struct MongoStore {
     pub(crate) id: u64,
@@ -68,6 +76,9 @@ impl MongoStore {
     /// sharded cluster, it divides a new store evenly among the shards.
     ///
     /// The store reads from primaries, with majority read and write concerns.
+    ///
+    /// The URL must not have `journal=false`, or another `w`, `readConcernLevel` or `readPreference`. A URL that
+    /// names one shard is detected only with the role `clusterMonitor`, or without authentication.
     ///
     /// # Errors
     /// Fails with [`Config`](akt::persistence::StoreErrorKind::Config) if the URL names no database

@@ -20,6 +20,9 @@ type Progress<'a> = &'a mut (dyn FnMut(&Totals) + Send);
 ///
 /// The file gets its name once it is complete and on disk.
 ///
+/// For a large store, first raise `minSnapshotHistoryWindowInSeconds` on the shards and the config servers. An
+/// election can fail an export, and so can the deletion of a long event history that begins at the same moment.
+///
 /// # Errors
 /// Fails if the file exists or cannot be written, or if the database cannot be read. It also fails if
 /// it takes longer than the servers' `minSnapshotHistoryWindowInSeconds`, which is 300 by default.

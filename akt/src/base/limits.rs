@@ -1001,6 +1001,12 @@ pub const ADMISSION_PACE: usize = 1024;
 pub const ADMISSION_WAITING: usize = 1 << 21;
 
 /// How long a queue counts as overloaded after a call has expired in it, in timeouts of that call.
+///
+/// Any admission queue or durable grain's mailbox refuses an ask whose expected wait exceeds its timeout. An
+/// overloaded one also refuses a new ask that would wait a quarter of its timeout, and a queued ask that has waited
+/// half of it. It exempts timeouts of more than twice the one that expired. Under lasting load, the next period
+/// begins once the queue holds a timeout of work. A stashed or deferred ask no longer expires. An ask through a
+/// received protocol reference, from a process that does not host the kind, is judged by remoting's `ask_timeout`.
 pub const OVERLOAD_PERIOD_TIMEOUTS: u32 = 10;
 
 /// The upper bound on that time.

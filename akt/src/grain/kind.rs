@@ -370,6 +370,10 @@ impl<G: Grain> GrainKind<G> {
     /// The hosts read all keys of the kind [eight times](crate::base::limits::EXPIRY_SWEEPS) per
     /// lifetime, so a grain is purged after 1 to about 1.3 lifetimes. For those that are already
     /// stored, the time starts at the first sweep.
+    ///
+    /// Expiry costs one small record per grain. The empty row is removed after another lifetime, unless the grain
+    /// was erased, still has keys of transactions, or [had events](Self::restart_event_numbers). Its data key
+    /// remains, so that earlier backups stay readable.
     #[cfg(feature = "persistence")]
     pub fn expire_after(mut self, lifetime: std::time::Duration) -> Self
     where

@@ -74,6 +74,11 @@ impl Api {
     }
 
     /// Serves each `#[handler(http)]` of a grain kind at `/{kind}/{key}/{handler}`.
+    ///
+    /// A `GET` or `HEAD` ignores unknown query parameters. A missing list is empty, unless it is an `Option` or has
+    /// a `#[default]`. A single JSON array of the right type, as in `?tags=[]`, is the whole list. The body of a
+    /// `POST` must be uncompressed, and may start with a byte order mark. An argument in its query is an error,
+    /// unless the body has the same value.
     pub fn grain<G: Grain + HttpHandlers>(mut self) -> Self {
         for method in G::__http_methods() {
             let operation = grain::operation::<G>(&mut self, &method);

@@ -26,6 +26,9 @@ impl Api {
     /// `"*"` lets any page make HTTP requests without cookies. It does not cover the WebSocket,
     /// whose handshake always has them. Each call adds to the list.
     ///
+    /// A preflight is not authenticated, allows any header, and is cached for ten minutes. A connection that `serve`
+    /// refuses at its limit gets no CORS headers, so the page sees a network error.
+    ///
     /// # Panics
     ///
     /// Panics unless each origin is `"*"` or has the form `scheme://host[:port]`.

@@ -47,6 +47,15 @@ impl NodeBuilder {
     ///
     /// This joins no cluster, activates no grain and records no schema, so other nodes can keep running.
     ///
+    /// A starting node checks less. It skips kinds without a recorded schema, and the last 64 schemas that have run.
+    /// It reads for 2 s, up to half of that for tasks, but at least 16 grains and 256 waiting calls per changed
+    /// kind. Of a collection, it reads the first and last 256 entries, up to 1 MiB each. After 5 s, or with
+    /// `Grains::builder`, the check continues after the start, and a mismatch makes the node stop hosting grains.
+    ///
+    /// Both checks call the factory, and ignore damaged values and replayable snapshots. For an unchanged or
+    /// unrecorded schema, this method reports a value with an unknown and a missing field as a rename. A task's
+    /// result is not checked for renames, and one with a reference only needs its handler to exist.
+    ///
     /// # Errors
     /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails.
     pub async fn check_schema(self) -> Result<Vec<UnregisteredKind>, NodeError> {

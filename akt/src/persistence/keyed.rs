@@ -27,6 +27,9 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// so the target must be a grain or a `remote` actor.
     ///
     /// Reusing a key with other arguments is logged. See [`KeyedCall::check_arguments`].
+    ///
+    /// Expired keys are deleted at about 1.5 times the TTL, or within about five minutes if the kind sets only a
+    /// window.
     pub fn idempotency_key(self, key: impl AsRef<[u8]>) -> KeyedCall<P, T, E> {
         let (actor, message, reply) = self.into_all();
         let target = Keyed {
@@ -56,6 +59,11 @@ impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, 
     /// key was first used with other arguments, instead of returning that call's reply.
     ///
     /// `durable(check_arguments)` does this for all calls to a kind.
+    ///
+    /// Arguments are compared by value. The order of a list matters, unless it is behind a codec together with a
+    /// hash map. That of a map or set does not. If a deploy changed the types, or the fields of a `json` or `cbor`
+    /// struct, akt compares the first eight integer, boolean and string fields that both calls have. A `protobuf`
+    /// value differs if a field with a non-default value was added or changed.
     pub fn check_arguments(mut self) -> Self {
         self.target.checks_arguments = true;
         self

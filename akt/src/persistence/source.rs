@@ -16,6 +16,10 @@ use crate::system::{ActorSystem, ActorSystemBuilder};
 /// | `sqlite::memory:` | a new SQLite database in memory | `sqlite` |
 /// | `postgres://user:password@host/database` | PostgreSQL | `postgres` |
 /// | `memory:` | a new [`MemoryStore`] | |
+///
+/// SQLite URLs have the forms that sqlx accepts, with a percent-decoded path. `mode=rw` requires an existing file.
+/// `mode=ro` and `immutable=true` are errors, and `cache` and unknown parameters are ignored. The stores of a
+/// process share `sqlite:NAME?mode=memory`. A database in memory holds up to 1 GiB, and its queries delay writes.
 #[derive(Clone)]
 pub struct StoreSource(Source);
 

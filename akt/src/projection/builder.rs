@@ -20,6 +20,10 @@ use crate::wire::GrainKey;
 /// if it cannot be decoded.
 ///
 /// An outage of the store or of a publisher's broker is always retried.
+///
+/// If a deferred constraint rejects a batch, the acceptable parts are committed, and the next event of each slice
+/// fails. So does an event that depends on a later batch: `Retry` waits for that, but `Skip` and `Halt` only for
+/// their `retries`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum OnError {
@@ -134,6 +138,15 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     ///
     /// A name is `table` or `schema.table`, without quotes and in the case that the database stores.
     /// An import creates the tables with [`setup_sql`](Self::setup_sql), unless they all exist.
+    ///
+    /// Other tables that the setup creates or clears under unquoted names are included too, and recorded in
+    /// `akt_projection_tables`. An import fires no triggers, and advances serial columns. If the setup cannot create
+    /// the tables in the target, create them all first, empty and owned by the importing role. A rebuild that drops
+    /// them waits for a running export.
+    ///
+    /// After an import without the tables, the projection continues if they all exist and one has rows, so copy them
+    /// yourself only from stopped nodes. Otherwise, a [`sql`](Self::sql) projection is rebuilt from the first event
+    /// if it has a setup, does not use `start_at_end` and needs no deleted events. Any other that uses SQL halts.
     pub fn tables(mut self, names: impl IntoIterator<Item = &'static str>) -> Self {
         self.options.tables = names.into_iter().collect();
         self.options.uses_sql = true;

@@ -254,6 +254,11 @@ impl ProjectionHandle {
     /// Runs the setup again, and then handles all stored events from the start. Ends a pause or a
     /// halt. Use [`caught_up`](Self::caught_up) to wait for the result.
     ///
+    /// A build that starts during a rolling upgrade stays on the `app_version` whose oldest node started last, until
+    /// both are complete. If that version does not run the projection within 10 s, the newest one that does is used.
+    /// If all its nodes stop, the projection halts: rebuild it, or resume it to let other versions finish. An erased
+    /// entity that has since written a snapshot counts as having deleted events.
+    ///
     /// # Errors
     /// Also fails with [`ProjectionError::HistoryDeleted`], and changes nothing, if `keep_events` or
     /// `ctx.delete_state()` has deleted events of the kind. A feed of state changes needs no history.

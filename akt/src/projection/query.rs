@@ -31,6 +31,10 @@ use crate::wire::GrainKey;
 /// skip those, the stream ends with [`Rewound`]. So does one whose [`Offset`] is past the last event,
 /// and a live query of an entity that has fewer events than it is to skip.
 ///
+/// A query misses such a loss if it resumes from an offset that new events have reached, or whose event was deleted.
+/// The live queries of a kind's entities share one read, unless a poll finds over 256 events in a slice or 8 MiB in
+/// all.
+///
 /// [`Corrupt`]: crate::persistence::StoreErrorKind::Corrupt
 /// [`NewerRelease`]: crate::persistence::StoreErrorKind::NewerRelease
 /// [`Rewound`]: crate::persistence::StoreErrorKind::Rewound

@@ -101,6 +101,14 @@ impl SagaCtx {
     ///
     /// The call takes effect exactly once if the grain is durable, and otherwise at least once. If
     /// the handler panics or cannot be called, the step is [retried](super::Saga::ATTEMPTS).
+    ///
+    /// A durable grain on the saga's node shares one commit with the saga, unless it has other output, a read of the
+    /// store takes over 5 ms, or over 64 of the node's sagas wait for calls. If the grain is purged or erased first,
+    /// the attempt fails, and the retry finds its initial state.
+    ///
+    /// A call to another datacenter or through a stored protocol reference is repeated with one idempotency key, as
+    /// is a transaction. The grain keeps that key for at least two days. If the outcome is unknown after 24 hours or
+    /// a permanent error, the saga is suspended.
     pub async fn call<P, T, E>(&mut self, call: Call<'_, P, T, E>) -> StepOutput<T, E>
     where
         P: WireProtocol,

@@ -69,6 +69,10 @@ impl<S: Saga> SagaRef<S> {
     ///
     /// Once the call has returned, the saga runs to its end without the caller. A durable grain can
     /// pass the call to `Ctx::send_durable`.
+    ///
+    /// A saga exists, and can be canceled, once such a send is committed. A node warns once per kind of a likely
+    /// reuse of an ID: a start whose input differs from that of the running saga, a durable start of a saga that has
+    /// ended, or a signal to a deleted saga. Deleting a saga also deletes the idempotency keys of calls to it.
     pub fn start(&self, input: S) -> Call<'_, impl WireProtocol + Send + use<S>, bool> {
         self.host.start(Payload::of(&self.system, &input))
     }
@@ -78,6 +82,14 @@ impl<S: Saga> SagaRef<S> {
     ///
     /// Add an idempotency key to make the call safe to retry. A durable grain can pass it to
     /// `Ctx::send_durable`.
+    ///
+    /// A wait ends with the earliest of its signal, timeout and deadline, even if the host was down. A durable
+    /// signal counts from when it was sent, and any other from when it was accepted. A late one is left for a later
+    /// wait. After `Full`, retry with the same key.
+    ///
+    /// A durable signal counts 96 extra bytes toward the 2 MiB in the saga's state. An ended saga keeps the values
+    /// of unread signals only with `RETENTION`, and if they fit there. A child reports its unread signals when its
+    /// parent ends.
     pub fn signal<T: SagaSignal>(
         &self,
         signal: T,

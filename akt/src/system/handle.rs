@@ -257,6 +257,20 @@ pub trait SystemExt {
 impl<A> Ctx<A> {
     /// Returns the time of day, by the clock that reminders use. Unlike `SystemTime::now`, it follows
     /// virtual time in tests, and ignores a wrong clock on a node of a cluster with durable grains.
+    ///
+    /// A host of a durable kind compares its clock with those of up to four members that run grains: at startup,
+    /// every 30 s, and when it jumps. Clocks agree if they are within a second. The host uses the first time that
+    /// exists:
+    ///
+    /// 1. That of a majority of at least two members.
+    /// 2. That of a member and the store, if they agree. A time from `wall_clock_from` is not compared with the
+    ///    store's.
+    /// 3. That of a clock that has not jumped since the last agreement.
+    /// 4. The earliest. If that clock is wrong, a delay that began meanwhile ends early when it is corrected.
+    ///
+    /// While it cannot read other clocks, the host ignores jumps of its own. A sole member whose store has no clock
+    /// uses its own, unless former peers have shown it to be ahead. Nodes without durable kinds always use their
+    /// own.
     #[must_use]
     pub fn now(&self) -> std::time::SystemTime {
         self.system().core.schedules.wall.checked_now()

@@ -13,6 +13,12 @@ use crate::telemetry::{Family, catalog};
 ///
 /// Reading them sends no messages and pauses no actor.
 ///
+/// Counters are striped by thread. A handler is timed for its first 64 calls in each stripe, and after each call of
+/// 20 µs or more. Of the rest, one in 16 is timed and weighted, or one in 256 above 100,000 calls per second on a
+/// thread. Handlers that panic or are killed are not timed, and callbacks are not counted. Time in the mailbox is
+/// not measured, since every message would need a timestamp. Gauges from the store lag by one scrape. So do those of
+/// actors and mailboxes above 20,000 actors, whose scan then uses at most 5% of a core.
+///
 /// # Examples
 ///
 /// ```

@@ -18,6 +18,12 @@ impl Grains {
     /// When this returns, the grain's activation has ended, and none of its writes can be committed.
     /// The next call starts it from its initial state. It is no longer [kept alive](Self::keep_alive).
     ///
+    /// Events from before the store was encrypted remain until every projection has passed them. The keys of
+    /// collections, and their values from that time, remain until they are deleted in the background. Index queries
+    /// omit the grain, even after a restore. Senders of waiting calls are told. For a send that is committed during
+    /// the erasure, the `FailedCall` names only the kind; if its callback and sender's key exceed about 700 bytes,
+    /// an error is logged instead.
+    ///
     /// # Errors
     /// Fails if the store is not encrypted, or if a store or the grain cannot be reached. The erasure
     /// may then be incomplete, so repeat it. A grain that is kept alive also needs a quorum.

@@ -69,6 +69,15 @@ pub(super) fn decode<T: Wire>(system: &ActorSystem, bytes: &[u8]) -> Result<T, A
 /// It reads only while it is polled, so a slow reader skips results. It follows the grain when that
 /// moves or restarts, and retries transient faults. It ends after any error other than
 /// [`AskError::Handler`] and [`AskError::Rejected`].
+///
+/// Ten consecutive failed starts of the grain also end it. A stop hook that changes stored state refreshes the view,
+/// which activates the grain again. To prevent a loop, the next stop refreshes it only if someone other than a
+/// subscriber has called the grain in between, and only for eight consecutive stops.
+///
+/// A deletion ends the view if the grain's node can be reached within a minute. While a grain whose row has no
+/// state, events or waiting calls is active only for subscribers, it may store nothing. If a hook, timer or pipe
+/// tries to, or the start hook tells the grain, that step is discarded. The view then fails with `GrainDeleted`,
+/// possibly before the call hook has checked access.
 #[must_use = "a view does nothing until it is polled"]
 pub struct LiveView<T, E = Infallible> {
     /// `None` once the stream has ended.

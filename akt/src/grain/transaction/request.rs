@@ -65,6 +65,17 @@ impl ActorSystem {
 /// handler must reply before it returns, and cannot await an ask. A grain can appear only once, and
 /// a durable handler cannot await a transaction. The manual's chapter on transactions has the details.
 ///
+/// A grain's successive transactions share commits, and abort with a transient error if an earlier commit fails. The
+/// grain instead waits for its earlier commits if:
+///
+/// - The first grain is on another node, a handler returns `Err`, or the key repeats an uncommitted one.
+/// - The handler only reads, or changes reminders, timers, pipes, requests, children, the behavior state or the
+///   stash.
+/// - It has an `#[on(call)]` hook, a priority, fair or drop-oldest mailbox, or a store without `IndexedStore`.
+///
+/// A grain that cannot learn the outcome reloads, and drops its held tells with a warning, but no durable sends. If
+/// locking takes 20 ms, the remaining grains are activated at once, and authorization sees their calls twice.
+///
 /// # Cancellation
 /// Once the future has been polled, dropping it does not stop the transaction.
 #[must_use = "a transaction does nothing until it is awaited"]
@@ -80,6 +91,11 @@ impl<T, E> Transaction<T, E> {
     ///
     /// The key has 1 to 256 bytes. One of the grains stores it, and keeps it as long as its other
     /// [idempotency keys](crate::actor::Call::idempotency_key).
+    ///
+    /// If that grain is deleted, the key is kept for three more days, or its `idempotency_ttl` if longer. A repeat
+    /// does not run, but fails with the permanent `OutcomeUnknown(ReplyNotSent)`, if an erased grain held the key or
+    /// replied with more than `()`, or if a kind was renamed. After a rename, so may another transaction that shares
+    /// a grain and the key.
     pub fn idempotency_key(mut self, key: impl AsRef<[u8]>) -> Self {
         self.key = Some(Bytes::copy_from_slice(key.as_ref()));
         self

@@ -9,6 +9,10 @@
 //! It keeps its own [ID](super::Store::id), which stops a cluster from using both stores.
 //!
 //! A custom store reads and writes the same files with [`ExportReader`] and [`ExportWriter`].
+//!
+//! These functions turn off PostgreSQL's timeouts for their transaction. While a snapshot is open, SQLite's log
+//! grows and PostgreSQL postpones vacuuming. An SQLite source can be on a read-only volume, but if it cannot be
+//! locked there, a concurrent write fails the export.
 
 // Only the SQL stores use the descriptions of tables.
 #![cfg_attr(not(any(feature = "sqlite", feature = "postgres")), allow(dead_code))]

@@ -21,6 +21,10 @@ use crate::wire::{EntryValue, NamedError, NamedReader, Part, Schema, Storable, W
 /// If an entry cannot be read, the handler does not resume. Its changes are rolled back, and its
 /// caller gets [`AskError::Store`](crate::actor::AskError::Store).
 ///
+/// `mem::take` and `mem::swap` move a collection between fields without copying. A collection that is in no stored
+/// field when the handler returns is deleted, and reading or storing it later fails with `Rejected`. `remove_range`
+/// can delete undecodable entries. A range is read from the store unless the whole collection is cached.
+///
 /// # Cancel safety
 ///
 /// A method whose future is dropped before it completes has changed nothing.

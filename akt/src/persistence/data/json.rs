@@ -101,6 +101,11 @@ impl StoredEntity {
     /// Returns the committed state. This runs the kind's factory and its event hook, and no other
     /// hook.
     ///
+    /// A `Uuid` and JSON values appear as bytes. Even in the typed output of the admin API, JSON stays bytes if it
+    /// might not be written back unchanged: as a map's key, or with unsorted keys, integers over 53 bits, over 32
+    /// levels, or `utf8` or `hex` as its only key. So do the renamed or removed fields of an old event. An
+    /// undecodable value is redacted as it was when it was written.
+    ///
     /// # Errors
     /// Fails if the store does, or if this node does not host the kind. A corrupt grain is no error.
     pub async fn state(&self) -> Result<StateView, DataError> {

@@ -8,6 +8,9 @@ use super::{Activation, DuePage, EntityId, PageLimit, Record, StoreFuture};
 ///
 /// Without them, an activation creates a row and loads all idempotency keys, durable sends are
 /// ordered by sender, and failed calls are not kept. See [`Store::indexed`](super::Store::indexed).
+///
+/// Without this trait, only a grain's own calls delete its expired keys. Durable signals that do not fit in a saga's
+/// state are postponed, so later signals or a timeout can overtake them.
 pub trait IndexedStore: Send + Sync {
     /// Like [`Store::activate`](super::Store::activate), but returns `None` for an entity that was
     /// never activated, and does not create it.

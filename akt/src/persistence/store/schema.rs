@@ -2,10 +2,14 @@
 //!
 //! A schema has a *version* and a *revision*. A node refuses a version that it does not know, so
 //! raising the version locks out earlier releases. A revision only adds things that earlier
-//! releases can ignore, and a node accepts any. `docs/persistence.md` has the rules for both.
+//! releases can ignore, and a node accepts any.
 //!
 //! The tables of secondary indexes are neither, and each store creates them with its first index. Their
 //! triggers would slow applications without indexes, and an export refuses a revision that it does not know.
+//!
+//! Both numbers are in `akt_meta`. A revision adds a nullable column, a table or an index, and rewrites no table. A
+//! release adds data where earlier ones skip it. What they would misread is stored in a form that they refuse, or
+//! postpone if it is a call, and is written only for a new feature or once no such node is a member.
 
 use crate::actor::{StoreError, StoreErrorKind};
 

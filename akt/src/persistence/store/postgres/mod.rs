@@ -70,6 +70,15 @@ const SCHEMA: Schema = Schema {
 ///
 /// Its tables start with `akt_`, and are in the URL's `schema`, or else in the first schema of the
 /// search path. It has one connection under a light load, and by default up to 12.
+///
+/// It adds a connection when statements have waited 20 ms within a second, or a whole second if fewer than 10 and
+/// less than a tenth of `max_connections` are free. After a refusal (SQLSTATE 53300), it closes one, except its
+/// last, and adds none for 5 s. Commits overlap if they take 2 ms or more, or if many writes wait. Idle polls are
+/// merged into one statement, unless another store wraps this one.
+///
+/// A batch waits 100 ms for an entity's row, 250 ms for one of a kind's 1,024 advisory locks for unique values, and
+/// 1 s for a row of `akt_slices` that no commit holds. It is then halved until the blocked writes are alone, which
+/// delays the others by up to 250 ms per step.
 #[derive(Clone)]
 pub struct PostgresStore {
     id: u64,
@@ -98,7 +107,18 @@ impl PostgresStore {
     /// | `pool_idle_timeout` | Seconds until an unused connection is closed, or 0 | 10 |
     /// | `pool_mode` | `session`, `transaction`, or `auto` to detect a pooler | `auto` |
     ///
-    /// The manual's page on PostgreSQL has the details.
+    /// The manual's page on PostgreSQL covers TLS, privileges and failover.
+    ///
+    /// `keyword=value` pairs work too. In a URL, a repeated `host`, `hostaddr` or `port` adds to the list, and with
+    /// several hosts, `target_session_attrs` defaults to `read-write`. If the URL names a host, variables may not
+    /// change its address, port or database, and `PGSSLCRL`, `PGSSLCRLDIR`, `PGREQUIREAUTH` and `PGREQUIREPEER` are
+    /// ignored with a warning. Each address gets 2 s to log in, and the last one of a single host 8 s (2 s for TCP),
+    /// unless `connect_timeout` is set.
+    ///
+    /// A TLS root file also admits self-signed certificates, those with only a common name, and version 1 ones whose
+    /// issuer it contains. A failed check or an unusable file never leads to plain text. A missing client
+    /// certificate is a warning, and a missing key or named root file an error. But `require` only warns of a root
+    /// file that a variable or service names, and checks the issuer once it exists.
     ///
     /// # Errors
     /// Fails if the URL is invalid, the server cannot be reached or lacks the system columns `ctid`
