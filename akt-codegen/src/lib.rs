@@ -8,6 +8,14 @@
 //! the code and cannot fail.
 //!
 //! The user's item is always emitted, so an error never hides it from the rest of the program.
+//!
+//! A macro sees only one item, which has three consequences:
+//!
+//! - `#[handlers]` cannot see `#[actor(remote)]`. The associated type `ActorSpec::Remoting` selects the codec.
+//! - `#[protocol]` also defines a `macro_rules!` macro with the trait's name, which `#[handlers(Ledger)]` calls to
+//!   compare methods. References are generic over the message enum, because rustc loses the lifetime of `dyn Ledger`
+//!   inside futures.
+//! - Messages can be mutually recursive, so the rkyv derives omit bounds on fields without type parameters.
 #![forbid(unsafe_code)]
 
 extern crate proc_macro;

@@ -16,6 +16,11 @@
 //! stops the actor, `pending` holds deferred messages, requests and timers, and `deadlock` detects
 //! wait cycles.
 //!
+//! Rarely used fields are allocated lazily, and one flag guards all slow paths of a turn, such as the call hook.
+//! Messages own their data, because they can be stashed or handed off. To stay small, they carry no sender, and
+//! those with a context use a boxed variant. `Terminated` holds no reference, so it does not keep a dead cell
+//! allocated.
+//!
 //! # Soundness
 //!
 //! - `Base` and `Head` are shared, and contain only atomics, immutable values and the queue.

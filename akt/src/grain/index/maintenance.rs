@@ -3,6 +3,8 @@
 //! The store itself marks an index that misses a write, so no result of a query depends on these
 //! decisions. A host therefore does not poll. It reads the state of an index when it starts, when the
 //! hosts change, after a restore, and when a query or a claim finds the index incomplete.
+//!
+//! Hosts announce their indexes as markers, which route queries and decide when to rebuild or drop an index.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

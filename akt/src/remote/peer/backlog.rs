@@ -2,6 +2,8 @@
 //!
 //! A call that overflows a bounded mailbox is charged to its actor's account and pauses the sender.
 //! Other calls are sampled, which bounds unbounded mailboxes at almost no cost per call.
+//!
+//! Pause and resume frames use the control lane, so a full mailbox does not block its own lane.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

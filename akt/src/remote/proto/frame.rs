@@ -10,6 +10,8 @@
 //! 40 timeout u32 (ms) | code u32   timeout counts from sending, 0: none
 //! 48 key, zeros … body, zeros …
 //! ```
+//!
+//! Every frame has a fingerprint, so checking it needs no connection state, and survives restarts and forwarding.
 
 use bytes::{Buf, Bytes};
 

@@ -2,6 +2,8 @@
 //!
 //! tokio keeps a task that has yielded in a list of its thread, from which other threads cannot
 //! steal. If the next task blocks that thread, only another wakeup resumes the first one.
+//!
+//! A writer yields once before it sends concurrent asks, so that they share packets.
 
 use std::pin::{Pin, pin};
 

@@ -1,4 +1,7 @@
 //! The QUIC transport for the association protocol, built on quinn, rustls and rcgen.
+//!
+//! Outside this module, `remote::peer` holds quinn's connection handles to close them and to send gossip datagrams,
+//! and `remote::authorize` reads the peer's certificates.
 
 pub(crate) mod abandoned;
 mod accept;

@@ -12,6 +12,8 @@
 //!   and a mismatch suspends the saga before anything is sent.
 //! - **A wait has one result.** A signal leaves the buffer in the commit that records it, and a
 //!   timeout is recorded only once every signal that was sent in time has been delivered.
+//!
+//! Only the saga's reminder can time out a wait for a signal, because it is handled after all earlier durable sends.
 
 mod attempt;
 mod family;
