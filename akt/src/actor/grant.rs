@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 use serde::{Deserialize, Serialize};
+use tokio::sync::SetOnce;
 
 use crate::actor::call::message_context;
 use crate::actor::cell::current;
@@ -89,6 +90,8 @@ pub(crate) struct Grant {
     pub(crate) epoch: Epoch,
     /// For a single grain, the stamp of its shard once the node holds that too.
     pub(crate) widened: OnceLock<Stamp>,
+    /// For a name, set once the application has told its actor to stop.
+    pub(crate) stop_request: SetOnce<()>,
 }
 
 impl Grant {

@@ -167,7 +167,7 @@ impl Owner for Core {
             );
         }
         for actor in actors {
-            actor.stop(StopKind::Kill);
+            actor.stop_on_this_node(StopKind::Kill);
         }
         // Shutdown hooks and activation slots may hold the system; break those reference cycles.
         self.shutdown.abandon();

@@ -159,6 +159,17 @@ impl Base {
         self.colder().grant.get_or_init(|| grant);
     }
 
+    /// Records that the application has told this actor to stop, so that it is not relocated.
+    #[inline]
+    pub(crate) fn note_stop_request(&self) {
+        // Descendants share the grant, but do not own the name.
+        #[cfg(feature = "cluster")]
+        if let Some(grant) = self.grant().filter(|_| self.parent.is_none()) {
+            // Only the first request matters.
+            let _ = grant.stop_request.set(());
+        }
+    }
+
     /// Returns `true` if another node may be running this actor.
     #[inline]
     pub(crate) fn is_superseded(&self) -> bool {

@@ -316,8 +316,11 @@ impl<P: Protocol> ActorRef<P> {
 
     pub(crate) fn end(&self, how: StopKind) {
         match &self.target {
-            // An actor that has ended needs no stop.
-            Target::Local(cell) => drop(cell.system(SystemMessage::Stop(how))),
+            Target::Local(cell) => {
+                cell.base().note_stop_request();
+                // An actor that has ended needs no stop.
+                drop(cell.system(SystemMessage::Stop(how)));
+            }
             Target::Port(port) => port.stop(how),
         }
     }

@@ -170,6 +170,12 @@ impl AnyRef {
 
     /// Requests that the actor stop.
     pub fn stop(&self, how: StopKind) {
+        self.base().note_stop_request();
+        self.stop_on_this_node(how);
+    }
+
+    /// Stops the actor because its node cannot keep it. A relocatable actor starts again elsewhere.
+    pub(crate) fn stop_on_this_node(&self, how: StopKind) {
         // An actor that has ended needs no stop.
         let _ = self.0.system(SystemMessage::Stop(how));
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use futures_util::future::{Either, select};
-use tokio::sync::{Notify, mpsc, oneshot, watch};
+use tokio::sync::{Notify, SetOnce, mpsc, oneshot, watch};
 
 use super::ids::SessionId;
 use super::leader::{Answer, Query};
@@ -36,7 +36,8 @@ pub(crate) struct Session {
     log: LogId,
     id: SessionId,
     /// Holds at most two operations per lock, and one per waiting caller.
-    queue: mpsc::UnboundedSender<Queued>,
+    /// The operations of one element are committed in the same batch.
+    queue: mpsc::UnboundedSender<Vec<Queued>>,
 }
 
 /// Keeps a session open from the first time that one is needed.
@@ -126,7 +127,11 @@ impl Sessions {
         }
     }
 
-    async fn open(&self, generation: u64, queue: mpsc::UnboundedSender<Queued>) -> Option<Session> {
+    async fn open(
+        &self,
+        generation: u64,
+        queue: mpsc::UnboundedSender<Vec<Queued>>,
+    ) -> Option<Session> {
         let control = &self.control;
         let log = control.log().await;
         let command = Command::Open {
@@ -181,13 +186,13 @@ fn expiry(length: LeaseLength) -> u64 {
 }
 
 /// Waits for an operation, and adds those queued behind it up to the limits of a batch.
-async fn next_batch(queued: &mut mpsc::UnboundedReceiver<Queued>) -> Vec<Queued> {
+async fn next_batch(queued: &mut mpsc::UnboundedReceiver<Vec<Queued>>) -> Vec<Queued> {
     let mut batch = Vec::new();
     let mut bytes = 0;
     let mut next = queued.recv().await;
-    while let Some((op, done)) = next {
-        bytes += op.bytes();
-        batch.push((op, done));
+    while let Some(group) = next {
+        bytes += group.iter().map(|(op, _)| op.bytes()).sum::<usize>();
+        batch.extend(group);
         next = if batch.len() < BATCH_OPS && bytes < BATCH_BYTES {
             queued.try_recv().ok()
         } else {
@@ -200,12 +205,21 @@ async fn next_batch(queued: &mut mpsc::UnboundedReceiver<Queued>) -> Vec<Queued>
 impl Session {
     /// Queues an operation. `done` is dropped if the session ends first.
     pub(super) fn submit(&self, op: Op, done: impl FnOnce(Outcome) + Send + 'static) {
-        let _ = self.queue.send((op, Box::new(done)));
+        let _ = self.queue.send(vec![(op, Box::new(done))]);
     }
 
     pub(crate) async fn run(&self, op: Op) -> Outcome {
         let (sender, outcome) = oneshot::channel();
         self.submit(op, |outcome| _ = sender.send(outcome));
+        outcome.await.unwrap_or(Err(Rejection::NoSession))
+    }
+
+    /// Commits two operations with no other between them, and returns the outcome of the second.
+    pub(crate) async fn run_together(&self, first: Op, second: Op) -> Outcome {
+        let (sender, outcome) = oneshot::channel();
+        let first: Queued = (first, Box::new(drop));
+        let second: Queued = (second, Box::new(|outcome| _ = sender.send(outcome)));
+        let _ = self.queue.send(vec![first, second]);
         outcome.await.unwrap_or(Err(Rejection::NoSession))
     }
 
@@ -218,6 +232,7 @@ impl Session {
             scope,
             epoch,
             widened: OnceLock::new(),
+            stop_request: SetOnce::new(),
         })
     }
 
@@ -247,7 +262,7 @@ impl Session {
     }
 
     /// Commits the queued operations in batches, until the log no longer has this session.
-    async fn commit(&self, mut queued: mpsc::UnboundedReceiver<Queued>) {
+    async fn commit(&self, mut queued: mpsc::UnboundedReceiver<Vec<Queued>>) {
         for number in 1.. {
             let (ops, callbacks): (Vec<_>, Vec<_>) =
                 next_batch(&mut queued).await.into_iter().unzip();

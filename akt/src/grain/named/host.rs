@@ -1,15 +1,17 @@
 //! Runs a named actor on this node, from taking its name to giving it up.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 use futures_util::FutureExt;
+use futures_util::future::join;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::{Directory, actor_kind};
-use crate::actor::grant::Grant;
+use crate::actor::grant::{Epoch, Grant};
 use crate::actor::{AnyRef, AskFault, StopKind, TypedRef, WireProtocol};
 use crate::base::ordered::OrderedMap;
 use crate::base::panic::contain;
@@ -20,6 +22,9 @@ use crate::dispatch::task;
 use crate::remote::{ActorKind, NAMED, NodeId, OperationError, Request, Spawnable, hash_of};
 use crate::system::ActorSystem;
 use crate::wire::{KindId, Wire};
+
+/// A stop that takes longer is written to the control log before it ends, to survive a crash.
+const QUICK_STOP: Duration = Duration::from_millis(50);
 
 type Starting = BoxFuture<'static, Result<AnyRef, OperationError>>;
 type Start = dyn Fn(&Directory, &[u8], Option<(&str, Arc<Grant>)>) -> Result<Starting, OperationError>
@@ -243,6 +248,37 @@ impl Directory {
         hosted: Arc<Hosted>,
         mut leaving: watch::Receiver<bool>,
     ) {
+        let stop_request = &hosted.grant.stop_request;
+        let slow_stop = stop_request.wait().then(|()| time::sleep(QUICK_STOP));
+        let mut running = pin!(self.run_to_end(&name, &spec, &hosted, &mut leaving));
+        let epoch = hosted.grant.epoch;
+        let (end, epoch) = tokio::select! {
+            biased;
+            end = &mut running => (end, epoch),
+            () = slow_stop, if spec.is_relocatable => {
+                join(running, forbid_relocation(&session, &name, &spec, epoch)).await
+            }
+        };
+        // Otherwise, closing the session frees the name.
+        if hosted.actor.is_stopped() && session.lease.is_valid() {
+            let is_displaced = end != End::Terminated || self.router.system().is_shutting_down();
+            let vacate = Op::Vacate {
+                name: name.clone(),
+                epoch,
+                relocates: spec.is_relocatable && is_displaced && !stop_request.initialized(),
+            };
+            let _ = session.run(vacate).await;
+        }
+    }
+
+    /// Waits until the actor terminates, and stops it if this node can no longer host it.
+    async fn run_to_end(
+        &self,
+        name: &str,
+        spec: &NameSpec,
+        hosted: &Arc<Hosted>,
+        leaving: &mut watch::Receiver<bool>,
+    ) -> End {
         // The lease may have been lost before the actor was listed.
         hosted.actor.wake();
         let end = tokio::select! {
@@ -253,15 +289,15 @@ impl Directory {
             () = self.handed_over(actor_kind(&spec.kind)), if spec.is_relocatable => End::NoStore,
         };
         self.hosted
-            .remove_if(&name, |_, listed| Arc::ptr_eq(listed, &hosted));
+            .remove_if(name, |_, listed| Arc::ptr_eq(listed, hosted));
         if end == End::NoStore {
             // A drain would wait for the store. The next host's load fences a write in flight.
-            hosted.actor.stop(StopKind::Kill);
-            // Whether it has stopped is checked below.
+            hosted.actor.stop_on_this_node(StopKind::Kill);
+            // The caller checks whether it has stopped.
             let _ = hosted.actor.terminated().await;
         } else if end == End::Leaving {
             time::within(limits::GRAIN_DRAIN, async {
-                while Arc::strong_count(&hosted) > 1 {
+                while Arc::strong_count(hosted) > 1 {
                     time::sleep(Duration::from_millis(1)).await;
                 }
             })
@@ -272,20 +308,32 @@ impl Directory {
                 (StopKind::Stop, timeout),
                 (StopKind::Kill, timeout),
             ] {
-                hosted.actor.stop(how);
+                hosted.actor.stop_on_this_node(how);
                 time::within(limit, hosted.actor.terminated()).await;
             }
         }
-        // Otherwise, closing the session frees the name.
-        if hosted.actor.is_stopped() && session.lease.is_valid() {
-            let _ = session
-                .run(Op::Vacate {
-                    name,
-                    epoch: hosted.grant.epoch,
-                    relocates: spec.is_relocatable
-                        && (end != End::Terminated || self.router.system().is_shutting_down()),
-                })
-                .await;
-        }
+        end
     }
+}
+
+/// Makes a name end with this node's lease, and returns the epoch at which the node now holds it.
+///
+/// It registers the name again, because replicas of every release can apply that.
+async fn forbid_relocation(session: &Session, name: &str, spec: &NameSpec, epoch: Epoch) -> Epoch {
+    let vacate = Op::Vacate {
+        name: name.to_owned(),
+        epoch,
+        relocates: false,
+    };
+    let register = Op::Register {
+        name: name.to_owned(),
+        spec: NameSpec {
+            is_relocatable: false,
+            ..spec.clone()
+        },
+    };
+    session
+        .run_together(vacate, register)
+        .await
+        .unwrap_or(epoch)
 }

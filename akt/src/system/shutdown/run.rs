@@ -349,7 +349,7 @@ pub(super) fn left(core: &Core) -> Vec<ActorPath> {
 
 fn stop_all(core: &Core, how: StopKind) {
     for actor in core.roots.all() {
-        actor.stop(how);
+        actor.stop_on_this_node(how);
     }
 }
 

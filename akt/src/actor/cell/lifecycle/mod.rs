@@ -357,6 +357,7 @@ impl Turn {
         // SAFETY: no future is parked when a phase is decided, so nothing else borrows the context.
         let own = unsafe { &mut (*self.body()).ctx }.take_stop();
         if let Some(kind) = own {
+            self.base().note_stop_request();
             self.stop_asked(kind);
         }
         #[cfg(feature = "cluster")]
