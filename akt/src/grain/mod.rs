@@ -76,7 +76,7 @@ pub use explain::Explanation;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
 pub use kind::GrainKind;
 pub(crate) use kind::Registration;
-pub use named::{ClusterSpawn, Placement};
+pub use named::{ClusterSpawn, Placement, RelocationEvent};
 pub use readiness::NotReady;
 pub use reference::GrainReference;
 #[cfg(feature = "http")]

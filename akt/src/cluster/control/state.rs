@@ -119,6 +119,28 @@ pub(crate) struct NameSpec {
     pub(crate) args: Bytes,
     pub(crate) role: Option<String>,
     pub(crate) is_relocatable: bool,
+    /// A node of 0.1.3 or earlier drops this field, so no outcome may depend on it.
+    #[serde(default)]
+    pub(crate) placement: Placement,
+}
+
+/// Selects a node among the members that have registered an actor's kind and have its role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Placement {
+    /// Each member in turn.
+    #[default]
+    RoundRobin,
+    /// A random member.
+    Random,
+    /// This node. A relocation treats it like [`Node`](Self::Node).
+    Local,
+    /// The member with the fewest actors and grain activations.
+    LeastLoad,
+    /// The member that the actor's name hashes to.
+    NameHash,
+    /// This member. A relocation prefers a member at its address, and otherwise uses round-robin.
+    Node(NodeId),
 }
 
 /// A call to a grain or named actor.
@@ -146,6 +168,14 @@ pub(crate) struct Catalog {
 }
 
 impl NameSpec {
+    /// Compares the fields that all replicas have.
+    fn is_same_actor(&self, other: &Self) -> bool {
+        self.kind == other.kind
+            && self.args == other.args
+            && self.role == other.role
+            && self.is_relocatable == other.is_relocatable
+    }
+
     pub(crate) fn bytes(&self) -> usize {
         self.kind.len() + self.args.len() + self.role.as_ref().map_or(0, String::len)
     }
@@ -411,7 +441,10 @@ impl State {
                 self.hosts.insert(name, holder);
             }
             Op::Adopt { name, spec }
-                if names.get(&name) == Some(&spec) && !self.hosts.contains_key(&name) =>
+                if names
+                    .get(&name)
+                    .is_some_and(|known| known.is_same_actor(&spec))
+                    && !self.hosts.contains_key(&name) =>
             {
                 _ = self.hosts.insert(name, holder)
             }

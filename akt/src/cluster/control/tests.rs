@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::LeaseLength;
 use super::ids::{SessionId, Shard, TermNumber};
 use super::raft::Types;
-use super::state::{Catalog, Command, Op, Rejection, State};
+use super::state::{Catalog, Command, NameSpec, Op, Placement, Rejection, State};
 use super::storage::{LogStore, Machine};
 use super::voters::plan;
 use crate::actor::grant::Epoch;
@@ -221,4 +221,58 @@ fn voters_are_one_three_or_five() {
     assert_eq!(plan(&[1, 2, 3], &[1, 3, 4, 5, 6, 7]), [1, 3, 4, 5, 6]);
     assert_eq!(plan(&[1, 2, 3], &[3]), [3]);
     assert_eq!(plan(&[1, 2, 3], &[]), [1, 2, 3]);
+}
+
+#[test]
+fn node_that_drops_the_placement_can_adopt_a_name() {
+    /// The record of 0.1.3.
+    #[derive(Serialize, Deserialize)]
+    struct Released {
+        kind: String,
+        args: bytes::Bytes,
+        role: Option<String>,
+        is_relocatable: bool,
+    }
+
+    let node = NodeId {
+        addr: ([127, 0, 0, 1], 1).into(),
+        incarnation: 1,
+    };
+    let stored = NameSpec {
+        kind: "kind".into(),
+        args: "args".into(),
+        role: None,
+        is_relocatable: true,
+        placement: Placement::Node(node),
+    };
+    let released: Released = cbor::decode(&cbor::encode(&stored)).unwrap();
+    let spec: NameSpec = cbor::decode(&cbor::encode(&released)).unwrap();
+    assert_eq!(spec.placement, Placement::RoundRobin);
+
+    let mut catalog = Catalog::default();
+    catalog.names.insert("a".into(), stored);
+    let mut state = State::default();
+    let commands = [
+        Command::Init {
+            base: Epoch(0),
+            catalog,
+        },
+        Command::Open {
+            node,
+            generation: 1,
+            lease: LeaseLength::default(),
+        },
+        Command::Batch {
+            session: SessionId(Epoch(1)),
+            number: 1,
+            ops: vec![Op::Adopt {
+                name: "a".into(),
+                spec,
+            }],
+        },
+    ];
+    for (index, command) in (0..).zip(commands) {
+        state.apply(TermNumber(1), index, command);
+    }
+    assert_eq!(state.host("a"), Some(node));
 }

@@ -10,7 +10,7 @@ use futures_util::future::join;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::{Directory, actor_kind};
+use super::{Directory, RelocationEvent, actor_kind};
 use crate::actor::grant::{Epoch, Grant};
 use crate::actor::{AnyRef, AskFault, StopKind, TypedRef, WireProtocol};
 use crate::base::ordered::OrderedMap;
@@ -143,6 +143,13 @@ pub(super) async fn serve(
         Ok(actor) => {
             let hosted = Arc::new(Hosted { actor, grant });
             directory.hosted.insert(name.clone(), Arc::clone(&hosted));
+            // The host reports this, because the leader may have changed since it asked.
+            if is_relocation {
+                directory.announce(RelocationEvent::Completed {
+                    name: name.clone(),
+                    node: directory.coordinator().me,
+                });
+            }
             // A leaving node does not wait for a start hook. Closing its lease ends that actor.
             let leaving = directory.leaving.subscribe();
             task::spawn(directory.supervise(session, name, spec, hosted, leaving));
@@ -187,6 +194,7 @@ impl Directory {
     ) -> Result<(), OperationError> {
         let mut result = Err(OperationError::NoNode);
         for node in nodes {
+            let _start = self.count_start(node);
             result = match self.router.remote().filter(|remote| remote.node() != node) {
                 Some(remote) => remote
                     .request(node.addr, &request)

@@ -13,26 +13,29 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
 use dashmap::DashMap;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use self::host::Hosted;
 use self::routing::Route;
 use crate::actor::AnyRef;
-use crate::base::ordered::CompactSort;
+use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::{limits, time};
 use crate::grain::handoff::Coordinator;
 use crate::grain::router::Router;
-use crate::remote::{NAMED, hash_of};
+use crate::remote::{NAMED, NodeId, hash_of};
 use crate::system::Phase;
 use crate::wire::KindId;
 
 pub(super) use self::host::ActorKinds;
+pub use self::relocation::RelocationEvent;
 pub(super) use self::relocation::relocate;
+pub use self::spawn::ClusterSpawn;
 #[cfg(feature = "datacenter")]
 pub(crate) use self::spawn::Order;
-pub use self::spawn::{ClusterSpawn, Placement};
 pub(crate) use self::target::check;
 pub(super) use self::target::{raw_ask, watch_name};
+pub use crate::cluster::control::state::Placement;
 
 /// Returns the kind that a node announces if it can spawn actors with this wire name.
 pub(super) fn actor_kind(name: &str) -> KindId {
@@ -49,6 +52,8 @@ pub(super) struct Directory {
     /// Set when the node leaves. Each hosted actor has a receiver until it has given up its name.
     leaving: watch::Sender<bool>,
     turn: AtomicUsize,
+    /// Each start that this node is waiting for holds a clone.
+    starting: Mutex<OrderedMap<NodeId, Arc<()>>>,
 }
 
 impl Directory {
@@ -60,8 +65,12 @@ impl Directory {
             routes: DashMap::new(),
             leaving: watch::Sender::new(false),
             turn: AtomicUsize::new(0),
+            starting: Mutex::default(),
         });
         let weak = Arc::downgrade(&directory);
+        if let Some(remote) = directory.router.remote() {
+            relocation::serve_events(remote);
+        }
         match directory.router.remote() {
             _ if directory.kinds.is_empty() => {}
             Some(remote) => remote.handle(move |_, request| host::serve(weak.upgrade(), request)),

@@ -16,32 +16,13 @@ use crate::actor::{ActorPath, SpawnError, TypedRef, WireProtocol};
 use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::{limits, time};
 use crate::cluster::MemberStatus;
-use crate::cluster::control::state::NameSpec;
+use crate::cluster::control::state::{NameSpec, Placement};
 use crate::grain::handle::Grains;
 use crate::remote::{NodeId, OperationError, Spawnable};
 use crate::wire::{AlignedBuffer, Wire};
 
 /// How long [`Placement::LeastLoad`] waits for a member to report its load.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// Selects a node among the members that have registered an actor's kind and have its role.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Placement {
-    /// Each member in turn.
-    #[default]
-    RoundRobin,
-    /// A random member.
-    Random,
-    /// This node.
-    Local,
-    /// The member with the fewest actors and grain activations.
-    LeastLoad,
-    /// The member that the actor's name hashes to.
-    NameHash,
-    /// This member.
-    Node(NodeId),
-}
 
 /// A spawn somewhere in the cluster. Await it to get the reference once the start hook has run.
 #[must_use = "a spawn does nothing until it is awaited"]
@@ -61,6 +42,7 @@ impl Grains {
             args: Bytes::new(),
             role: None,
             is_relocatable: false,
+            placement: Placement::default(),
         };
         ClusterSpawn {
             directory: Arc::clone(&self.service.directory),
@@ -79,7 +61,8 @@ impl<A: Spawnable> ClusterSpawn<A> {
         self
     }
 
-    /// Sets the placement strategy. Defaults to round-robin.
+    /// Sets the placement strategy, which also applies to each relocation. Defaults to round-robin,
+    /// or on a client to its [balancing](crate::node::Balancing).
     pub fn placement(mut self, placement: Placement) -> Self {
         self.placement = placement;
         self
@@ -92,7 +75,7 @@ impl<A: Spawnable> ClusterSpawn<A> {
     }
 
     /// Starts the actor again on another node, from the same arguments, when its node leaves or
-    /// fails. Requires a name.
+    /// fails, unless it has been told to stop. Requires a name.
     pub fn relocatable(mut self) -> Self {
         self.spec.is_relocatable = true;
         self
@@ -195,9 +178,14 @@ impl Directory {
     async fn execute(self: &Arc<Self>, order: Order) -> Result<Vec<NodeId>, OperationError> {
         let Order {
             name,
-            spec,
+            mut spec,
             placement,
         } = order;
+        spec.placement = match placement {
+            // The leader that relocates the actor would take `Local` to mean itself.
+            Placement::Local => Placement::Node(self.coordinator().me),
+            placement => placement,
+        };
         if let Some(name) = name.as_ref().filter(|name| !ActorPath::is_valid_name(name)) {
             return Err(invalid(&SpawnError::NameInvalid(name.clone())));
         }
@@ -219,6 +207,21 @@ impl Directory {
         )
         .await?;
         Ok(Vec::new())
+    }
+
+    /// Counts a start towards the load of `node` until the result is dropped. Otherwise, concurrent
+    /// placements would all select the same node.
+    pub(super) fn count_start(&self, node: NodeId) -> Arc<()> {
+        let mut starting = self.starting.lock();
+        starting.retain(|_, starts| Arc::strong_count(starts) > 1);
+        Arc::clone(starting.entry(node).or_default())
+    }
+
+    fn starting_on(&self, node: NodeId) -> u64 {
+        let starting = self.starting.lock();
+        starting
+            .get(&node)
+            .map_or(0, |starts| Arc::strong_count(starts) as u64 - 1)
     }
 
     /// Returns the nodes that qualify, best first.
@@ -270,7 +273,7 @@ impl Directory {
                         .into_iter()
                         .flatten()
                         .flatten()
-                        .map(|info| (info.node, info.load))
+                        .map(|info| (info.node, info.load + self.starting_on(info.node)))
                         .collect();
                     nodes.compact_sort_by_key(|node| loads.get(node).copied().unwrap_or(u64::MAX));
                 }
