@@ -31,11 +31,7 @@ pub(super) fn serve(driver: &Arc<Driver>) {
     driver.remote.handle(move |_, Place(order)| {
         let driver = weak.upgrade();
         async move {
-            if order
-                .name
-                .as_ref()
-                .is_some_and(|name| name.starts_with("akt-"))
-            {
+            if order.has_reserved_name() {
                 return Err(OperationError::Unauthorized);
             }
             let placed = driver

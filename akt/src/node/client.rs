@@ -13,7 +13,7 @@ use crate::base::ordered::CompactSort;
 use crate::grain::client::Members;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
-use crate::grain::{Grain, GrainExt, IsActiveError, is_active};
+use crate::grain::{ClusterSpawn, Grain, GrainExt, IsActiveError, Placement, is_active};
 use crate::node::builder::ShutdownOnDrop;
 use crate::node::error::{NodeError, invalid};
 use crate::remote::{
@@ -170,23 +170,22 @@ impl Client {
         self.system().transaction(calls)
     }
 
-    /// Looks up an actor by name or path on each member, in balancing order, until one has it.
+    /// Looks up an actor by the name or path that it has on its own node. It asks each member, in
+    /// balancing order, until one has it. The reference does not follow a relocation.
     ///
     /// # Errors
     /// Fails if no reachable member has such an actor.
+    pub async fn lookup_on_members<A: RemoteFacet + ?Sized>(
+        &self,
+        name: &str,
+    ) -> Result<A::Ref, LookupError> {
+        let members = self.balanced();
+        lookup_on::<A>(self.remote(), members, self.members.fallback(), name).await
+    }
+
+    #[doc(hidden)]
     pub async fn lookup<A: RemoteFacet + ?Sized>(&self, name: &str) -> Result<A::Ref, LookupError> {
-        let mut failure = LookupError::NoSuchActor {
-            addr: self.members.fallback(),
-            name: name.to_owned(),
-        };
-        for addr in self.balanced() {
-            match self.remote().lookup::<A>(addr, name).await {
-                Ok(actor) => return Ok(actor),
-                Err(LookupError::NoSuchActor { .. }) => {}
-                Err(error) => failure = error,
-            }
-        }
-        Err(failure)
+        self.lookup_on_members::<A>(name).await
     }
 
     /// Looks up an actor by its cluster-wide name. The reference follows the actor when it moves.
@@ -197,6 +196,7 @@ impl Client {
         &self,
         path: &str,
     ) -> Result<A::Ref, OperationError> {
+        let path = path.strip_prefix("/user/").unwrap_or(path);
         let actor = untyped_reference(self.remote(), NAMED, path.into());
         if crate::grain::named::check(&actor).await? {
             Ok(A::reference(actor))
@@ -205,7 +205,21 @@ impl Client {
         }
     }
 
-    /// Spawns an actor on the first member, in balancing order, that has registered its kind.
+    /// Spawns an actor somewhere in the cluster, like [`Node::spawn_global`](crate::Node::spawn_global).
+    /// It needs the [`SPAWN`](crate::remote::Permissions::SPAWN) permission.
+    pub fn spawn_global<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
+        let placement = match self.balancing {
+            Balancing::RoundRobin => Placement::RoundRobin,
+            Balancing::Random => Placement::Random,
+            Balancing::LeastLoad => Placement::LeastLoad,
+        };
+        ClusterSpawn::from_client(Arc::clone(&self.members), args).placement(placement)
+    }
+
+    /// Calls [`Remote::spawn`] on the first member, in balancing order, that has registered the kind.
+    ///
+    /// A name is unique only on that member. For a cluster-wide one, use
+    /// [`spawn_global`](Self::spawn_global).
     pub fn spawn<A: Spawnable>(&self, args: A::Args) -> RemoteSpawn<A> {
         let nodes = self.balanced();
         if let Some(first) = nodes.first() {
@@ -253,6 +267,27 @@ impl Client {
         }
         members.into_iter().map(|(addr, _)| addr).collect()
     }
+}
+
+/// Asks `members` in order. If none has the actor, the error names the node at `origin`.
+pub(super) async fn lookup_on<A: RemoteFacet + ?Sized>(
+    remote: &Remote,
+    members: Vec<SocketAddr>,
+    origin: SocketAddr,
+    name: &str,
+) -> Result<A::Ref, LookupError> {
+    let mut failure = LookupError::NoSuchActor {
+        addr: origin,
+        name: name.to_owned(),
+    };
+    for addr in members {
+        match remote.lookup::<A>(addr, name).await {
+            Ok(actor) => return Ok(actor),
+            Err(LookupError::NoSuchActor { .. }) => {}
+            Err(error) => failure = error,
+        }
+    }
+    Err(failure)
 }
 
 impl fmt::Debug for Client {

@@ -38,7 +38,7 @@ use crate::cluster::Cluster;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
 use crate::grain::{ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains, IsActiveError};
-use crate::remote::{OperationError, Remote, Spawnable};
+use crate::remote::{LookupError, OperationError, Remote, Spawnable};
 use crate::system::{ActorSystem, ShutdownReport};
 
 /// A running node. Clones refer to the same node, and dropping them does not stop it.
@@ -94,20 +94,57 @@ impl Node {
         self.system().transaction(calls)
     }
 
-    /// Spawns an actor somewhere in the cluster. See [`Grains::spawn`].
-    pub fn spawn<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
+    /// Spawns an actor somewhere in the cluster, optionally with a cluster-wide name. See
+    /// [`Grains::spawn`].
+    pub fn spawn_global<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
         self.grains.spawn(args)
     }
 
-    /// Looks up an actor by its cluster-wide name.
+    #[doc(hidden)]
+    pub fn spawn<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
+        self.spawn_global(args)
+    }
+
+    /// Looks up an actor by its cluster-wide name. The reference follows the actor when it moves.
     ///
     /// # Errors
     /// See [`Grains::lookup`].
-    pub async fn lookup<A: RemoteFacet<Protocol: Send> + ?Sized>(
+    pub async fn lookup_global<A: RemoteFacet<Protocol: Send> + ?Sized>(
         &self,
         path: &str,
     ) -> Result<A::Ref, OperationError> {
         self.grains.lookup::<A>(path).await
+    }
+
+    #[doc(hidden)]
+    pub async fn lookup<A: RemoteFacet<Protocol: Send> + ?Sized>(
+        &self,
+        path: &str,
+    ) -> Result<A::Ref, OperationError> {
+        self.lookup_global::<A>(path).await
+    }
+
+    /// Looks up an actor by the name or path that it has on its own node. It asks each member, this
+    /// one first, until one has it. The reference does not follow a relocation.
+    ///
+    /// # Errors
+    /// Fails if no reachable member has such an actor.
+    pub async fn lookup_on_members<A: RemoteFacet + ?Sized>(
+        &self,
+        name: &str,
+    ) -> Result<A::Ref, LookupError> {
+        if let Some(actor) = self.system().find::<A>(name) {
+            return Ok(actor);
+        }
+        let addr = self.cluster().local_node().addr;
+        let Some(remote) = self.remote() else {
+            let name = name.to_owned();
+            return Err(LookupError::NoSuchActor { addr, name });
+        };
+        let members = self.cluster().members();
+        let mut others: Vec<_> = members.iter().map(|member| member.node.addr).collect();
+        others.retain(|other| *other != addr);
+        client::lookup_on::<A>(remote, others, addr, name).await
     }
 
     /// Refers to the cluster-wide schedule with this name.

@@ -12,15 +12,15 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, watch};
 
 use super::routes::{Agreed, Routes};
-use super::{FlushForwarded, Gateway, Leaving, REFRESH, WatchTopology};
-use crate::actor::{InboundCall, SendFault};
+use super::{FlushForwarded, Gateway, Leaving, REFRESH, Relayed, WatchTopology};
+use crate::actor::{AskFault, InboundCall, SendFault};
 use crate::base::ordered::{Entry, OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::Hosts;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
 use crate::grain::router::reject_unknown_kind;
-use crate::remote::{NodeId, Remote, Reroute, Target, dns};
+use crate::remote::{NodeId, OperationError, Remote, Request, Reroute, Target, dns};
 use crate::system::Phase;
 use crate::wire::KindId;
 
@@ -181,10 +181,6 @@ impl Members {
     }
 
     /// Returns the members that are reachable and not leaving. There is at least one.
-    #[cfg_attr(
-        not(feature = "datacenter"),
-        allow(dead_code, reason = "clients use `loads`")
-    )]
     pub(crate) fn usable(&self) -> Result<Vec<SocketAddr>, SendFault> {
         let usable: Vec<_> = self
             .routes
@@ -194,6 +190,26 @@ impl Members {
             .copied()
             .collect();
         self.check(|| (!usable.is_empty()).then_some(usable))
+    }
+
+    /// Sends a request to the first member that is reachable and serves it.
+    pub(in crate::grain) async fn request_any<T, R: Request<Response = Relayed<T>> + Sync>(
+        &self,
+        request: &R,
+    ) -> Result<T, OperationError> {
+        let mut failure = OperationError::NoNode;
+        for addr in self.usable().unwrap_or_else(|_| vec![self.fallback()]) {
+            let response = self.remote.request(addr, request).await;
+            failure = match response.map_err(OperationError::from) {
+                Ok(relayed) => return relayed.into_result(),
+                Err(
+                    error @ (OperationError::Unsupported
+                    | OperationError::Failed(AskFault::Unreachable(_))),
+                ) => error,
+                Err(error) => return Err(error),
+            };
+        }
+        Err(failure)
     }
 
     /// Calls `send` with the member for a grain. The route does not change until it returns.

@@ -10,6 +10,7 @@ mod target;
 use std::sync::Weak;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +20,9 @@ use crate::base::time;
 use crate::cluster::Hosts;
 use crate::grain::handoff::{Coordinator, ViewEpoch, flush_forwarded};
 use crate::grain::service::Service;
-use crate::remote::{NodeId, Permissions, Remote, Request};
+use crate::remote::{
+    NodeId, OperationError, Permissions, Remote, Request, decode_fault, encode_fault,
+};
 
 pub(crate) use links::Links;
 pub(super) use links::{Destination, Home};
@@ -71,6 +74,24 @@ impl Request for Leaving {
     const NAME: &'static str = "akt.client.leaving";
     const REQUIRES: Permissions = Permissions::CALL;
     type Response = ();
+}
+
+/// The wire form of a result, which unlike [`OperationError`] can hold the fault of a further request.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Relayed<T>(Result<Result<T, OperationError>, Bytes>);
+
+impl<T> Relayed<T> {
+    pub(super) fn new(result: Result<T, OperationError>) -> Self {
+        Self(match result {
+            Err(OperationError::Failed(fault)) => Err(encode_fault(&fault)),
+            result => Ok(result),
+        })
+    }
+
+    pub(super) fn into_result(self) -> Result<T, OperationError> {
+        self.0
+            .map_err(|fault| OperationError::Failed(decode_fault(fault)))?
+    }
 }
 
 /// Returns the credentials of a peer that is no member. Only a delegate is believed about its user.

@@ -70,6 +70,7 @@ impl Directory {
         let weak = Arc::downgrade(&directory);
         if let Some(remote) = directory.router.remote() {
             relocation::serve_events(remote);
+            spawn::serve_clients(remote, weak.clone());
         }
         match directory.router.remote() {
             _ if directory.kinds.is_empty() => {}

@@ -2,8 +2,8 @@
 
 use std::fmt;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,8 +17,11 @@ use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::{limits, time};
 use crate::cluster::MemberStatus;
 use crate::cluster::control::state::{NameSpec, Placement};
+use crate::grain::client::{Members, Relayed};
 use crate::grain::handle::Grains;
-use crate::remote::{NodeId, OperationError, Spawnable};
+use crate::remote::{
+    NAMED, NodeId, OperationError, Permissions, Remote, Request, Spawnable, untyped_reference,
+};
 use crate::wire::{AlignedBuffer, Wire};
 
 /// How long [`Placement::LeastLoad`] waits for a member to report its load.
@@ -27,16 +30,31 @@ const LOAD_TIMEOUT: Duration = Duration::from_secs(1);
 /// A spawn somewhere in the cluster. Await it to get the reference once the start hook has run.
 #[must_use = "a spawn does nothing until it is awaited"]
 pub struct ClusterSpawn<A: Spawnable> {
-    directory: Arc<Directory>,
+    spawner: Spawner,
     args: A::Args,
     name: Option<String>,
     spec: NameSpec,
     placement: Placement,
 }
 
+enum Spawner {
+    Member(Arc<Directory>),
+    Client(Arc<Members>),
+}
+
 impl Grains {
     /// Spawns an actor on a member that has [registered](crate::grain::GrainsBuilder::register_actor) its kind.
     pub fn spawn<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
+        ClusterSpawn::new(Spawner::Member(Arc::clone(&self.service.directory)), args)
+    }
+}
+
+impl<A: Spawnable> ClusterSpawn<A> {
+    pub(crate) fn from_client(members: Arc<Members>, args: A::Args) -> Self {
+        Self::new(Spawner::Client(members), args)
+    }
+
+    fn new(spawner: Spawner, args: A::Args) -> Self {
         let spec = NameSpec {
             kind: A::Protocol::name().text.to_owned(),
             args: Bytes::new(),
@@ -44,17 +62,15 @@ impl Grains {
             is_relocatable: false,
             placement: Placement::default(),
         };
-        ClusterSpawn {
-            directory: Arc::clone(&self.service.directory),
+        Self {
+            spawner,
             args,
             name: None,
             spec,
             placement: Placement::default(),
         }
     }
-}
 
-impl<A: Spawnable> ClusterSpawn<A> {
     /// Gives the actor a name that is unique in the cluster. The actor then needs a quorum to run.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         self.name = Some(name.into());
@@ -102,20 +118,29 @@ impl<A: Spawnable> ClusterSpawn<A> {
     }
 
     fn encode(&self, mut buffer: AlignedBuffer) -> Result<Bytes, OperationError> {
-        self.directory
-            .within(|| self.args.encode_named(None, &mut buffer))
-            .map_err(|error| invalid(&error))?;
+        let encode = || self.args.encode_named(None, &mut buffer);
+        let encoded = match &self.spawner {
+            Spawner::Member(directory) => directory.within(encode),
+            Spawner::Client(members) => members.remote.within(encode),
+        };
+        encoded.map_err(|error| invalid(&error))?;
         Ok(buffer.into_bytes())
     }
 
     /// Starts an actor without a name on the first of `nodes` that accepts it.
     async fn start_on(mut self, nodes: &[NodeId]) -> Result<A::Ref, OperationError> {
-        if let Some(remote) = self.directory.router.remote() {
-            let nodes = nodes.iter().map(|node| node.addr).collect();
+        let nodes = nodes.iter().map(|node| node.addr).collect();
+        let directory = match &self.spawner {
+            Spawner::Member(directory) => directory,
+            Spawner::Client(members) => {
+                return members.remote.spawn_on_first::<A>(nodes, self.args).await;
+            }
+        };
+        if let Some(remote) = directory.router.remote() {
             return remote.spawn_on_first::<A>(nodes, self.args).await;
         }
         self.spec.args = self.encode(AlignedBuffer::new())?;
-        let actor = self.directory.start(&self.spec, None).await?.downcast();
+        let actor = directory.start(&self.spec, None).await?.downcast();
         let actor = actor.ok_or(OperationError::UnknownKind(self.spec.kind))?;
         Ok(A::Ref::from_actor_ref(actor))
     }
@@ -123,14 +148,25 @@ impl<A: Spawnable> ClusterSpawn<A> {
     /// Completes a spawn that this cluster has [placed](Directory::execute).
     pub(crate) async fn finish(mut self, nodes: &[NodeId]) -> Result<A::Ref, OperationError> {
         match self.name.take() {
-            Some(name) => Ok(A::Ref::from_actor_ref(self.directory.reference(name))),
+            Some(name) => Ok(A::Ref::from_actor_ref(match &self.spawner {
+                Spawner::Member(directory) => directory.reference(name),
+                Spawner::Client(members) => untyped_reference(&members.remote, NAMED, name.into()),
+            })),
             None => self.start_on(nodes).await,
         }
     }
 
     async fn run(self) -> Result<A::Ref, OperationError> {
         let order = self.order()?;
-        let nodes = self.directory.execute(order).await?;
+        let nodes = match &self.spawner {
+            Spawner::Member(directory) => directory.execute(order).await?,
+            Spawner::Client(_) if order.placement == Placement::Local => {
+                return Err(invalid(
+                    &"a client hosts no actors, so it cannot use `Placement::Local`",
+                ));
+            }
+            Spawner::Client(members) => members.request_any(&Place(order)).await?,
+        };
         self.finish(&nodes).await
     }
 }
@@ -145,6 +181,43 @@ pub(crate) struct Order {
     pub(crate) name: Option<String>,
     spec: NameSpec,
     placement: Placement,
+}
+
+impl Order {
+    /// Returns `true` if only a member may use the name.
+    pub(crate) fn has_reserved_name(&self) -> bool {
+        self.name
+            .as_ref()
+            .is_some_and(|name| name.starts_with("akt-"))
+    }
+}
+
+/// Asks a member to [execute](Directory::execute) a client's spawn.
+#[derive(Serialize, Deserialize)]
+struct Place(Order);
+
+impl Request for Place {
+    const NAME: &'static str = "akt.client.place";
+    const REQUIRES: Permissions = Permissions::SPAWN;
+    type Response = Relayed<Vec<NodeId>>;
+
+    fn key(&self) -> u64 {
+        NAMED.0
+    }
+}
+
+pub(super) fn serve_clients(remote: &Remote, directory: Weak<Directory>) {
+    remote.handle_identified(move |_, permissions, Place(order)| {
+        let directory = directory.upgrade();
+        async move {
+            let is_permitted = permissions == Permissions::MEMBER || !order.has_reserved_name();
+            Relayed::new(match directory {
+                _ if !is_permitted => Err(OperationError::Unauthorized),
+                Some(directory) => directory.execute(order).await,
+                None => Err(OperationError::NoNode),
+            })
+        }
+    });
 }
 
 #[cfg(feature = "datacenter")]
@@ -188,6 +261,10 @@ impl Directory {
         };
         if let Some(name) = name.as_ref().filter(|name| !ActorPath::is_valid_name(name)) {
             return Err(invalid(&SpawnError::NameInvalid(name.clone())));
+        }
+        // A client or another datacenter is not trusted to have checked this.
+        if spec.args.len() > limits::CONTROL_ENTRY_BYTES {
+            return Err(invalid(&"the arguments are too large for the control log"));
         }
         let nodes = self
             .rank(&spec, name.as_deref().unwrap_or_default(), placement)
