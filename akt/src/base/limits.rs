@@ -627,6 +627,10 @@ pub const CONTROL_ENTRY_BYTES: usize = 64 * 1024;
 /// The maximum size of all names, spawn arguments and scheduled calls together.
 pub const CONTROL_BYTES: usize = 8 * 1024 * 1024;
 
+/// The most keys on a page of a cluster's actors or active grains.
+#[cfg(feature = "cluster")]
+pub(crate) const LIST_PAGE: usize = 10_000;
+
 /// The maximum size of a node's roles and metadata.
 pub const NODE_METADATA_BYTES: usize = 4096;
 

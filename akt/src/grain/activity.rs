@@ -197,7 +197,7 @@ async fn ask_hosts(service: &Service, mut request: IsActive) -> Outcome {
 }
 
 /// Waits until the hosts of a kind are known, and returns them, including those that are draining.
-async fn other_hosts(
+pub(super) async fn other_hosts(
     coordinator: &Coordinator,
     kind: KindId,
 ) -> Result<OrderedSet<NodeId>, SendFault> {

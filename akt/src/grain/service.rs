@@ -162,6 +162,7 @@ impl Service {
     fn serve_peers(self: &Arc<Self>, remote: &Remote) {
         super::live::serve(remote);
         keep_alive::serve(remote, Arc::downgrade(self));
+        super::listing::serve(remote, Arc::downgrade(self));
         super::activity::serve(remote, Arc::downgrade(self));
         #[cfg(feature = "persistence")]
         super::live::refresh::serve(remote, Arc::downgrade(self));

@@ -13,7 +13,9 @@ use crate::base::ordered::CompactSort;
 use crate::grain::client::Members;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
-use crate::grain::{ClusterSpawn, Grain, GrainExt, IsActiveError, Placement, is_active};
+use crate::grain::{
+    ClusterSpawn, Grain, GrainExt, IsActiveError, ListPage, Placement, is_active, listing,
+};
 use crate::node::builder::ShutdownOnDrop;
 use crate::node::error::{NodeError, invalid};
 use crate::remote::{
@@ -162,6 +164,32 @@ impl Client {
     /// [policy](RemoteBuilder::authorize_call) does not allow the method `akt/is_active`.
     pub async fn is_active<G: Grain>(&self, key: &G::Key) -> Result<bool, IsActiveError> {
         is_active::<G>(self.system(), key).await
+    }
+
+    /// Lists the running actors of all members. See [`Node::list_actors`](crate::Node::list_actors).
+    ///
+    /// # Errors
+    /// Also fails without the [`MANAGE`](crate::remote::Permissions::MANAGE) permission, or if a
+    /// [policy](RemoteBuilder::authorize_call) refuses the method `akt/list` for the empty kind.
+    pub async fn list_actors(
+        &self,
+        after: Option<String>,
+        limit: usize,
+    ) -> Result<ListPage<String>, OperationError> {
+        listing::actors(self.system(), after, limit).await
+    }
+
+    /// Lists the active grains of a kind. See [`Node::list_active`](crate::Node::list_active).
+    ///
+    /// # Errors
+    /// Fails like [`list_actors`](Self::list_actors), but the policy sees the grain's kind. A kind
+    /// with an `#[on(call)]` hook can be listed only if there is a policy.
+    pub async fn list_active<G: Grain>(
+        &self,
+        after: Option<G::Key>,
+        limit: usize,
+    ) -> Result<ListPage<G::Key>, OperationError> {
+        listing::active::<G>(self.system(), after, limit).await
     }
 
     /// Combines calls to durable grains into a [`Transaction`]. Await it for their replies.

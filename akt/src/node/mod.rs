@@ -37,7 +37,9 @@ use crate::actor::RemoteFacet;
 use crate::cluster::Cluster;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
-use crate::grain::{ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains, IsActiveError};
+use crate::grain::{
+    ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains, IsActiveError, ListPage, listing,
+};
 use crate::remote::{LookupError, OperationError, Remote, Spawnable};
 use crate::system::{ActorSystem, ShutdownReport};
 
@@ -86,6 +88,35 @@ impl Node {
     /// See [`Grains::is_active`].
     pub async fn is_active<G: Grain>(&self, key: &G::Key) -> Result<bool, IsActiveError> {
         self.grains.is_active::<G>(key).await
+    }
+
+    /// Lists the running actors of all members by path, except for grains and their children.
+    ///
+    /// `after` is `None` or the previous page's [`next`](ListPage::next). `limit` counts paths, and is
+    /// clamped to between 1 and 10,000. For each page, every member visits all of its actors. A
+    /// listing is not a snapshot: it can miss an actor that starts or moves meanwhile.
+    ///
+    /// # Errors
+    /// Fails if a member cannot be asked.
+    pub async fn list_actors(
+        &self,
+        after: Option<String>,
+        limit: usize,
+    ) -> Result<ListPage<String>, OperationError> {
+        listing::actors(self.system(), after, limit).await
+    }
+
+    /// Lists the active grains of a kind, in pages like [`list_actors`](Self::list_actors). This
+    /// does not delay their passivation.
+    ///
+    /// # Errors
+    /// Fails if a host of the kind cannot be asked.
+    pub async fn list_active<G: Grain>(
+        &self,
+        after: Option<G::Key>,
+        limit: usize,
+    ) -> Result<ListPage<G::Key>, OperationError> {
+        listing::active::<G>(self.system(), after, limit).await
     }
 
     /// Combines calls to durable grains into a [`Transaction`]. Await it for their replies.

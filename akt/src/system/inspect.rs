@@ -293,6 +293,12 @@ fn counted(actor: &AnyRef) -> u64 {
 }
 
 impl ActorSystem {
+    /// Returns the top-level actors, including the activations of grains.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn root_actors(&self) -> Vec<AnyRef> {
+        self.core.roots.all()
+    }
+
     /// Returns system-wide metrics. This takes constant time, so it is cheap to call frequently.
     #[must_use]
     pub fn stats(&self) -> SystemStats {
