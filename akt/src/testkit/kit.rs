@@ -27,7 +27,7 @@ pub(super) struct Shared {
     pub(super) manual_stepping: bool,
     pub(super) expect_timeout: Duration,
     pub(super) idle: Arc<IdleSignal>,
-    /// `None` in real time.
+    /// `None` in real time, or if another kit or a simulation controls the clock.
     pub(super) horizon: Option<Horizon>,
     pub(super) origin: Instant,
     pub(super) events: Events,
@@ -53,6 +53,40 @@ impl TestKit {
     #[must_use]
     pub fn system(&self) -> &ActorSystem {
         &self.shared.system
+    }
+
+    /// Returns a kit whose probes, mocks and event expectations use another system, such as that of
+    /// a node that the test has started. It records events from now on, and has no [clock](Self::time).
+    #[must_use]
+    pub fn for_system(&self, system: &ActorSystem) -> Self {
+        Self::attach(
+            system,
+            self.seed(),
+            self.expect_timeout(),
+            &self.shared.idle,
+        )
+    }
+
+    /// `idle` belongs to the runtime of `system`, which must be the current one.
+    pub(super) fn attach(
+        system: &ActorSystem,
+        seed: u64,
+        expect_timeout: Duration,
+        idle: &Arc<IdleSignal>,
+    ) -> Self {
+        Self {
+            shared: Arc::new(Shared {
+                system: system.clone(),
+                seed,
+                manual_stepping: false,
+                expect_timeout,
+                idle: Arc::clone(idle),
+                horizon: None,
+                origin: time::now(),
+                events: Events::new(system),
+                logs: None,
+            }),
+        }
     }
 
     /// Returns the seed of this run.
@@ -102,13 +136,16 @@ impl TestKit {
     /// Returns the test's virtual clock.
     ///
     /// # Panics
-    /// Panics if the test runs in real time.
+    /// Panics if the test runs in real time, or if this is the kit of a node.
     #[must_use]
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub fn time(&self) -> VirtualTime<'_> {
         match &self.shared.horizon {
             Some(horizon) => VirtualTime { kit: self, horizon },
-            None => panic!("virtual time is unavailable in a real-time test; remove `real_time`"),
+            None => panic!(
+                "virtual time is unavailable in a real-time test; remove `real_time`. \
+                 For the kit of a node, advance the test's own kit or simulation"
+            ),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
@@ -16,6 +16,8 @@ use crate::base::sim::Machine;
 use crate::base::{sim, time};
 use crate::dispatch::task;
 use crate::node::{Node, NodeBuilder, NodeError};
+use crate::testkit::TestKit;
+use crate::testkit::idle::IdleSignal;
 
 /// The wall clock at the start of a simulation: 2030-01-01 in UTC.
 pub(super) const START: Duration = Duration::from_secs(1_893_456_000);
@@ -77,6 +79,9 @@ impl Machine for Hardware {
 pub(super) struct Process {
     pub(super) runtime: Runtime,
     pub(super) node: watch::Receiver<Option<Result<Node, Arc<NodeError>>>>,
+    pub(super) idle: Arc<IdleSignal>,
+    /// Created on first use, because it records events.
+    pub(super) kit: OnceLock<TestKit>,
     /// The reading of the machine's clock that the runtime has reached.
     reached: Duration,
 }
@@ -111,9 +116,12 @@ impl Host {
 
     pub(super) fn start(&mut self, builder: NodeBuilder) {
         self.crash();
+        let idle = Arc::new(IdleSignal::default());
+        let parked = Arc::clone(&idle);
         let runtime = Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
+            .on_thread_park(move || parked.fire())
             .build()
             .expect("a runtime without I/O always starts");
         let seed = self.hardware.random();
@@ -128,6 +136,8 @@ impl Host {
         self.process = Some(Process {
             runtime,
             node,
+            idle,
+            kit: OnceLock::new(),
             reached: *self.hardware.clock.lock(),
         });
     }

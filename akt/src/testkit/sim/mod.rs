@@ -34,7 +34,9 @@ use parking_lot::Mutex;
 
 use self::host::Host;
 use self::network::Network;
+use super::TestKit;
 use super::builder::{given_seed, tell_seed};
+use crate::base::limits::TEST_EXPECT_TIMEOUT;
 use crate::base::rng::Rng;
 use crate::base::{id, sim};
 use crate::dispatch::task;
@@ -335,6 +337,19 @@ impl Simulation {
             .borrow()
             .clone()?
             .ok()
+    }
+
+    /// Returns the test kit of a node that has joined, for its probes, mocks and event expectations.
+    ///
+    /// Use them in [`run_on`](Self::run_on) for that node. The kit records events from the first call
+    /// until the node restarts. Only the simulation advances time, so [`TestKit::time`] panics.
+    pub fn kit(&self, node: usize) -> TestKit {
+        let running = self.hosts[node].process.as_ref().zip(self.node(node));
+        let (process, node) = running.expect("the node has joined");
+        let _runtime = process.runtime.enter();
+        let attach =
+            || TestKit::attach(node.system(), self.seed, TEST_EXPECT_TIMEOUT, &process.idle);
+        process.kit.get_or_init(attach).clone()
     }
 
     /// Returns the error with which a node's last start failed.
