@@ -2,9 +2,10 @@
 
 use std::net::SocketAddr;
 
-use akt::grain::GrainKind;
+use akt::grain::{GrainKind, Placement};
 use akt::node::{Balancing, NodeBuilder};
 use akt::prelude::*;
+use akt::remote::{OperationError, PeerCertificate, Permissions};
 use akt::{Client, Node};
 use akt_tests::support::until;
 
@@ -218,4 +219,132 @@ async fn client_routes_by_weight_and_group() -> TestResult {
     }
     assert!(second.grains().count_by_kind()["client.Counter"] > 50);
     Ok(())
+}
+
+/// Only `admin` and `auditor` may do more than call, and the policy refuses all calls of `auditor`.
+fn guarded_member(seed: Option<&Node>) -> NodeBuilder {
+    let permissions = |peer: &PeerCertificate| match peer.names() {
+        [name] if name == "admin" || name == "auditor" => {
+            Permissions::CALL | Permissions::SPAWN | Permissions::MANAGE
+        }
+        _ => peer.default_permissions(),
+    };
+    member(seed)
+        .actor(crate::remote::operations::accounts())
+        .remote(|remote| {
+            remote
+                .authorize(permissions)
+                .authorize_call(|call| call.caller().certificate_names() != ["auditor"])
+        })
+}
+
+async fn connect(name: &str, contact: SocketAddr) -> Client {
+    let builder = Client::builder("shop")
+        .contacts([contact])
+        .identity(Identity::development_client("p", name).unwrap())
+        .remote(|remote| remote.bind("127.0.0.1:0"));
+    builder.start().await.unwrap()
+}
+
+#[tokio::test]
+async fn client_gives_a_cluster_wide_relocatable_name() -> TestResult {
+    let first = guarded_member(None).start().await?;
+    let second = guarded_member(Some(&first)).start().await?;
+    second.grains().ready().await;
+    let client = connect("admin", addr(&first)).await;
+    let there = Placement::Node(second.cluster().local_node());
+    let spawn = || client.spawn_global::<Account>(5);
+    let billing = spawn()
+        .name("billing")
+        .placement(there)
+        .relocatable()
+        .await?;
+    assert_eq!(
+        spawn().name("billing").await,
+        Err(OperationError::NameTaken("billing".into()))
+    );
+    for invalid in [
+        spawn().placement(Placement::Local),
+        spawn().relocatable(),
+        spawn().name("a/b"),
+    ] {
+        assert!(matches!(invalid.await, Err(OperationError::Arguments(_))));
+    }
+    assert_eq!(spawn().role("none").await, Err(OperationError::NoNode));
+    spawn().placement(there).await?;
+    assert_eq!(second.system().top_level_actors(), 2);
+    for name in ["billing", "/user/billing"] {
+        first.lookup_global::<Account>(name).await?;
+        client.lookup_global::<Account>(name).await?;
+        first.lookup_on_members::<Account>(name).await?;
+        second.lookup_on_members::<Account>(name).await?;
+    }
+    second.shutdown().await;
+    assert_eq!(billing.deposit(1).await?, 6);
+    client.lookup_on_members::<Account>("billing").await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn spawns_and_listings_need_permission() -> TestResult {
+    let node = guarded_member(None).start().await?;
+    node.grain::<Counter>(7).add().await?;
+    let denied = |is_allowed: bool| (!is_allowed).then_some(OperationError::Unauthorized);
+    for (name, may_spawn, may_list) in [
+        ("web", false, false),
+        ("auditor", true, false),
+        ("admin", true, true),
+    ] {
+        let client = connect(name, addr(&node)).await;
+        let spawn = || client.spawn_global::<Account>(0);
+        assert_eq!(spawn().name("akt-x").await.err(), denied(false));
+        assert_eq!(spawn().await.err(), denied(may_spawn));
+        let named = spawn().name(name).await;
+        if let Ok(actor) = &named {
+            assert_eq!(actor.deposit(1).await.is_ok(), name == "admin");
+        }
+        assert_eq!(named.err(), denied(may_spawn));
+        assert_eq!(client.list_actors(None, 1).await.err(), denied(may_list));
+        let page = client.list_active::<Counter>(None, 1).await;
+        assert_eq!(
+            page.map(|page| page.entries[0].key),
+            denied(may_list).map_or(Ok(7), Err)
+        );
+    }
+    Ok(())
+}
+
+/// Like a node of 0.1.3, one without a grain service does not serve these requests.
+#[tokio::test]
+async fn node_without_the_requests_reports_them_as_unsupported() -> TestResult {
+    let system = ActorSystem::new("shop")?;
+    let remote = akt::remote::Remote::builder()
+        .cluster_id("shop")
+        .bind("127.0.0.1:0");
+    let remote = remote
+        .identity(Identity::development("p")?)
+        .start(&system)
+        .await?;
+    let client = connect("admin", remote.local_addr()).await;
+    let spawned = client.spawn_global::<Account>(0).name("a").await;
+    assert_eq!(spawned, Err(OperationError::Unsupported));
+    assert_eq!(
+        client.list_actors(None, 1).await,
+        Err(OperationError::Unsupported)
+    );
+    Ok(())
+}
+
+#[test]
+fn kit_of_a_real_node_mocks_an_actor_for_a_client() {
+    akt::testkit::TestKit::builder()
+        .real_time()
+        .run(async |kit| {
+            let node = member(None).start().await.unwrap();
+            let (_, mock) = kit.for_system(node.system()).mock_named::<Account>("a");
+            mock.reply_with(|account| account.deposit(0), |_| Ok(9));
+            let client = connect("web", addr(&node)).await;
+            let account = client.lookup_on_members::<Account>("a").await.unwrap();
+            assert_eq!(account.deposit(1).await, Ok(9));
+        });
 }

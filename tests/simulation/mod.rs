@@ -22,6 +22,7 @@ mod pending_work;
 mod placement;
 mod processes;
 mod register;
+mod relocation;
 mod seeds;
 mod slices;
 mod stores;

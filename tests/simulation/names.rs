@@ -62,6 +62,16 @@ impl Worker {
     }
 
     #[handler]
+    pub async fn work(&self) {
+        tokio::time::sleep(2 * SECOND).await;
+    }
+
+    #[handler]
+    pub fn quit(&self, ctx: &mut Ctx) {
+        ctx.drain();
+    }
+
+    #[handler]
     pub async fn relay(&self, other: WorkerRef) -> String {
         other.describe().await.unwrap().1
     }
