@@ -211,7 +211,7 @@ impl NodeBuilder {
         self.grain_kind(GrainKind::<G>::default().singleton(key))
     }
 
-    /// Lets [`Node::spawn`] and clients place actors of this kind on this node.
+    /// Lets [`Node::spawn_global`] and clients place actors of this kind on this node.
     pub fn actor<A: Spawnable>(self, kind: ActorKind<A>) -> Self {
         self.grains(|grains| grains.register_actor(kind))
     }

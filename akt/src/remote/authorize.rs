@@ -18,7 +18,7 @@ impl Permissions {
     pub const CALL: Self = Self(1);
     /// Spawn actors of the registered kinds.
     pub const SPAWN: Self = Self(2);
-    /// Stop, suspend, reinstate and restart actors.
+    /// Stop, suspend, reinstate and restart actors, and list actors and active grains.
     pub const MANAGE: Self = Self(4);
     /// Exchange the topics and replicated data that cross datacenters.
     pub const REPLICATE: Self = Self(8);

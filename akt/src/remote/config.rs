@@ -230,8 +230,9 @@ impl RemoteBuilder {
     /// are for akt's own use.
     ///
     /// An index query has the method `indexes/{name}` and an empty key, and reveals the whole index.
-    /// `is_active` has the method `akt/is_active`. Neither runs `#[on(call)]`, so for a kind with that hook,
-    /// both are refused unless the node has a policy.
+    /// `is_active` has the method `akt/is_active`. A listing has `akt/list` and an empty key, and for
+    /// actors an empty kind. None of these runs `#[on(call)]`, so for a kind with that hook, they are
+    /// refused unless the node has a policy.
     ///
     /// Unknown handlers are refused, and so are compound keys that are ambiguous because a part before the
     /// last contains `/`. A client's call to another datacenter is checked by the member that forwards it,
