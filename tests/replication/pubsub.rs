@@ -6,7 +6,6 @@ use akt::pattern::topic::TopicError;
 use akt::prelude::*;
 use akt::pubsub::{ClusterTopic, PubSub, PubSubError};
 use akt_tests::nodes::{Node, PATIENCE, three, until};
-use akt_tests::support::Warnings;
 
 #[message(name = "test.Order")]
 #[derive(Clone)]
@@ -372,20 +371,4 @@ fn concurrent_attempts_are_not_acknowledged_unless_one_is_delivered() {
         }
     });
     assert_eq!(a.pubsub.stats().duplicates, 0);
-}
-
-#[test]
-fn subscribing_a_remote_actor_warns_once() {
-    let [a, b, _c] = members();
-    let spawn = b.node.system.spawn(Inbox::default()).name("inbox");
-    let _inbox = b.node.run(async { spawn.await.unwrap() });
-    let lookup = a.node.remote.lookup::<Inbox>(b.node.addr(), "inbox");
-    let remote = a.node.run(lookup).unwrap();
-    let local = a.node.system.spawn(Inbox::default()).start().unwrap();
-    let warnings = Warnings::capture();
-    for (inbox, expected) in [(&local, 0), (&remote, 1), (&remote, 0)] {
-        a.topic().subscribe(inbox).unwrap();
-        let count = warnings.take().matches("stays subscribed").count();
-        assert_eq!(count, expected);
-    }
 }

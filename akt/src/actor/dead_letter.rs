@@ -61,7 +61,7 @@ pub enum DeadLetterReason {
     /// Messages already passed to a connection that is then lost are not reported as dead letters,
     /// because they may have arrived.
     Undeliverable,
-    /// This node refused a remote message: the actor does not exist, its mailbox is full, or the
+    /// This node refused a remote message: the actor is unknown, its mailbox is full, or the
     /// grain is not hosted here.
     Refused,
     /// It came from another node and could not be decoded.

@@ -233,7 +233,7 @@ fn outcome_of(node: SocketAddr, response: Result<Reply, AskFault>) -> Outcome {
 }
 
 fn is_active_on(host: &Host, request: &IsActive) -> Outcome {
-    if !is_permitted(host, request) {
+    if !is_permitted(host, &request.key, request.origin.as_ref()) {
         return Err(not_sent(SendFault::Unauthorized));
     }
     let key = (host.vtable.decode_key)(&request.key).and_then(|key| key.encode());
@@ -247,12 +247,12 @@ fn is_active_on(host: &Host, request: &IsActive) -> Outcome {
 }
 
 /// The request bypasses the kind's `#[on(call)]` hook, so only a policy can allow it on such a kind.
-fn is_permitted(host: &Host, request: &IsActive) -> bool {
-    let (Some(origin), Some(remote)) = (&request.origin, host.router.remote()) else {
+pub(super) fn is_permitted(host: &Host, key: &[u8], origin: Option<&Credentials>) -> bool {
+    let (Some(origin), Some(remote)) = (origin, host.router.remote()) else {
         return true;
     };
     let without_policy = !host.vtable.has_call_hook;
-    let Some(key) = host.policy_key(&request.key) else {
+    let Some(key) = host.policy_key(key) else {
         return without_policy && !remote.has_call_policy();
     };
     let caller = Caller::from_credentials(origin.clone());

@@ -7,10 +7,11 @@ use bytes::Bytes;
 use crate::actor::cell::services::Owner;
 use crate::actor::{CallInfo, InboundCall, SendFault, StopKind};
 use crate::grain::activation::Parcel;
+use crate::grain::activity::is_permitted;
 use crate::grain::delivery::{Rejection, Returned};
 use crate::grain::entry::Entry;
 use crate::grain::host::Host;
-use crate::remote::{LocalGrain, ReturnedCall};
+use crate::remote::{LocalGrain, OperationError, ReturnedCall};
 use crate::wire::KeyBytes;
 
 impl Host {
@@ -44,6 +45,10 @@ impl Host {
         key: &[u8],
         mut call: InboundCall,
     ) -> Option<InboundCall> {
+        if call.is_operation() {
+            self.operate(key, call);
+            return None;
+        }
         if !self.permits(key, &call) {
             self.refuse_call(key, SendFault::Unauthorized, call);
             return None;
@@ -67,6 +72,41 @@ impl Host {
                 Err(ReturnedCall::Full(call)) => return Some(call),
                 Err(ReturnedCall::Removed(returned)) => call = returned,
             }
+        }
+    }
+
+    /// Performs an operation on the grain's activation, without creating one.
+    fn operate(&self, key: &[u8], call: InboundCall) {
+        let remote = self.router.remote();
+        // The reply tells whether the grain is active, so the policy of `is_active` applies.
+        if !is_permitted(self, key, call.outsider.credentials()) {
+            return self.refuse_call(key, SendFault::Unauthorized, call);
+        }
+        if self.is_stateless() {
+            let reason = "a stateless worker has several activations; use `ctx.this()`";
+            return call.operate(
+                remote,
+                Err(OperationError::Arguments(reason.to_owned())),
+                None,
+            );
+        }
+        let entry = self.entry(key);
+        // Read first, because the backlog empties only after its activation is set.
+        let is_starting = entry.as_ref().is_some_and(|it| !it.slot.is_backlog_empty());
+        if let Some(actor) = entry.and_then(|entry| entry.activation()) {
+            return call.operate(remote, Ok(actor), None);
+        }
+        let coordinator = &self.router.coordinator;
+        let view = coordinator.view();
+        if is_starting || (remote.is_some() && !view.is_joined && !view.layout.is_legacy()) {
+            return self.refuse_call(key, SendFault::GrainMoving, call);
+        }
+        let owner = view.layout.owner(self.kind_id(), key);
+        let Some(owner) = owner.filter(|owner| *owner != coordinator.me) else {
+            return call.operate(remote, Err(OperationError::NotActive), None);
+        };
+        if let Err((fault, call)) = self.router.forward(owner, self.kind_id(), key, call) {
+            self.refuse_call(key, fault, call);
         }
     }
 

@@ -13,7 +13,7 @@ use once_cell::sync::OnceCell;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::grant::is_revoked;
 use crate::actor::refs::address::Address;
-use crate::actor::refs::target::Activations;
+use crate::actor::refs::target::{Activations, Relocatable};
 use crate::actor::{ActorPath, AnyRef, SendFault, StopKind, StopReason};
 use crate::grain::client::{Gateway, Members};
 use crate::grain::delivery::Rejection;
@@ -21,10 +21,10 @@ use crate::grain::entry::Entry;
 use crate::grain::host::Host;
 use crate::grain::route_cache::RouteCache;
 use crate::grain::router::grain;
-use crate::grain::service::host_of;
+use crate::grain::service::{Service, host_of};
 use crate::grain::subscription::subscribe;
 use crate::grain::vtable::{AnyKey, KindVTable};
-use crate::remote::hash_of;
+use crate::remote::{Locator, hash_of};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KeyError, MethodId};
 
@@ -301,6 +301,24 @@ impl Route {
         } else {
             Arc::<Entry>::clone(entry)
         })
+    }
+
+    pub(super) fn locator(&self, key: &dyn AnyKey) -> Option<Arc<dyn Relocatable>> {
+        let (host, bytes) = self.host_and_key().ok()?;
+        let kind = host.kind_id();
+        let bytes = bytes.clone();
+        let system = self.system().clone();
+        Some(Arc::new(Locator {
+            system: system.clone(),
+            path: self.path(key),
+            protocol: None,
+            send: Box::new(move |call| match Service::of(&system) {
+                Some(service) => {
+                    drop(service.call(service.coordinator().me, kind, bytes.as_slice(), call))
+                }
+                None => call.refuse(no_service(&system).into()),
+            }),
+        }))
     }
 
     pub(super) fn address(&self) -> Option<Address> {

@@ -7,7 +7,7 @@ use futures_core::future::BoxFuture;
 
 use crate::actor::cell::message::with_message;
 use crate::actor::refs::address::Address;
-use crate::actor::refs::target::Activations;
+use crate::actor::refs::target::{Activations, Relocatable};
 use crate::actor::{ActorPath, ActorRef, AnyRef, RefTarget, StopKind, StopReason, Unsent, Waiting};
 use crate::grain::client::ClientTarget;
 use crate::grain::route::Route;
@@ -74,6 +74,10 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
 
     fn activations(&self) -> Option<Arc<dyn Activations>> {
         self.route.activations()
+    }
+
+    fn relocatable(&self) -> Option<Arc<dyn Relocatable>> {
+        self.route.locator(&self.key)
     }
 
     fn address(&self) -> Option<Address> {

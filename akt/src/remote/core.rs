@@ -39,11 +39,14 @@ use crate::system::{ActorSystem, NameObserver};
 /// The minimum export count for sweeping stopped actors. A sweep runs whenever the count doubles.
 const EXPORTS_SWEPT_FROM: usize = 1024;
 
+/// A bit that no UID has.
+const LOCATED: u64 = 1 << 63;
+
 /// The number of checks per peer eviction period.
 const FORGET_LOOKS: u32 = 4;
 
 /// The method name in a dead letter that was never deserialized.
-const UNKNOWN_METHOD: &str = "<remote>";
+pub(super) const UNKNOWN_METHOD: &str = "<remote>";
 
 /// Handles incoming grain calls.
 pub(crate) trait InboundGrain: Send + Sync + 'static {
@@ -267,17 +270,25 @@ impl Core {
     }
 
     pub(crate) fn add_export(&self, actor: AnyRef) {
-        self.exports.insert(actor.uid(), actor);
+        self.export_as(actor.uid(), actor);
+    }
+
+    /// Exports the actor of a grain or name for watches and operations, and returns its key. The key
+    /// is not its UID, so it takes no calls, which would bypass the checks on their usual route.
+    pub(super) fn add_located(&self, actor: AnyRef) -> u64 {
+        let key = actor.uid() | LOCATED;
+        self.export_as(key, actor);
+        key
+    }
+
+    fn export_as(&self, key: u64, actor: AnyRef) {
+        self.exports.insert(key, actor);
         let swept_at = self.exports_swept_at.load(Ordering::Relaxed);
         if self.exports.len() >= swept_at {
             self.exports.retain(|_, actor| !actor.is_stopped());
             let next = self.exports.len().saturating_mul(2).max(EXPORTS_SWEPT_FROM);
             self.exports_swept_at.store(next, Ordering::Relaxed);
         }
-    }
-
-    pub(crate) fn forget_export(&self, uid: u64) {
-        self.exports.remove(&uid);
     }
 
     pub(crate) fn grain_handler(&self) -> Option<&Arc<dyn InboundGrain>> {

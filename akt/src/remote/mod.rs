@@ -73,6 +73,7 @@ pub(crate) use refs::actor::{read_address, system as reference_system, write_ref
 pub(crate) use refs::grain::{
     NAMED, hash_of, requested_stop, stop_call, unread_path, untyped_reference,
 };
+pub(crate) use refs::locator::{COMMAND, LOCATE, Locator};
 pub(crate) use refs::qualified::{QUALIFIED, qualify, unqualify};
 pub use stats::RemoteStats;
 pub use transport::{ParseTransportError, Transport};

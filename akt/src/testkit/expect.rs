@@ -37,7 +37,7 @@ impl TestKit {
         }
     }
 
-    /// Waits for an actor to terminate, if it has not already.
+    /// Waits for an actor or a grain's activation to terminate, if it has not already.
     ///
     /// # Panics
     /// Panics if the actor does not terminate before the timeout.
@@ -49,8 +49,9 @@ impl TestKit {
     ) -> impl Future<Output = Terminated> {
         let at = Location::caller();
         let expect_timeout = self.expect_timeout();
+        let stopped = target.stopped();
         async move {
-            match time::within(expect_timeout, target.stopped()).await {
+            match time::within(expect_timeout, stopped).await {
                 Some(end) => end,
                 None => panic!(
                     "expected termination of {}, got nothing within {expect_timeout:?}\n  at {at}",

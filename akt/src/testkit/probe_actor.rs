@@ -29,7 +29,7 @@ impl<M: Send + 'static> ProbeProtocol<M> {
     /// Creates a command to watch an actor.
     pub(super) fn watch<P: Protocol + Send>(target: ActorRef<P>) -> Self {
         Self::Order(Box::new(move |ctx| {
-            // Watching a remote actor fails, in which case no termination notice arrives.
+            // If the target cannot be watched, no termination notice arrives.
             let _ = ctx.watch(&target);
         }))
     }

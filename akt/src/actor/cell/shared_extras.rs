@@ -21,6 +21,7 @@ use crate::actor::meter::Measure;
 use crate::actor::metrics::{Clocked, MetricsLevel};
 use crate::actor::path::ActorPath;
 use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::target::Delegate;
 use crate::base::panic::Contained;
 use crate::base::sync::{LazyBox, Mutex};
 use crate::base::time::Stamp;
@@ -120,6 +121,8 @@ struct Family {
     strategy: Strategy,
     /// Whether the parent waits for the last one to end.
     awaited: bool,
+    /// Set if the children are the routees of a pool.
+    delegate: Option<Arc<dyn Delegate>>,
 }
 
 impl Family {
@@ -218,6 +221,23 @@ impl Base {
         shared_extras
             .family
             .get_or_init(|| Box::new(Mutex::new(Family::default())))
+    }
+
+    #[inline]
+    pub(crate) fn delegate(&self) -> Option<Arc<dyn Delegate>> {
+        // A supervisor has no remote methods, so the calls of other actors need not take the lock.
+        if self.vtable().method_name.is_some() {
+            return None;
+        }
+        self.family_if_any()?.lock().delegate.clone()
+    }
+
+    pub(crate) fn set_delegate(&self, delegate: Arc<dyn Delegate>) {
+        self.family().lock().delegate = Some(delegate);
+    }
+
+    pub(crate) fn parent(&self) -> Option<&AnyRef> {
+        self.parent.as_ref()
     }
 
     fn family_if_any(&self) -> Option<&Mutex<Family>> {

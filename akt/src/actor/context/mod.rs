@@ -201,6 +201,17 @@ impl<A> Ctx<A> {
         Spawn::child(self.untyped_mut(), Factory(Box::new(factory)))
     }
 
+    /// Returns the parent, or `None` if there is none or it is not an `F`, which is an actor type or
+    /// a protocol. The parent of a routee is its pool.
+    #[must_use]
+    pub fn parent<F: crate::actor::Facet + ?Sized>(&self) -> Option<F::Ref> {
+        let parent = self.base().parent()?;
+        let owner = parent.base().owner().cloned();
+        let grain = owner.and_then(|owner| owner.reference(parent.clone())?.downcast().ok());
+        let parent = grain.map(|grain| *grain).or_else(|| parent.facet());
+        parent.map(F::reference)
+    }
+
     /// Returns the live children in spawn order.
     #[must_use]
     pub fn children(&self) -> Vec<AnyRef> {
@@ -290,8 +301,10 @@ impl<A> Ctx<A> {
     /// The `#[on(terminated)]` method runs exactly once, after all messages that `target` sent to
     /// this actor. If `target` has already terminated, the notification is sent immediately.
     ///
+    /// See [`ActorRef::stopped`] for grains and cluster-wide names.
+    ///
     /// # Errors
-    /// Returns [`NotLocal`] if the reference is not to one actor, as with a grain or a router.
+    /// Returns [`NotLocal`] for a custom target, and for a grain if the system has no grain service.
     pub fn watch<P: Protocol>(&mut self, target: &ActorRef<P>) -> Result<(), NotLocal> {
         let Some(target) = target.local() else {
             return self.watch_remote(target);
@@ -593,7 +606,10 @@ impl<A> fmt::Debug for Ctx<A> {
 
 /// The operation requires an actor in this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("this operation requires a local actor; perform it on the actor's own node")]
+#[error(
+    "this operation requires a reference to one local actor; perform it on a routee or on \
+     `ctx.this()`, or read metrics with `Remote::actor_stats`"
+)]
 #[non_exhaustive]
 pub struct NotLocal;
 

@@ -214,7 +214,7 @@ impl AnyRef {
     /// The protocols by which other nodes can call the actor, whether or not it is remote itself.
     #[cfg(feature = "remote")]
     pub(crate) fn remote_protocols(&self) -> Vec<ProtocolInfo> {
-        let facets = self.base().vtable().facets;
+        let facets = self.interface().facets;
         facets.map_or_else(Vec::new, |facets| (facets.remote)())
     }
 
@@ -224,7 +224,10 @@ impl AnyRef {
         if let Some(actor) = self.downcast() {
             return Some(actor);
         }
-        let found = (self.base().vtable().facets?.narrow)(self, TypeId::of::<P>())?;
+        let found = match self.base().delegate() {
+            Some(pool) => pool.facet(TypeId::of::<P>())?,
+            None => (self.base().vtable().facets?.narrow)(self, TypeId::of::<P>())?,
+        };
         Some(*found.downcast().ok()?)
     }
 }

@@ -261,19 +261,19 @@ impl<M: Protocol> NarrowRef<M> {
     }
 
     /// Waits for the actor to terminate and returns the reason. Completes immediately if it has
-    /// already terminated, or if the reference is not to one actor, as with a grain or a router.
+    /// already terminated. See [`ActorRef::stopped`].
     ///
     /// # Cancellation
     /// Dropping the future does not affect the actor.
-    pub async fn stopped(&self) -> Terminated {
-        self.actor.stopped().await
+    pub fn stopped(&self) -> impl Future<Output = Terminated> {
+        self.actor.stopped()
     }
 
     /// Watches the actor from `ctx`, like [`Ctx::watch`]. The `Terminated` notification carries
     /// this reference's [`uid`].
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the actor is not local.
+    /// See [`Ctx::watch`].
     ///
     /// [`uid`]: Self::uid
     pub fn watch<A>(&self, ctx: &mut Ctx<A>) -> Result<(), NotLocal> {
@@ -421,6 +421,18 @@ where
 
     fn durable_kind(&self) -> Option<&'static str> {
         self.actor.durable_kind()
+    }
+
+    fn relocatable(&self) -> Option<Arc<dyn crate::actor::refs::target::Relocatable>> {
+        self.actor.relocatable()
+    }
+
+    fn representative(&self) -> Option<AnyRef> {
+        self.actor.representative()
+    }
+
+    fn reconnected(&self) -> Option<BoxFuture<'static, bool>> {
+        self.actor.reconnected()
     }
 
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {

@@ -36,7 +36,7 @@ use crate::actor::refs::any::{AnyRef, Counted};
 use crate::actor::refs::recipient::Recipient;
 use crate::actor::refs::target::Activations;
 use crate::actor::refs::target::Command;
-use crate::actor::refs::target::{OptionsSource, RefTarget, StopKind};
+use crate::actor::refs::target::{OptionsSource, RefTarget, Relocatable, StopKind};
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
 use crate::dispatch::Home;
@@ -326,16 +326,25 @@ impl<P: Protocol> ActorRef<P> {
     }
 
     /// Waits for the actor to terminate and returns the reason. Completes immediately if it has
-    /// already terminated, or if the reference is not to one actor, as with a grain or a router.
+    /// already terminated.
+    ///
+    /// For a grain, this waits for the activation that exists when the method is called. For a
+    /// cluster-wide name, it follows the actor through relocations.
     ///
     /// Once this returns for a local actor, its parent no longer lists it, and `Terminated` is in the
     /// mailbox of each local actor that watched it.
     ///
     /// # Cancellation
     /// Dropping the future does not affect the actor.
-    pub async fn stopped(&self) -> Terminated {
+    pub fn stopped(&self) -> impl Future<Output = Terminated> {
+        // The watch starts now, so that it precedes a stop that the caller requests next.
+        let watch = (!self.is_local()).then(|| self.watch_remote());
+        self.terminated(watch.flatten())
+    }
+
+    async fn terminated(&self, watch: Option<BoxFuture<'static, Terminated>>) -> Terminated {
         let Some(AnyRef(cell)) = self.local() else {
-            return match self.watch_remote() {
+            return match watch {
                 Some(terminated) => terminated.await,
                 None => Terminated::new(self.path(), self.uid(), StopReason::AlreadyStopped, None),
             };
@@ -476,8 +485,60 @@ impl<P: Protocol> ActorRef<P> {
         matches!(self.address(), Some(Address::Actor { .. }))
     }
 
+    /// See [`RefTarget::relocatable`].
+    pub(crate) fn relocatable(&self) -> Option<Arc<dyn Relocatable>> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => port.relocatable(),
+        }
+    }
+
+    /// See [`RefTarget::representative`].
+    pub(crate) fn representative(&self) -> Option<AnyRef> {
+        match &self.target {
+            Target::Local(_) => self.local(),
+            Target::Port(port) => port.representative(),
+        }
+    }
+
+    /// Starts to wait until the target takes no more messages, which ends its subscriptions, schedules
+    /// and group memberships. Returns `None` for a grain, which the next message activates again.
+    ///
+    /// A lost node may return, so the wait continues, and `set_down` learns of both changes.
+    pub(crate) fn ended(
+        &self,
+        set_down: impl Fn(bool) + Send + 'static,
+    ) -> Option<BoxFuture<'static, StopReason>> {
+        if let Some(actor) = self.local() {
+            let end = actor.terminated();
+            return Some(Box::pin(async {
+                end.await
+                    .map_or(StopReason::AlreadyStopped, |end| end.reason)
+            }));
+        }
+        if self.relocatable().is_some_and(|target| !target.is_name()) {
+            return None;
+        }
+        let end = self.watch_remote()?;
+        let actor = self.clone();
+        Some(Box::pin(async move {
+            let mut reason = end.await.reason;
+            while reason == StopReason::NodeLost
+                && let Some(reconnected) = actor.reconnected()
+            {
+                set_down(true);
+                if !reconnected.await {
+                    break;
+                }
+                set_down(false);
+                reason = actor.stopped().await.reason;
+            }
+            reason
+        }))
+    }
+
     fn command(&self, command: Command) -> Result<(), NotLocal> {
-        match (self.local(), &self.target) {
+        match (self.representative(), &self.target) {
             (Some(actor), _) => command.apply(&actor),
             (None, Target::Port(port)) if port.command(command) => {}
             _ => return Err(NotLocal),
@@ -580,7 +641,8 @@ impl<P: Protocol> ActorRef<P> {
     /// actor reports its final values.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the actor is not local.
+    /// Returns [`NotLocal`] unless the reference is to one local actor. `Remote::actor_stats` also
+    /// reads remote actors, cluster-wide names, grains and pools.
     pub fn stats(&self) -> Result<ActorStats, NotLocal> {
         Ok(self.local().ok_or(NotLocal)?.stats())
     }
@@ -594,8 +656,9 @@ impl<P: Protocol> ActorRef<P> {
     /// busy actor may first handle a few more messages.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the reference is not to one actor, as with a grain or a router.
-    /// A request to a remote actor is sent at most once.
+    /// Returns [`NotLocal`] for a group, a keyed router reference or a reactivating actor. A pool
+    /// applies the request to each routee, and a grain to its activation. A request to another node
+    /// is sent at most once.
     pub fn suspend(&self) -> Result<(), NotLocal> {
         self.command(Command::Suspend)
     }
@@ -608,8 +671,9 @@ impl<P: Protocol> ActorRef<P> {
     /// continues unchanged.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the reference is not to one actor, as with a grain or a router.
-    /// A request to a remote actor is sent at most once.
+    /// Returns [`NotLocal`] for a group, a keyed router reference or a reactivating actor. A pool
+    /// applies the request to each routee, and a grain to its activation. A request to another node
+    /// is sent at most once.
     pub fn restart(&self) -> Result<(), NotLocal> {
         self.command(Command::Restart)
     }
@@ -626,8 +690,9 @@ impl<P: Protocol> ActorRef<P> {
     /// the actor is not suspended.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] if the reference is not to one actor, as with a grain or a router.
-    /// A request to a remote actor is sent at most once.
+    /// Returns [`NotLocal`] for a group, a keyed router reference or a reactivating actor. A pool
+    /// applies the request to each routee, and a grain to its activation. A request to another node
+    /// is sent at most once.
     pub fn reinstate(&self) -> Result<(), NotLocal> {
         self.command(Command::Reinstate)
     }

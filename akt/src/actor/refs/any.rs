@@ -126,10 +126,16 @@ impl AnyRef {
         self.0.base().gate.is_busy()
     }
 
+    /// Describes the type that callers see, which for a pool's supervisor is that of the routees.
+    pub(crate) fn interface(&self) -> &CellVTable {
+        let pool = self.base().delegate();
+        pool.map_or(self.base().vtable(), |pool| pool.interface())
+    }
+
     /// Returns the wire name of a remote actor: its declared name and any type arguments.
     #[must_use]
     pub fn remote_name(&self) -> Option<&'static str> {
-        let vtable: &CellVTable = self.0.base().vtable();
+        let vtable = self.interface();
         vtable.remote.then(|| (vtable.name)().text)
     }
 
@@ -140,7 +146,7 @@ impl AnyRef {
         caller: crate::actor::Caller,
         method: crate::wire::MethodId,
     ) -> Option<crate::actor::CallInfo> {
-        let vtable = self.0.base().vtable();
+        let vtable = self.interface();
         let method = vtable.method_name?(method)?;
         let kind = (vtable.name)().text;
         Some(crate::actor::CallInfo::new(
@@ -154,7 +160,7 @@ impl AnyRef {
     /// Builds the list of methods that other nodes can call.
     #[must_use]
     pub fn methods(&self) -> Vec<crate::actor::MethodInfo> {
-        (self.0.base().vtable().methods)()
+        (self.interface().methods)()
     }
 
     /// Returns the actor's system, for higher layers to downcast.
@@ -201,6 +207,12 @@ impl AnyRef {
     #[must_use]
     pub fn failures(&self) -> u32 {
         self.0.base().failures()
+    }
+
+    /// Returns the parent, or `None` for a top-level actor.
+    #[must_use]
+    pub fn parent(&self) -> Option<Self> {
+        self.base().parent().cloned()
     }
 
     /// Returns the live children in spawn order.
@@ -254,7 +266,10 @@ impl AnyRef {
     /// # Errors
     /// Returns the call and the reason it was rejected.
     pub fn deliver_inbound(&self, call: InboundCall) -> Result<(), (SendFault, InboundCall)> {
-        self.0.inbound(call)
+        match self.base().delegate() {
+            Some(pool) => pool.deliver(self, call),
+            None => self.0.inbound(call),
+        }
     }
 
     /// The typed reference, if the actor's protocol is `P`.

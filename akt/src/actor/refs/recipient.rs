@@ -29,7 +29,6 @@ trait Tell<M>: Send + Sync {
     fn ended(&self) -> Option<Ended>;
     fn subscribe_grain(&self) -> Option<Ended>;
     fn is_passivated_grain(&self) -> bool;
-    fn is_remote_actor(&self) -> bool;
 }
 
 fn unwrapped<M, P: Accepts<M>>(message: P) -> M {
@@ -68,8 +67,8 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
 
     fn ended(&self) -> Option<Ended> {
         // The watch begins at once, so that a subscribed grain is never evicted as unwatched.
-        let terminated = self.local()?.terminated();
-        Some(Box::pin(async move { drop(terminated.await) }))
+        let terminated = Self::ended(self, |_| {})?;
+        Some(Box::pin(async move { _ = terminated.await }))
     }
 
     fn subscribe_grain(&self) -> Option<Ended> {
@@ -79,10 +78,6 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
 
     fn is_passivated_grain(&self) -> bool {
         Self::is_passivated_grain(self)
-    }
-
-    fn is_remote_actor(&self) -> bool {
-        Self::is_remote_actor(self)
     }
 }
 
@@ -111,7 +106,7 @@ impl<M: Send + 'static> Recipient<M> {
         self.target.key()
     }
 
-    /// Returns a future for the actor's termination, or `None` if it is not local.
+    /// See [`ActorRef::ended`].
     pub(crate) fn ended(&self) -> Option<Ended> {
         self.target.ended()
     }
@@ -124,11 +119,6 @@ impl<M: Send + 'static> Recipient<M> {
     /// See [`ActorRef::is_passivated_grain`].
     pub(crate) fn is_passivated_grain(&self) -> bool {
         self.target.is_passivated_grain()
-    }
-
-    /// See [`ActorRef::is_remote_actor`].
-    pub(crate) fn is_remote_actor(&self) -> bool {
-        self.target.is_remote_actor()
     }
 
     /// Returns the actor's path.

@@ -1,6 +1,6 @@
 //! Targets of references that do not point to a local mailbox.
 
-use std::any::Any;
+use std::any::{Any, TypeId};
 use std::future::{Future, ready};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -8,12 +8,14 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use crate::actor::call::timeouts::Timeouts;
-use crate::actor::error::Unsent;
+use crate::actor::cell::CellVTable;
+use crate::actor::error::{SendFault, Unsent};
 use crate::actor::message::{StopReason, Terminated};
 use crate::actor::options::HandlerOptions;
 use crate::actor::path::ActorPath;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::AnyRef;
+use crate::actor::remoting::transport::InboundCall;
 
 /// A send that waits for capacity, returned by [`RefTarget::deliver_waiting`].
 pub type Waiting<'a, P> = Pin<Box<dyn Future<Output = Result<(), Unsent<P>>> + Send + 'a>>;
@@ -133,10 +135,22 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         self.durable_kind().is_some()
     }
 
-    /// Starts watching a target on another node. Dropping the future ends the watch.
+    /// Returns the operations of a grain or a cluster-wide name.
+    #[doc(hidden)]
+    fn relocatable(&self) -> Option<Arc<dyn Relocatable>> {
+        None
+    }
+
+    /// Returns the local actor that stands for the target, such as a pool's supervisor.
+    #[doc(hidden)]
+    fn representative(&self) -> Option<AnyRef> {
+        self.local()
+    }
+
+    /// Starts watching a target that is not one local actor. Dropping the future ends the watch.
     #[doc(hidden)]
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
-        None
+        Some(self.relocatable()?.watch(self.identity()))
     }
 
     /// Returns a future if a sender is too far ahead of the target's node to learn in time that
@@ -152,10 +166,14 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
-    /// Sends a command to a remote actor, or returns `false` if the target is not one.
+    /// Sends a command to the target's node, or returns `false` if the target takes none.
     #[doc(hidden)]
-    fn command(&self, _command: Command) -> bool {
-        false
+    fn command(&self, command: Command) -> bool {
+        let Some(target) = self.relocatable() else {
+            return false;
+        };
+        target.command(command);
+        true
     }
 
     /// Returns the runtime state of the reference's system, if any, for delayed sends.
@@ -163,6 +181,34 @@ pub trait RefTarget<P>: Send + Sync + 'static {
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         None
     }
+}
+
+/// A grain or a cluster-wide name, whose actor must be found for each operation.
+pub trait Relocatable: Any + Send + Sync {
+    fn is_name(&self) -> bool;
+
+    /// Watches a grain's current activation, or a name's actor through its relocations.
+    fn watch(self: Arc<Self>, uid: u64) -> BoxFuture<'static, Terminated>;
+
+    fn command(self: Arc<Self>, command: Command);
+}
+
+/// A pool, which takes the lookups and the remote calls of its supervisor.
+pub(crate) trait Delegate: Send + Sync {
+    /// Describes the type of the routees.
+    fn interface(&self) -> &'static CellVTable;
+
+    /// Returns an `ActorRef` for messages of that type.
+    fn facet(&self, messages: TypeId) -> Option<Box<dyn Any + Send>>;
+
+    fn deliver(
+        &self,
+        supervisor: &AnyRef,
+        call: InboundCall,
+    ) -> Result<(), (SendFault, InboundCall)>;
+
+    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
+    fn stop(&self, how: StopKind);
 }
 
 /// A lifecycle request other than stopping.
@@ -176,6 +222,12 @@ pub enum Command {
 
 impl Command {
     pub(crate) fn apply(self, actor: &AnyRef) {
+        if actor.base().delegate().is_some() {
+            return actor
+                .children()
+                .iter()
+                .for_each(|routee| self.apply(routee));
+        }
         match self {
             Self::Suspend => actor.suspend(),
             Self::Reinstate => actor.reinstate(),

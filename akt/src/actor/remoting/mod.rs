@@ -1,6 +1,6 @@
 //! Serialization of calls and replies, independent of the transport.
 
-pub(super) mod codec;
+pub(crate) mod codec;
 pub(crate) mod loopback;
 #[cfg(feature = "cluster")]
 mod marker;

@@ -117,6 +117,10 @@ pub trait ReplySink: Send + Sync {
         false
     }
 
+    /// Passes the actor that an operation has found, which a caller on the same node uses directly.
+    #[doc(hidden)]
+    fn located(&mut self, _actor: &crate::actor::AnyRef) {}
+
     /// Reports that the call was skipped because its deadline had passed.
     fn late(self: Box<Self>) {
         self.fault(AskFault::Timeout);

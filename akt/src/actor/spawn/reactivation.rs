@@ -25,6 +25,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::{fmt, mem};
 
+use futures_util::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
@@ -35,7 +36,7 @@ use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, HomeS
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{SendFault, SpawnError, Unsent};
 use crate::actor::mailbox::kind::MailboxKind;
-use crate::actor::message::StopReason;
+use crate::actor::message::{StopReason, Terminated};
 use crate::actor::metrics::MetricsLevel;
 use crate::actor::options::Passivation;
 use crate::actor::path::ActorPath;
@@ -93,6 +94,8 @@ struct Inner<P> {
     over: Option<bool>,
     /// Whether the slot is permanently closed and all notifications have been sent.
     settled: bool,
+    /// Why the slot has closed. A passivation does not change it.
+    reason: StopReason,
 }
 
 impl<P> Inner<P> {
@@ -206,6 +209,9 @@ impl<A: Actor> ActivationSlot<A> {
         let (actor, started) = match begun {
             Ok(begun) => begun,
             Err(error) => {
+                if !matches!(error, SpawnError::Stopping) {
+                    self.inner.lock().reason = StopReason::Failed;
+                }
                 self.vanish(home);
                 return Err(error);
             }
@@ -404,6 +410,7 @@ impl<A: Actor> AnyActivationSlot for ActivationSlot<A> {
         drop(inner);
         let parts = self.parts.lock().take();
         contain(|| drop(parts));
+        self.capacity.notify_waiters();
         true
     }
 
@@ -471,6 +478,9 @@ impl<A: Actor> Handoff for Successor<A> {
 
     fn ends(&mut self, reason: StopReason) -> bool {
         self.leaves = reason == StopReason::Passivated;
+        if !self.leaves {
+            self.activation_slot.inner.lock().reason = reason;
+        }
         self.leaves
     }
 
@@ -569,6 +579,15 @@ impl<A: Actor> RefTarget<A::Protocol> for SlotTarget<A> {
         self.activation_slot.stop(&self.home, how);
     }
 
+    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+        let slot = Arc::clone(&self.activation_slot);
+        Some(Box::pin(async move {
+            slot.settled().await;
+            let reason = slot.inner.lock().reason;
+            Terminated::new(slot.path.clone(), slot.uid, reason, None)
+        }))
+    }
+
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         Some(Arc::clone(&self.home) as _)
     }
@@ -614,8 +633,8 @@ impl<A: Actor> Spawn<'static, A, Factory<A>> {
     /// Its name is then released, and its references report that it has stopped.
     ///
     /// # Limits
-    /// The reference is not tied to an incarnation, so it cannot be watched, suspended or
-    /// inspected, and `stopped` returns immediately. `ctx.this()` refers only to the current
+    /// The reference is not tied to an incarnation, so it cannot be suspended or inspected,
+    /// and a watch does not report passivation. `ctx.this()` refers only to the current
     /// activation. Between activations, `ActorSystem::find_any` and other nodes cannot find the
     /// actor.
     ///
@@ -708,6 +727,7 @@ impl<A: Actor> Reactivated<A> {
                 handing: false,
                 over: None,
                 settled: false,
+                reason: StopReason::Stopped,
             }),
             capacity: Notify::new(),
             current: Mutex::new(None),

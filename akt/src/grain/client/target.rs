@@ -9,15 +9,15 @@ use futures_core::future::BoxFuture;
 use super::Members;
 use crate::actor::cell::message::{AnyMessage, with_message};
 use crate::actor::refs::address::Address;
+use crate::actor::refs::target::Relocatable;
 use crate::actor::{
-    ActorPath, ActorRef, InboundCall, RefTarget, SendFault, StopKind, Terminated, Unsent, Waiting,
-    WireName, WireProtocol,
+    ActorPath, ActorRef, InboundCall, RefTarget, SendFault, StopKind, Unsent, Waiting, WireName,
+    WireProtocol,
 };
-use crate::grain::named::watch_name;
 use crate::grain::spec::Grain;
 use crate::grain::vtable::{AnyKey, KeyOf};
 use crate::remote::{
-    InboundGrain, NAMED, NodeId, QUALIFIED, Reroute, Target, hash_of, qualify, stop_call,
+    InboundGrain, Locator, NAMED, NodeId, QUALIFIED, Reroute, Target, hash_of, qualify, stop_call,
 };
 use crate::wire::{KeyError, KindId};
 
@@ -158,16 +158,16 @@ impl ClientTarget {
         })
     }
 
-    fn watch(&self, protocol: WireName) -> Option<BoxFuture<'static, Terminated>> {
-        let key = self.key.clone().ok().filter(|_| self.kind == NAMED)?;
+    fn locator(&self, protocol: WireName) -> Option<Arc<dyn Relocatable>> {
+        let kind = self.kind;
+        let key = self.key.clone().ok()?;
         let members = Arc::clone(&self.members);
-        let send = Box::new(move |call| members.forward(NAMED, &key, 0, call));
-        Some(watch_name(
-            protocol,
-            self.path.clone(),
-            self.identity(),
-            send,
-        ))
+        Some(Arc::new(Locator {
+            system: members.remote.system().clone(),
+            path: self.path.clone(),
+            protocol: (kind == NAMED).then_some(protocol.text),
+            send: Box::new(move |call| members.forward(kind, &key, 0, call)),
+        }))
     }
 }
 
@@ -214,7 +214,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
         }
     }
 
-    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
-        self.watch(P::name())
+    fn relocatable(&self) -> Option<Arc<dyn Relocatable>> {
+        self.locator(P::name())
     }
 }

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 
 use super::{Directory, RelocationEvent, actor_kind};
 use crate::actor::grant::{Epoch, Grant};
+use crate::actor::protocol::facet::method_name;
 use crate::actor::{AnyRef, AskFault, StopKind, TypedRef, WireProtocol};
 use crate::base::ordered::OrderedMap;
 use crate::base::panic::contain;
@@ -21,7 +22,7 @@ use crate::cluster::control::state::{NameSpec, Op, Rejection};
 use crate::dispatch::task;
 use crate::remote::{ActorKind, NAMED, NodeId, OperationError, Request, Spawnable, hash_of};
 use crate::system::ActorSystem;
-use crate::wire::{KindId, Wire};
+use crate::wire::{KindId, MethodId, Wire};
 
 /// A stop that takes longer is written to the control log before it ends, to survive a crash.
 const QUICK_STOP: Duration = Duration::from_millis(50);
@@ -32,7 +33,12 @@ type Start = dyn Fn(&Directory, &[u8], Option<(&str, Arc<Grant>)>) -> Result<Sta
     + Sync;
 
 #[derive(Default)]
-pub(in crate::grain) struct ActorKinds(OrderedMap<&'static str, Box<Start>>);
+pub(in crate::grain) struct ActorKinds(OrderedMap<&'static str, Kind>);
+
+struct Kind {
+    start: Box<Start>,
+    method_name: fn(MethodId) -> Option<&'static str>,
+}
 
 impl ActorKinds {
     pub(super) fn is_empty(&self) -> bool {
@@ -44,33 +50,39 @@ impl ActorKinds {
     }
 
     pub(in crate::grain) fn insert<A: Spawnable>(&mut self, kind: ActorKind<A>) {
-        self.0.insert(
-            A::Protocol::name().text,
-            Box::new(move |directory, args, named| {
-                let args = directory
-                    .within(|| A::Args::decode_named(args, None))
-                    .map_err(|error| OperationError::Arguments(error.to_string()))?;
-                let mut spawn = kind.prepare(directory.router.system(), None, args);
-                if let Some((name, grant)) = named {
-                    spawn = spawn.name(name).grant(Some(grant));
-                }
-                Ok(spawn
-                    .into_future()
-                    .map(|spawned| {
-                        spawned?
-                            .as_actor_ref()
-                            .local()
-                            .ok_or(OperationError::NoSuchActor)
-                    })
-                    .boxed())
-            }),
-        );
+        let start: Box<Start> = Box::new(move |directory, args, named| {
+            let args = directory
+                .within(|| A::Args::decode_named(args, None))
+                .map_err(|error| OperationError::Arguments(error.to_string()))?;
+            let mut spawn = kind.prepare(directory.router.system(), None, args);
+            if let Some((name, grant)) = named {
+                spawn = spawn.name(name).grant(Some(grant));
+            }
+            Ok(spawn
+                .into_future()
+                .map(|spawned| {
+                    spawned?
+                        .as_actor_ref()
+                        .local()
+                        .ok_or(OperationError::NoSuchActor)
+                })
+                .boxed())
+        });
+        let method_name = method_name::<A::Protocol>;
+        self.0
+            .insert(A::Protocol::name().text, Kind { start, method_name });
+    }
+
+    pub(super) fn method_name(&self, method: MethodId) -> Option<&'static str> {
+        self.0.values().find_map(|kind| (kind.method_name)(method))
     }
 }
 
 pub(super) struct Hosted {
     pub(super) actor: AnyRef,
     pub(super) grant: Arc<Grant>,
+    /// The actor continues one from another host, so it keeps that one's watchers.
+    pub(super) is_relocation: bool,
 }
 
 impl Hosted {
@@ -141,7 +153,11 @@ pub(super) async fn serve(
         .await
     {
         Ok(actor) => {
-            let hosted = Arc::new(Hosted { actor, grant });
+            let hosted = Arc::new(Hosted {
+                actor,
+                grant,
+                is_relocation,
+            });
             directory.hosted.insert(name.clone(), Arc::clone(&hosted));
             // The host reports this, because the leader may have changed since it asked.
             if is_relocation {
@@ -174,7 +190,7 @@ impl Directory {
         spec: &NameSpec,
         named: Option<(&str, Arc<Grant>)>,
     ) -> Result<AnyRef, OperationError> {
-        let start = self
+        let Kind { start, .. } = self
             .kinds
             .0
             .get(&*spec.kind)

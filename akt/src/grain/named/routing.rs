@@ -7,7 +7,6 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::host::Hosted;
-use super::target::CHECK;
 use super::{Directory, root};
 use crate::actor::{ActorPath, InboundCall, SendFault, WhenFull};
 use crate::base::backoff::Backoff;
@@ -16,7 +15,7 @@ use crate::cluster::control::state::Op;
 use crate::dispatch::task;
 use crate::grain::handoff::View;
 use crate::grain::router::refuse_call;
-use crate::remote::{NAMED, NodeId, requested_stop};
+use crate::remote::{LOCATE, NAMED, NodeId, requested_stop};
 
 /// The age at which a route that is in use is checked in the background.
 const REFRESH: Duration = Duration::from_secs(10);
@@ -119,31 +118,30 @@ impl Directory {
         &self,
         location: &Location,
         path: &str,
-        mut call: InboundCall,
+        call: InboundCall,
     ) -> Result<(), (SendFault, InboundCall)> {
-        let actor = match location {
+        let hosted = match location {
             Location::At(node) => return self.router.forward(*node, NAMED, path.as_bytes(), call),
-            Location::Here(hosted) => hosted.find(self.router.system(), path),
+            Location::Here(hosted) => hosted,
         };
-        let Some(actor) = actor else {
+        let Some(actor) = hosted.find(self.router.system(), path) else {
             return Err((SendFault::NoSuchActor, call));
         };
         if let Some(how) = requested_stop(&call) {
             if actor.remote_name().is_some() {
                 actor.stop(how);
             }
-        } else if call.method == CHECK {
+        } else if call.is_operation() {
             let mut names = actor
                 .remote_protocols()
                 .into_iter()
                 .map(|protocol| protocol.name)
                 .chain(actor.remote_name());
-            if !names.any(|name| name.as_bytes() == call.body) {
+            if call.method == LOCATE && !names.any(|name| name.as_bytes() == call.body) {
                 return Err((SendFault::NoSuchActor, call));
             }
-            if let Some(sink) = call.sink.take() {
-                sink.reply(&mut |_| Ok(()));
-            }
+            let relocated = hosted.is_relocation.then(|| hosted.actor.uid());
+            call.operate(self.router.remote(), Ok(actor), relocated);
         } else {
             let describe = |caller, method| actor.describe_call(caller, method);
             let remote = self.router.remote();
@@ -156,8 +154,9 @@ impl Directory {
     }
 
     fn refuse(&self, path: &str, fault: SendFault, call: InboundCall) {
-        refuse_call(self.router.system(), call, fault, |_| {
-            (ActorPath::new(ActorPath::resolve(path)), "<remote>")
+        refuse_call(self.router.system(), call, fault, |method| {
+            let method = self.kinds.method_name(method).unwrap_or("<remote>");
+            (ActorPath::new(ActorPath::resolve(path)), method)
         });
     }
 

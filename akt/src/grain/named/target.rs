@@ -12,20 +12,16 @@ use super::routing::Location;
 use super::{Directory, root};
 use crate::actor::cell::message::{take, with_message, without_message};
 use crate::actor::refs::address::Address;
+use crate::actor::refs::target::Relocatable;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, AskFault, InboundCall, MessageContext, RefTarget, RemoteFacet,
-    ReplySink, SendFault, StopKind, StopReason, Terminated, Unsent, Waiting, WireName,
-    WireProtocol,
+    ReplySink, SendFault, StopKind, Unsent, Waiting, WireName, WireProtocol,
 };
 use crate::base::time;
 use crate::grain::handle::Grains;
-use crate::remote::{NAMED, OperationError, Target, hash_of, stop_call};
+use crate::remote::{LOCATE, Locator, NAMED, OperationError, Target, hash_of, stop_call};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
-
-/// A reserved method that succeeds if the actor has the protocol that its body names.
-pub(super) const CHECK: MethodId = MethodId::of("akt.name.check");
-const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 struct Acknowledge(oneshot::Sender<Result<(), AskFault>>);
 
@@ -72,7 +68,7 @@ async fn check_name(
     protocol: WireName,
     send: &(dyn Fn(InboundCall) + Sync),
 ) -> Result<bool, AskFault> {
-    match raw_ask(CHECK, protocol.text.into(), send).await {
+    match raw_ask(LOCATE, protocol.text.into(), send).await {
         Ok(()) => Ok(true),
         Err(AskFault::NotSent(SendFault::NoSuchActor)) => Ok(false),
         Err(fault) => Err(fault),
@@ -243,31 +239,13 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
         self.send_serialized(stop_call(how));
     }
 
-    /// Completes when the name is gone, and not when the actor moves.
-    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+    fn relocatable(&self) -> Option<Arc<dyn Relocatable>> {
         let target = self.clone();
-        let send = Box::new(move |call| target.send_serialized(call));
-        let path = RefTarget::<P>::path(self);
-        Some(watch_name(
-            P::name(),
-            path,
-            RefTarget::<P>::identity(self),
-            send,
-        ))
+        Some(Arc::new(Locator {
+            system: self.directory.router.system().clone(),
+            path: RefTarget::<P>::path(self),
+            protocol: Some(P::name().text),
+            send: Box::new(move |call| target.send_serialized(call)),
+        }))
     }
-}
-
-/// Polls the name to which `send` delivers until it is gone.
-pub(in crate::grain) fn watch_name(
-    protocol: WireName,
-    path: ActorPath,
-    uid: u64,
-    send: Box<dyn Fn(InboundCall) + Send + Sync>,
-) -> BoxFuture<'static, Terminated> {
-    Box::pin(async move {
-        while check_name(protocol, &send).await != Ok(false) {
-            time::sleep(WATCH_INTERVAL).await;
-        }
-        Terminated::new(path, uid, StopReason::AlreadyStopped, None)
-    })
 }

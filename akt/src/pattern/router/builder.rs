@@ -12,6 +12,7 @@ use crate::base::backoff::Backoff;
 use crate::base::id::next_uid;
 use crate::base::limits::{ROUTER_LOAD_FACTOR, ROUTER_PENDING_ASKS, ROUTER_RESIZES};
 use crate::dispatch::task;
+use crate::pattern::router::delegate::PoolDelegate;
 use crate::pattern::router::event::RouterError;
 use crate::pattern::router::handle::{Group, Pool, Router};
 use crate::pattern::router::pool::{Configure, Plan, PoolTask};
@@ -125,8 +126,8 @@ impl<A: Actor> PoolBuilder<A> {
         }
     }
 
-    /// Sets the name of the pool's supervisor. The routees are its children `<name>-0`, `<name>-1`
-    /// and so on.
+    /// Sets the name by which lookups find the pool. The routees are its children `<name>-0`,
+    /// `<name>-1` and so on.
     ///
     /// By default, the supervisor is unnamed and the routees are `routee-0` and so on.
     pub fn name(mut self, name: impl Into<String>) -> Self {
@@ -210,6 +211,7 @@ impl<A: Actor> PoolBuilder<A> {
         let strategy = (self.routing, self.held);
         let core = Core::new(&self.system, path, supervisor.uid(), strategy, true);
         let core = Arc::new(core);
+        PoolDelegate::<A>::install(&core, &supervisor);
         let plan = Plan {
             factory: Arc::new(factory),
             configure: self.configure,

@@ -202,29 +202,16 @@ impl<A: Actor> Router<A, Group> {
 
     /// Removes a routee when it terminates, and skips it while its node is unreachable.
     fn watch(&self, routee: &Arc<Routee<A::Protocol>>) {
-        if !routee.is_local() && !routee.actor.is_remote_actor() {
-            return;
-        }
         let actor = routee.actor.clone();
         let core = Arc::downgrade(&self.core);
         let is_down = Arc::clone(&routee.is_down);
         let key = routee.key();
-        let grain_ended = actor.subscribe_grain();
+        let set_down = move |down| is_down.store(down, Ordering::Relaxed);
+        let Some(ended) = actor.subscribe_grain().or_else(|| actor.ended(set_down)) else {
+            return;
+        };
         let watch = async move {
-            let mut reason = match grain_ended {
-                Some(ended) => ended.await,
-                None => actor.stopped().await.reason,
-            };
-            while reason == StopReason::NodeLost
-                && let Some(reconnected) = actor.reconnected()
-            {
-                is_down.store(true, Ordering::Relaxed);
-                if !reconnected.await {
-                    break;
-                }
-                is_down.store(false, Ordering::Relaxed);
-                reason = actor.stopped().await.reason;
-            }
+            let reason = ended.await;
             let Some(core) = core.upgrade() else { return };
             if core.take_out(key).is_some() {
                 core.events.publish(RouterEvent::Ended {

@@ -54,6 +54,7 @@
 //! Membership changes are published as [`RouterEvent`]. [`Router::stats`] returns counters.
 
 mod builder;
+mod delegate;
 mod event;
 mod fan_out;
 mod handle;

@@ -6,15 +6,16 @@ use std::cell::Cell;
 use std::fmt;
 use std::num::NonZeroU64;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Once};
+use std::sync::{Arc, Once, OnceLock};
 
+use futures_util::future::BoxFuture;
 use smallvec::SmallVec;
 use tokio::sync::{Semaphore, watch};
 
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::{
-    ActorPath, ActorRef, AnyRef, NotRouted, Protocol, RefTarget, SendFault, StopKind, Unsent,
-    Waiting,
+    ActorPath, ActorRef, AnyRef, NotRouted, Protocol, RefTarget, SendFault, StopKind, StopReason,
+    Terminated, Unsent, Waiting,
 };
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
@@ -45,6 +46,8 @@ pub(super) struct Core<P> {
     pub(super) ended: watch::Sender<bool>,
     /// Whether the router owns its routees, in which case the pool task stops it.
     is_pool: bool,
+    /// The parent of a pool's routees.
+    pub(super) supervisor: OnceLock<AnyRef>,
     /// How many routees without a name have been added.
     unnamed: AtomicU64,
     missing_key_warning: Once,
@@ -71,6 +74,7 @@ impl<P: Protocol> Core<P> {
             ending: watch::Sender::new(None),
             ended: watch::Sender::new(false),
             is_pool,
+            supervisor: OnceLock::new(),
             unnamed: AtomicU64::new(0),
             missing_key_warning: Once::new(),
             system: system.clone(),
@@ -430,6 +434,30 @@ impl<P: Protocol + Send> RefTarget<P> for Target<P> {
 
     fn stop(&self, how: StopKind) {
         self.core.end(how);
+    }
+
+    fn representative(&self) -> Option<AnyRef> {
+        // An address has no place for the key.
+        self.core
+            .supervisor
+            .get()
+            .filter(|_| self.hash.is_none())
+            .cloned()
+    }
+
+    fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
+        let core = Arc::clone(&self.core);
+        let uid = self.identity();
+        Some(Box::pin(async move {
+            // This cannot fail, because `core` keeps the sender alive.
+            drop(core.ended.subscribe().wait_for(|ended| *ended).await);
+            if let Some(supervisor) = core.supervisor.get()
+                && let Ok(end) = supervisor.terminated().await
+            {
+                return Terminated { uid, ..end };
+            }
+            Terminated::new(core.path.clone(), uid, StopReason::Stopped, None)
+        }))
     }
 
     fn local_recipient(&self) -> Option<AnyRef> {

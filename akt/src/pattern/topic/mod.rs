@@ -15,7 +15,7 @@
 //! - Delivery is at most once. Messages are neither retained nor resent.
 //! - An actor receives one copy even if several of its subscriptions match. Group memberships are
 //!   independent of this.
-//! - Local subscribers are removed when they terminate, even if nothing is published. A grain
+//! - Subscribers are removed when they terminate, even if nothing is published. A grain
 //!   stays subscribed when it is passivated.
 //! - A topic is removed once it has no handles or subscribers.
 

@@ -78,17 +78,6 @@ impl<M: Send + 'static> AnyRegistry for Registry<M> {
 }
 
 impl Topics {
-    /// Warns once for each system.
-    fn warn_of_remote<M: Send + 'static>(system: &ActorSystem, subscriber: &Recipient<M>) {
-        if system.is_first_warning("remote subscriber", "") {
-            tracing::warn!(
-                subscriber = ?subscriber.path(),
-                "an actor of another node stays subscribed after it stops; unsubscribe it, or \
-                 subscribe to a cluster topic on its node"
-            );
-        }
-    }
-
     /// The topics of messages `M` in a system.
     pub(super) fn of<M: Send + 'static>(system: &ActorSystem) -> Arc<Registry<M>> {
         let topics = system.extension_or(Self::default);
@@ -99,7 +88,7 @@ impl Topics {
                     topics.close();
                 }
             };
-            // Remote subscribers are not watched, so they must be released at shutdown.
+            // Remote subscribers outlive the system, so they must be released at shutdown.
             let hooked = system.on_shutdown_of_part(Phase::FLUSH, "topics", close);
             if hooked.is_err() {
                 topics.close();
@@ -321,9 +310,6 @@ impl<M: Send + 'static> Registry<M> {
         let id = self.next.fetch_add(1, Ordering::Relaxed);
         // A grain that subscribes again on its next node must not get a second copy from this one.
         let ended = recipient.subscription_end();
-        if ended.is_none() && recipient.is_remote_actor() {
-            Topics::warn_of_remote(system, &recipient);
-        }
         let subscriber = Arc::new(Subscriber::new(
             id,
             subject.clone(),

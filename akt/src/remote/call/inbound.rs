@@ -10,11 +10,10 @@ use bytes::Bytes;
 
 use crate::actor::call::timeouts::Told;
 use crate::actor::{
-    AnyRef, AskFault, DeadLetterReason, InboundCall, SendFault, StopKind, WhenFull,
+    AnyRef, AskFault, DeadLetter, DeadLetterReason, InboundCall, SendFault, StopKind, WhenFull,
 };
 use crate::base::text::Sanitized;
 use crate::base::time::now;
-use crate::remote::NodeId;
 use crate::remote::authorize::Permissions;
 use crate::remote::call::caller::Caller;
 use crate::remote::call::control::GRAIN_SERVICE;
@@ -22,7 +21,7 @@ use crate::remote::call::error_code::{fault_frame, fault_of};
 use crate::remote::call::recent_grain::RecentGrain;
 use crate::remote::compat::method_map::form_of;
 use crate::remote::compat::registry::wire_methods;
-use crate::remote::core::Core;
+use crate::remote::core::{Core, UNKNOWN_METHOD};
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{Frame, Header, Kind, NODE_SERVICE, frame};
 use crate::remote::proto::handshake::{EXTENDED, GRAIN_CONTROL, REPLY_FAULTS};
@@ -30,6 +29,7 @@ use crate::remote::proto::protocols;
 use crate::remote::proto::protocols::Found;
 use crate::remote::refs::grain::STOP;
 use crate::remote::streams::Readers;
+use crate::remote::{COMMAND, NodeId};
 use crate::wire::{AlignedBuffer, KindId, MethodId, stable_id};
 
 /// The size of the per-stream actor cache. Misses use the node's export table.
@@ -230,7 +230,9 @@ impl Inbound {
                 None => self.undelivered(call, SendFault::NoGrains),
             }
         } else if call.method == super::watch::WATCH {
-            let actor = self.actor(header).cloned();
+            let actor = self.core.export(header.target).filter(|actor| {
+                header.incarnation == self.core.id.incarnation && self.caller.may_see(actor)
+            });
             self.core
                 .watches
                 .serve(Arc::clone(&self.peer), actor.as_ref(), call);
@@ -241,12 +243,13 @@ impl Inbound {
             if fault == SendFault::Backpressure {
                 return Some(call);
             }
+            let actor = actor.clone();
             if fault == SendFault::Stopped {
+                // The export stays until the next sweep, for later dead letters and watches.
                 self.last = None;
                 self.actors.remove(&header.target);
-                self.core.forget_export(header.target);
             }
-            self.undelivered(call, fault);
+            self.rejected_by(&actor, call, fault);
         } else {
             self.undelivered(call, SendFault::NoSuchActor);
         }
@@ -289,12 +292,30 @@ impl Inbound {
         let actor = self
             .core
             .export(uid)
-            .filter(|actor| self.caller.may_see(actor))?;
+            .filter(|actor| actor.uid() == uid && self.caller.may_see(actor))?;
         if self.actors.len() >= REMEMBERED_ACTORS {
             self.actors.clear();
         }
         self.actors.insert(uid, actor.clone());
         Some(actor)
+    }
+
+    fn rejected_by(&self, actor: &AnyRef, call: InboundCall, fault: SendFault) {
+        if call.sink.is_some() {
+            return call.refuse(fault.into());
+        }
+        let reason = match fault {
+            SendFault::Stopped => DeadLetterReason::Stopped,
+            _ => DeadLetterReason::Refused,
+        };
+        let method = actor
+            .interface()
+            .method_name
+            .and_then(|name| name(call.method));
+        let method = method.unwrap_or(UNKNOWN_METHOD);
+        self.core.stats.messages_lost(1);
+        let letter = DeadLetter::new(actor.path(), actor.uid(), method, reason);
+        self.core.system().note_dead_letter(letter);
     }
 
     fn undelivered(&self, call: InboundCall, fault: SendFault) {
@@ -306,7 +327,17 @@ impl Inbound {
         }
     }
 
-    fn grain_call(&mut self, kind: KindId, key: &[u8], call: InboundCall) -> Option<InboundCall> {
+    fn grain_call(
+        &mut self,
+        kind: KindId,
+        key: &[u8],
+        mut call: InboundCall,
+    ) -> Option<InboundCall> {
+        // The sender has `MANAGE`. An older member forwards a command unchecked and with its origin,
+        // for which the host refuses it.
+        if call.method == COMMAND && self.caller.permissions != Permissions::MEMBER {
+            call.outsider = crate::actor::Caller::INTERNAL;
+        }
         if let Some(grains) = self.core.grain_handler() {
             return self
                 .recent_grain
@@ -331,7 +362,10 @@ impl Inbound {
             .actor(header)
             .filter(|actor| actor.remote_name().is_some())
         {
-            actor.stop(how);
+            match actor.base().delegate() {
+                Some(pool) => pool.stop(how),
+                None => actor.stop(how),
+            }
         }
     }
 
@@ -387,27 +421,10 @@ impl Inbound {
         else {
             return self.fault(header, SendFault::NoSuchActor.into());
         };
-        // `target` is the requested protocol. On a mismatch, the reply names the actual one.
-        let mut protocols = actor.remote_protocols().into_iter();
-        let wanted = protocols.find(|protocol| stable_id(protocol.name) == header.target);
-        let (protocol, methods, timeouts) = match (wanted, actor.remote_name()) {
-            (Some(protocol), _) => {
-                let timeouts = (protocol.timeouts)().told();
-                (protocol.name, (protocol.methods)(), timeouts)
-            }
-            // A caller with the actor's type already knows the timeouts.
-            (None, Some(name)) => (name, actor.methods(), Told::default()),
-            (None, None) => return self.fault(header, SendFault::NotRemote.into()),
+        let Some(found) = self.core.describe(&actor, header.target) else {
+            return self.fault(header, SendFault::NotRemote.into());
         };
-        // Already announced, unless the system had a different node when the actor was named.
-        self.core.serve_actor(&actor);
         let uid = actor.uid();
-        let found = Found {
-            protocol: protocol.to_owned(),
-            methods: wire_methods(&methods).collect(),
-            timeouts: timeouts.0,
-            path: actor.path().to_string(),
-        };
         self.core.add_export(actor);
         self.control(header, Kind::Found, uid, &found.encode());
     }
@@ -442,12 +459,37 @@ impl Inbound {
     }
 }
 
+impl Core {
+    /// Describes an actor by the protocol with ID `wanted`, or else by its own, if it is remote.
+    pub(in crate::remote) fn describe(&self, actor: &AnyRef, wanted: u64) -> Option<Found> {
+        let mut protocols = actor.remote_protocols().into_iter();
+        let wanted = protocols.find(|protocol| stable_id(protocol.name) == wanted);
+        let (protocol, methods, timeouts) = match (wanted, actor.remote_name()) {
+            (Some(protocol), _) => {
+                let timeouts = (protocol.timeouts)().told();
+                (protocol.name, (protocol.methods)(), timeouts)
+            }
+            // A caller with the actor's type already knows the timeouts.
+            (None, Some(name)) => (name, actor.methods(), Told::default()),
+            (None, None) => return None,
+        };
+        // Already announced, unless the system had a different node when the actor was named.
+        self.serve_actor(actor);
+        Some(Found {
+            protocol: protocol.to_owned(),
+            methods: wire_methods(&methods).collect(),
+            timeouts: timeouts.0,
+            path: actor.path().to_string(),
+        })
+    }
+}
+
 fn required(header: &Header) -> Permissions {
     match (header.kind, header.target) {
         (Kind::Gossip, _) | (Kind::Call, GRAIN_SERVICE) => Permissions::MEMBER,
         // Each request has its own requirement.
         (Kind::Call, NODE_SERVICE) => Permissions::NONE,
-        (Kind::GrainCall, _) if header.method == STOP.0 => Permissions::MANAGE,
+        (Kind::GrainCall, _) if [STOP.0, COMMAND.0].contains(&header.method) => Permissions::MANAGE,
         (Kind::Call | Kind::GrainCall | Kind::Lookup | Kind::Pull, _) => Permissions::CALL,
         (Kind::Stop, _) => Permissions::MANAGE,
         _ => Permissions::NONE,

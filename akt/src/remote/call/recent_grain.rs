@@ -44,9 +44,10 @@ impl RecentGrain {
         mut call: InboundCall,
     ) -> Option<InboundCall> {
         self.observe(grains, kind, key);
-        // A stop is a request to the grain service, and must not enter the mailbox.
+        // A stop or an operation is a request to the grain service, and must not enter the mailbox.
         if let Some(entry) = &self.entry
             && call.method != STOP
+            && !call.is_operation()
         {
             match entry.deliver(key, call) {
                 Ok(()) => return None,

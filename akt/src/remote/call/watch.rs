@@ -15,7 +15,7 @@ use futures_util::future::{BoxFuture, Either, select};
 use tokio::sync::watch;
 
 use super::error_code::fault_of;
-use crate::actor::{ActorPath, AnyRef, AskFault, InboundCall, SendFault, StopReason, Terminated};
+use crate::actor::{AnyRef, AskFault, InboundCall, SendFault, StopReason};
 use crate::base::limits::{REMOTE_ASK_TIMEOUT, REMOTE_FLUSH_TIMEOUT, REMOTE_WATCHES};
 use crate::base::time;
 use crate::dispatch::task;
@@ -28,15 +28,14 @@ use crate::wire::MethodId;
 pub(super) const WATCH: MethodId = MethodId::of("akt.remote.watch");
 
 /// The minimum time between two requests of one watch.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(in crate::remote) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Watches actor `uid` on `node`. The first request is ordered with the caller's messages.
 pub(in crate::remote) fn watch(
     peer: Arc<Peer>,
     node: NodeId,
     uid: u64,
-    (path, identity): (ActorPath, u64),
-) -> BoxFuture<'static, Terminated> {
+) -> BoxFuture<'static, StopReason> {
     let header = Header {
         target: uid,
         incarnation: node.incarnation,
@@ -53,7 +52,7 @@ pub(in crate::remote) fn watch(
                 .await
                 .map_or(Some(StopReason::NodeLost), |reply| reason(node, reply))
             {
-                return Terminated::new(path, identity, reason, None);
+                return reason;
             }
             pause.await;
             reply = ask();

@@ -1,9 +1,12 @@
 //! Operations on the actors of other nodes: spawning, lifecycle commands and metrics.
 
 mod kind;
+mod relatives;
 mod spawn;
 
+use std::any::Any;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -14,7 +17,7 @@ use crate::actor::{ActorRef, ActorStats, AnyRef, AskFault, Protocol, SendFault};
 use crate::remote::authorize::Permissions;
 use crate::remote::call::caller::Caller;
 use crate::remote::call::service::Request;
-use crate::remote::{NodeId, Remote};
+use crate::remote::{Locator, NodeId, Remote};
 
 pub(super) use self::kind::Kinds;
 pub use self::kind::{ActorKind, Spawnable};
@@ -57,6 +60,9 @@ pub enum OperationError {
     /// The node runs a version without this operation.
     #[error("the node does not support this operation; upgrade it")]
     Unsupported,
+    /// The grain has no activation.
+    #[error("the grain is not active; call it first")]
+    NotActive,
     /// The request failed. Unless it was [not delivered](AskFault::not_delivered), it may have taken effect.
     #[error(transparent)]
     #[serde(skip)]
@@ -75,6 +81,7 @@ impl OperationError {
             | Self::NameTaken(_)
             | Self::Arguments(_)
             | Self::Spawn(_)
+            | Self::NotActive
             | Self::Full
             | Self::Unauthorized
             | Self::Unsupported => false,
@@ -183,17 +190,18 @@ impl Remote {
 
     /// Reads the metrics of an actor on any node, without sending it a message.
     ///
+    /// A grain reports its current activation, and a pool the sums of its routees' counters.
+    ///
     /// # Errors
     /// Fails if the actor has stopped or its node is unreachable.
     pub async fn actor_stats<P: Protocol>(
         &self,
         actor: &ActorRef<P>,
     ) -> Result<RemoteActorStats, OperationError> {
-        if let Some(local) = actor.local() {
-            return Ok(stats(&local));
+        match Location::of(actor).await? {
+            Location::Here(actor) => Ok(stats(&actor)),
+            Location::At(node, uid) => self.request(node.addr, &ReadStats { node, uid }).await?,
         }
-        let (node, uid) = locate(actor)?;
-        self.request(node.addr, &ReadStats { node, uid }).await?
     }
 
     /// Like [`ActorRef::restart`], but waits until the actor's node has accepted the request.
@@ -225,13 +233,14 @@ impl Remote {
         actor: &ActorRef<P>,
         command: Command,
     ) -> Result<(), OperationError> {
-        if let Some(local) = actor.local() {
-            command.apply(&local);
-            return Ok(());
+        match Location::of(actor).await? {
+            Location::Here(actor) => command.apply(&actor),
+            Location::At(node, uid) => {
+                self.request(node.addr, &Manage { node, uid, command })
+                    .await??
+            }
         }
-        let (node, uid) = locate(actor)?;
-        self.request(node.addr, &Manage { node, uid, command })
-            .await?
+        Ok(())
     }
 
     fn info(&self) -> NodeInfo {
@@ -270,7 +279,43 @@ impl Remote {
                     .map(|actor| command.apply(&actor)),
             )
         });
+        self.handle_with(|remote, caller, request: relatives::ListRelatives| {
+            let actor = remote.exposed(&caller, request.node, request.uid);
+            ready(actor.and_then(|actor| request.serve(&remote, &actor)))
+        });
         self.handle_with(spawn::serve);
+    }
+}
+
+/// Where the actor behind a reference runs now.
+enum Location {
+    Here(AnyRef),
+    /// A node, and a key in its exports.
+    At(NodeId, u64),
+}
+
+impl Location {
+    async fn of<P: Protocol>(actor: &ActorRef<P>) -> Result<Self, OperationError> {
+        if let Some(local) = actor.representative() {
+            return Ok(Self::Here(local));
+        }
+        let target = actor
+            .relocatable()
+            .map(|it| it as Arc<dyn Any + Send + Sync>);
+        if let Some(locator) = target.and_then(|target| target.downcast::<Locator>().ok()) {
+            let found = locator.locate().await?;
+            let remote = found.node.map(|node| Self::At(node, found.export));
+            return found
+                .local
+                .map(Self::Here)
+                .or(remote)
+                .ok_or(OperationError::NoSuchActor);
+        }
+        if actor.address().is_none() {
+            let reason = "the reference is not to one actor; use a routee or `ctx.this()`";
+            return Err(OperationError::Arguments(reason.to_owned()));
+        }
+        locate(actor).map(|(node, uid)| Self::At(node, uid))
     }
 }
 
@@ -288,6 +333,17 @@ fn locate<P: Protocol>(actor: &ActorRef<P>) -> Result<(NodeId, u64), OperationEr
 }
 
 fn stats(actor: &AnyRef) -> RemoteActorStats {
+    let mut total = actor.stats();
+    if actor.base().delegate().is_some() {
+        let routees: Vec<_> = actor.children().iter().map(AnyRef::stats).collect();
+        total.processed = routees.iter().map(|it| it.processed).sum();
+        total.restarts = routees.iter().map(|it| it.restarts).sum();
+        total.failures = routees.iter().map(|it| it.failures).sum();
+        total.mailbox = routees.iter().map(|it| it.mailbox).sum();
+        total.stashed = routees.iter().map(|it| it.stashed).sum();
+        total.suspended = routees.iter().any(|it| it.suspended);
+        total.timing = None;
+    }
     let ActorStats {
         processed,
         restarts,
@@ -299,7 +355,7 @@ fn stats(actor: &AnyRef) -> RemoteActorStats {
         suspended,
         uptime,
         timing,
-    } = actor.stats();
+    } = total;
     let latency = timing.map(|timing| (timing.quantile(0.5), timing.quantile(0.99)));
     RemoteActorStats {
         processed,

@@ -63,6 +63,12 @@ pub(super) async fn serve(
         .parent
         .map(|(node, uid)| remote.exposed(&caller, node, uid))
         .transpose()?;
+    // A pool would take the child for a routee, and a grain is exported only for inspection.
+    let base = parent.as_ref().map(|parent| parent.base());
+    if base.is_some_and(|base| base.delegate().is_some() || base.owner().is_some()) {
+        let reason = "a pool or a grain cannot be the parent";
+        return Err(OperationError::Arguments(reason.to_owned()));
+    }
     let actor = remote
         .start(&request.kind, parent, request.name, request.args)
         .await?;

@@ -232,8 +232,8 @@ fn address<P: WireProtocol>(actor: &ActorRef<P>) -> Result<Address, CodecError> 
             node().as_deref().and_then(Core::datacenter),
         ));
     }
-    let Some(local) = actor.local() else {
-        return Err("cannot serialize a reference to several actors or to an actor of another protocol; send a direct actor reference".into());
+    let Some(local) = actor.representative() else {
+        return Err("cannot serialize a reference to a group, a keyed router or a reactivating actor; send a reference to one actor or to a pool".into());
     };
     let core = node().ok_or("a reference can only be serialized by a system with `Remote`")?;
     let address = Address::Actor {
@@ -266,7 +266,11 @@ fn find<P: WireProtocol>(
         incarnation: run,
     };
     if node.addr == core.id.addr {
-        let known = core.export(uid).filter(|_| node == core.id);
+        let known = core
+            .export(uid)
+            .filter(|actor| node == core.id && actor.uid() == uid);
+        // A pool that has stopped has no reference left.
+        let known = known.filter(|actor| !actor.is_stopped() || actor.base().delegate().is_none());
         let Some(actor) = known else {
             return Ok(ActorRef::from_target(Arc::new(Gone::<P> {
                 node,

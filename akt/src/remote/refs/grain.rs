@@ -15,18 +15,18 @@ use xxhash_rust::const_xxh3::xxh3_64_with_seed;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::refs::address::Address;
-use crate::actor::refs::target::OptionsSource;
+use crate::actor::refs::target::{OptionsSource, Relocatable};
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, InboundCall, MessageContext, RefTarget, SendFault, StopKind, Unsent,
     WhenFull, WireProtocol,
 };
 use crate::base::time;
-use crate::remote::Remote;
 use crate::remote::core::Core;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::grain_lane;
 use crate::remote::refs::actor::{is_named, within};
+use crate::remote::{Locator, Remote};
 use crate::wire::{Encoding, KindId, MethodId};
 
 /// Bytes of a key that are shown when it cannot be read.
@@ -163,6 +163,9 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
     }
 
     fn path(&self) -> ActorPath {
+        if self.kind == NAMED {
+            return ActorPath::new(ActorPath::resolve(&String::from_utf8_lossy(&self.key)));
+        }
         unread_path(&format_args!("{:016x}", self.kind.0), &self.key)
     }
 
@@ -187,6 +190,20 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
 
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         Some(self.node.upgrade()?.system().home())
+    }
+
+    fn relocatable(&self) -> Option<Arc<dyn Relocatable>> {
+        let core = self.node.upgrade()?;
+        let grains = Arc::clone(core.grain_handler()?);
+        let me = core.id;
+        let kind = self.kind;
+        let key = self.key.clone();
+        Some(Arc::new(Locator {
+            system: core.system().clone(),
+            path: self.path(),
+            protocol: is_named(kind, &key).then_some(P::name().text),
+            send: Box::new(move |call| drop(grains.call(me, kind, &key, call))),
+        }))
     }
 
     /// A protocol reference cannot stop the grain.

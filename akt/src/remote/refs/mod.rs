@@ -2,5 +2,6 @@
 
 pub(super) mod actor;
 pub(super) mod grain;
+pub(super) mod locator;
 pub(super) mod qualified;
 pub(super) mod target;

@@ -89,12 +89,12 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
     }
 
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
-        Some(crate::remote::call::watch::watch(
-            Arc::clone(&self.peer),
-            self.node,
-            self.uid,
-            (self.path(), self.identity()),
-        ))
+        let ended = crate::remote::call::watch::watch(Arc::clone(&self.peer), self.node, self.uid);
+        let path = self.path();
+        let uid = self.identity();
+        Some(Box::pin(async move {
+            Terminated::new(path, uid, ended.await, None)
+        }))
     }
 
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {

@@ -22,12 +22,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::actor::cell::current::{self, Sender};
+use crate::actor::cell::services::Services;
 use crate::actor::dead_letter::DeadLetterReason;
 use crate::actor::durable::ticket::{Gated, Ticket};
 use crate::actor::{ActorRef, Call, DeadLetter, MessageContext, Protocol, SendFault, TypedRef};
 use crate::system::core::Core;
 use crate::system::scheduler::builder::What;
-use crate::system::scheduler::schedule::{Callee, Fired};
+use crate::system::scheduler::schedule::{Callee, Fired, Watched};
 
 pub use crate::base::catch_up::MissedTickPolicy;
 pub use builder::{Delay, Interval, Scheduling};
@@ -176,9 +177,15 @@ impl Scheduler {
         T: 'static,
         E: 'static,
     {
-        let callee = callee(actor.as_actor_ref());
+        let mut callee = callee(actor.as_actor_ref());
         if let Callee::Local(target) = &callee {
             target.note_schedule();
+        } else if let Some(ended) = actor.as_actor_ref().ended(|_| {}) {
+            let watch = self.core.spawn_task(Box::pin(async { _ = ended.await }));
+            callee = Callee::Watched(Box::new(Watched {
+                path: actor.as_actor_ref().path(),
+                watch: Some(watch).into(),
+            }));
         }
         let actor = actor.clone();
         let sender = Origin::current();

@@ -15,6 +15,7 @@ use crate::actor::{ActorPath, AnyRef, DeadLetter};
 use crate::base::panic::{catch, contain, discard};
 use crate::base::time::Instant;
 use crate::dispatch::TimerId;
+use crate::dispatch::task::TaskHandle;
 use crate::system::core::Core;
 use crate::system::scheduler::timing::Course;
 
@@ -32,6 +33,14 @@ pub(super) type Job = Box<dyn FnMut() -> Fired + Send>;
 pub(super) enum Callee {
     Local(AnyRef),
     Elsewhere(ActorPath),
+    Watched(Box<Watched>),
+}
+
+/// A target that is not one local actor, but can stop.
+pub(super) struct Watched {
+    pub(super) path: ActorPath,
+    /// Ends when the target has stopped. It is dropped when the schedule ends.
+    pub(super) watch: Mutex<Option<TaskHandle>>,
 }
 
 impl Callee {
@@ -39,6 +48,7 @@ impl Callee {
         match self {
             Self::Local(actor) => actor.path(),
             Self::Elsewhere(path) => path.clone(),
+            Self::Watched(target) => target.path.clone(),
         }
     }
 
@@ -46,6 +56,11 @@ impl Callee {
         match self {
             Self::Local(actor) => actor.is_stopped(),
             Self::Elsewhere(_) => false,
+            Self::Watched(target) => target
+                .watch
+                .lock()
+                .as_ref()
+                .is_some_and(TaskHandle::is_over),
         }
     }
 }
@@ -272,6 +287,9 @@ impl Entry {
             }
         }
         self.drop_job();
+        if let Callee::Watched(target) = &self.callee {
+            *target.watch.lock() = None;
+        }
         if let Some(core) = core {
             core.schedules.remove(self.id, self.name.as_deref());
         }
