@@ -21,6 +21,7 @@ mod partial_faults;
 mod pending_work;
 mod placement;
 mod processes;
+mod references;
 mod register;
 mod relocation;
 mod seeds;

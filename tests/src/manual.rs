@@ -29,6 +29,9 @@ mod streams {}
 #[doc = include_str!("../../docs/remoting.md")]
 mod remoting {}
 
+#[doc = include_str!("../../docs/references.md")]
+mod references {}
+
 #[doc = include_str!("../../docs/clustering.md")]
 mod clustering {}
 
