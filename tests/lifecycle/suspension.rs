@@ -7,7 +7,9 @@ use std::time::Duration;
 use akt::base::backoff::Backoff;
 use akt::prelude::*;
 use akt::supervision::{Directive, DirectiveOnce, Exhausted, Failure, Restart, Strategy};
-use akt_tests::support::{Log, in_virtual_time, on_every_runtime, pass, settle, soon, task};
+use akt_tests::support::{
+    Log, Warnings, in_virtual_time, on_every_runtime, pass, settle, soon, task,
+};
 
 /// A counter with configurable failures.
 #[actor]
@@ -95,6 +97,15 @@ impl Boss {
     pub async fn brittle(&mut self, ctx: &mut Ctx<Self>) -> KidRef {
         let kid = ctx.spawn_with(self.faults.factory());
         kid.restart(Restart::never()).await.expect("a kid")
+    }
+
+    /// Spawns a child that is suspended by its first failure.
+    #[handler]
+    pub async fn suspending(&mut self, strategy: Strategy, ctx: &mut Ctx<Self>) -> KidRef {
+        ctx.strategy(strategy);
+        let limit = Restart::limit(0, Duration::from_secs(1)).then(Exhausted::Suspend);
+        let kid = ctx.spawn_with(self.faults.factory());
+        kid.restart(limit).await.expect("a kid")
     }
 
     #[handler]
@@ -322,5 +333,50 @@ fn siblings_restart_together_with_failed_actor() {
         for answer in answers {
             soon(answer).await;
         }
+    });
+}
+
+#[test]
+fn group_restarts_with_a_child_that_a_failure_suspended() {
+    in_virtual_time(|system| async move {
+        let resumptions: [fn(&KidRef); 2] =
+            [|kid| kid.reinstate().unwrap(), |kid| kid.restart().unwrap()];
+        for (strategy, expected) in [
+            (Strategy::OneForOne, [0, 1, 0]),
+            (Strategy::OneForAll, [1, 1, 1]),
+            (Strategy::RestForOne, [0, 1, 1]),
+        ] {
+            for resume in resumptions {
+                let boss = lenient(&system, &Faults::default()).await;
+                let mut kids = Vec::new();
+                for _ in 0..3 {
+                    kids.push(boss.suspending(strategy).await.unwrap());
+                }
+                // A suspension without a failure restarts nothing.
+                kids[1].suspend().unwrap();
+                kids[1].reinstate().unwrap();
+                assert_eq!(kids[1].boom().await, Err(AskError::Panicked));
+                settle().await;
+                assert!(kids[1].is_suspended());
+                assert_eq!(kids[2].restarts().await, Ok(0));
+
+                resume(&kids[1]);
+                settle().await;
+                for (kid, restarts) in kids.iter().zip(expected) {
+                    assert_eq!(kid.restarts().await, Ok(restarts), "{strategy:?}");
+                }
+            }
+        }
+    });
+}
+
+#[test]
+fn restart_without_a_factory_warns() {
+    in_virtual_time(|system| async move {
+        let warnings = Warnings::capture();
+        let boss = lenient(&system, &Faults::default()).await;
+        boss.restart().unwrap();
+        settle().await;
+        assert!(warnings.take().contains("spawn it with `spawn_with`"));
     });
 }

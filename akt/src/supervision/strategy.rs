@@ -54,6 +54,8 @@ impl From<DirectiveOnce> for Directive {
 /// Siblings restart after the same backoff as the failed child, in unspecified order, and their
 /// messages stay queued until then. A sibling without a factory is stopped instead. A restart
 /// caused by a sibling does not count toward an actor's own [`Restart`] limit.
+///
+/// While a failed child is suspended, its siblings keep running. They restart when it does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub enum Strategy {
     /// Only the failed child is affected.

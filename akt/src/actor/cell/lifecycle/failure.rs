@@ -200,7 +200,7 @@ impl Turn {
         }
     }
 
-    fn order_siblings(&self, order: Order) {
+    pub(super) fn order_siblings(&self, order: Order) {
         if let Some(parent) = &self.base().parent {
             parent.base().order_siblings(self.base().uid, order);
         }
@@ -329,6 +329,10 @@ impl Turn {
                 "restart ignored: the actor has no factory; spawn it with `spawn_with`",
             );
             return;
+        }
+        if self.extras().suspended_by_failure {
+            // As with a reinstatement, this is the restart that the failure still requires.
+            self.order_siblings(Order::Restart(Duration::ZERO));
         }
         self.extras().restart_asked = true;
         self.engine().attention = true;

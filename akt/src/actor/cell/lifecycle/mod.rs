@@ -42,6 +42,7 @@ use crate::actor::cell::future::{HookSlot, Outcome};
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::services::TimerEvent;
+use crate::actor::cell::shared_extras::Order;
 use crate::actor::cell::turn::{Exit, Next, Turn};
 use crate::actor::cell::waker::waker;
 #[cfg(feature = "persistence")]
@@ -467,6 +468,8 @@ impl Turn {
         if failed {
             let random = self.base().services().random();
             let pause = self.extras().budget.renew(time::now(), random);
+            // The suspension postponed the restart, and with it the parent's strategy.
+            self.order_siblings(Order::Restart(pause));
             self.restart_after(pause);
         }
         self.reinstate_children(&waiting);
