@@ -344,6 +344,14 @@ struct Piper {
 #[handlers]
 impl Piper {
     #[handler]
+    pub fn hang(&mut self, ctx: &mut Ctx<Self>) {
+        let breaker = self.breaker.clone();
+        ctx.pipe(async move { breaker.call(pending::<Result<(), ()>>()).await })
+            .timeout(SECOND)
+            .then(|_, _, _| ());
+    }
+
+    #[handler]
     pub fn call(&mut self, works: bool, ctx: &mut Ctx<Self>) {
         let breaker = self.breaker.clone();
         let call = async move { if works { Ok("fine") } else { Err("broken") } };
@@ -384,5 +392,41 @@ fn open_breaker_rejects_piped_call() {
         assert!(all[1].contains("broken"), "{all:?}");
         let all = ["closed > open", "open > half-open", "half-open > closed"];
         assert_eq!(changes.all(), all);
+    });
+}
+
+#[test]
+fn timeout_of_a_pipe_is_a_failure_and_its_cancellation_is_not() {
+    in_virtual_time(|system| async move {
+        let (breaker, changes) = nervous();
+        for (lifetime, expected) in [
+            (SECOND / 2, &[][..]),
+            (20 * SECOND, &["closed > open"]),
+            (2 * SECOND, &["open > half-open", "half-open > open"]),
+        ] {
+            let before = changes.all().len();
+            let piper = Piper {
+                breaker: breaker.clone(),
+                log: Log::default(),
+            };
+            let piper = system.spawn(piper).await.unwrap();
+            piper.hang().await.unwrap();
+            tokio::time::sleep(lifetime).await;
+            piper.stop();
+            settle().await;
+            assert_eq!(changes.all()[before..], *expected);
+        }
+    });
+}
+
+#[test]
+fn canceled_call_is_a_failure_if_it_was_slow() {
+    in_virtual_time(|_| async move {
+        let breaker = Breaker::builder("slow").slow_after(SECOND).build().unwrap();
+        for (limit, failures) in [(SECOND / 2, 0), (2 * SECOND, 1)] {
+            let call = breaker.call(pending::<Result<(), ()>>());
+            assert!(tokio::time::timeout(limit, call).await.is_err());
+            assert_eq!(breaker.metrics().failures, failures);
+        }
     });
 }

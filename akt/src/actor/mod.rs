@@ -59,6 +59,7 @@ pub use call::expiry::ExpiringCall;
 pub use call::message_context::MessageContext;
 pub use cell::services::RootFailurePolicy;
 pub use context::behavior::{Forward, IntoMessage, StackFull, StashFull};
+pub(crate) use context::pipe::has_pipe_timed_out;
 pub use context::pipe::{Pipe, PipeError, Request, TooManyRequests, WaitId};
 pub use context::timer::TimerSetup;
 pub use context::{AnyActor, Ctx, NotLocal};

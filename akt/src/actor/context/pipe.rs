@@ -9,6 +9,8 @@ use std::sync::{Arc, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
+use futures_core::future::BoxFuture;
+
 use crate::actor::call::ask::Call;
 use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{MessageContext, Scope};
@@ -323,11 +325,15 @@ where
             return WaitId(id);
         }
         let actor = AnyRef::borrow(ctx.base_ptr());
-        ctx.spawn_pipe_task(id, async move {
+        let task = async move {
             let outcome: Result<T, PipeError> = guarded(future).await;
             let answer = Box::new(outcome);
             actor.send_system(SystemMessage::Answer { id, answer });
-        });
+        };
+        match until {
+            Some(until) => ctx.spawn_pipe_task(id, with_deadline(until, Box::pin(task))),
+            None => ctx.spawn_pipe_task(id, task),
+        }
         WaitId(id)
     }
 
@@ -354,6 +360,22 @@ impl<A: Actor, F> fmt::Debug for Pipe<'_, A, F> {
             .field("limit", &self.limit)
             .finish_non_exhaustive()
     }
+}
+
+tokio::task_local! {
+    /// The deadline of the pipe whose future is being polled or dropped.
+    static DEADLINE: Instant;
+}
+
+fn with_deadline(until: Instant, task: BoxFuture<'static, ()>) -> impl Future<Output = ()> {
+    DEADLINE.scope(until, task)
+}
+
+/// Lets a destructor in a pipe's future distinguish the pipe's timeout from a cancellation.
+pub(crate) fn has_pipe_timed_out() -> bool {
+    DEADLINE
+        .try_with(|until| *until <= time::now())
+        .unwrap_or(false)
 }
 
 /// Runs a user's future; a panic in it is an outcome.

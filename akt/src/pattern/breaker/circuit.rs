@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::actor::{AskError, SendFault};
+use crate::actor::{AskError, SendFault, has_pipe_timed_out};
 use crate::base::panic::contain;
 use crate::base::text::Sanitized;
 use crate::base::time::{Instant, now};
@@ -102,7 +102,7 @@ pub struct BreakerMetrics {
 /// A circuit breaker. Clones share one circuit.
 ///
 /// Use [`ask`](Self::ask) for actor calls and [`call`](Self::call) for other futures. Calls are
-/// counted on completion. A canceled call is not counted and releases its probe slot. A panic
+/// counted on completion. A [canceled call](Self::call#cancellation) releases its probe slot. A panic
 /// counts as a failure and propagates to the caller.
 ///
 /// ```
@@ -180,7 +180,9 @@ impl Breaker {
     ///
     /// # Cancellation
     ///
-    /// Dropping the future drops the call without counting it.
+    /// Dropping the future drops the call. That counts as a failure if the call ran in a pipe that has
+    /// [timed out](crate::actor::Pipe::timeout), or was already [slow](BreakerBuilder::slow_after).
+    /// Otherwise it is not counted, so put any other timeout inside the call.
     pub async fn call<F, T, E>(&self, call: F) -> Result<T, BreakerError<E>>
     where
         F: IntoFuture<Output = Result<T, E>>,
@@ -392,7 +394,8 @@ impl Inner {
     }
 }
 
-/// Guard for a call in flight. If dropped early, the call is counted only if it panicked.
+/// Guard for a call in flight. If dropped early, the call is counted only if it panicked, timed out or
+/// was slow.
 struct Running<'a> {
     inner: &'a Inner,
     permit: Permit,
@@ -421,16 +424,19 @@ impl<'a> Running<'a> {
         result
     }
 
-    fn end(&mut self, verdict: Verdict) {
+    fn is_slow(&self) -> bool {
         let taken = self
             .started
             .map(|started| now().saturating_duration_since(started));
-        let slow = taken
+        taken
             .zip(self.inner.slow)
-            .is_some_and(|(taken, slow)| taken >= slow);
+            .is_some_and(|(taken, slow)| taken >= slow)
+    }
+
+    fn end(&mut self, verdict: Verdict) {
         self.finish(match verdict {
             Verdict::Neutral => Outcome::Neutral,
-            Verdict::Success if !slow => Outcome::Success,
+            Verdict::Success if !self.is_slow() => Outcome::Success,
             Verdict::Success | Verdict::Failure => Outcome::Failure,
         });
     }
@@ -449,7 +455,7 @@ impl Drop for Running<'_> {
         if self.ended {
             return;
         }
-        self.finish(if self.inside {
+        self.finish(if self.inside || self.is_slow() || has_pipe_timed_out() {
             Outcome::Failure
         } else {
             Outcome::Neutral
