@@ -1,6 +1,7 @@
 //! Hashing strategies: key assignment and stability across resizes.
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasherDefault, Hasher};
 
 use akt::actor::SendFault;
 use akt::pattern::router::Router;
@@ -176,5 +177,47 @@ fn unbounded_hot_key_uses_one_routee() {
         let mut routed = routed(&workers.stats());
         routed.sort_unstable();
         assert_eq!(routed, [0, 0, 0, 400]);
+    });
+}
+
+/// Gives ten consecutive numbers the same small hash.
+#[derive(Default)]
+struct Tens(u64);
+
+impl Hasher for Tens {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0 = u64::from_ne_bytes(bytes.try_into().unwrap());
+    }
+
+    fn finish(&self) -> u64 {
+        self.0 / 10
+    }
+}
+
+#[test]
+fn custom_hasher_decides_which_keys_share_a_routee() {
+    in_virtual_time(|system| async move {
+        let builder = pool(&system, 4).consistent_hash();
+        let builder = builder.hasher(BuildHasherDefault::<Tens>::default());
+        let workers = builder.spawn_with(Shop::default().factory()).await.unwrap();
+        let owners = owners(&workers).await;
+        assert!((0..KEYS).all(|key| owners[&key] == owners[&(key / 10 * 10)]));
+        assert!(!routed(&workers.stats()).contains(&0));
+    });
+}
+
+#[test]
+fn more_virtual_nodes_spread_keys_more_evenly() {
+    in_virtual_time(|system| async move {
+        let mut largest_shares = Vec::new();
+        for points in [0, 1, u32::MAX] {
+            let builder = Router::<Worker>::pool(&system).size(8).consistent_hash();
+            let builder = builder.virtual_nodes(points);
+            let workers = builder.spawn_with(Shop::default().factory()).await.unwrap();
+            owners(&workers).await;
+            largest_shares.extend(routed(&workers.stats()).into_iter().max());
+        }
+        assert_eq!(largest_shares[0], largest_shares[1]);
+        assert!(largest_shares[1] > largest_shares[2], "{largest_shares:?}");
     });
 }

@@ -8,7 +8,7 @@ use akt::base::limits::ROUTER_ROUTEES;
 use akt::pattern::router::{RouteeStopPolicy, Router, RouterError};
 use akt::prelude::*;
 use akt::supervision::{Directive, Failure, Restart};
-use akt_tests::support::{in_virtual_time, on_every_runtime, settle, soon, task, until};
+use akt_tests::support::{Warnings, in_virtual_time, on_every_runtime, settle, soon, task, until};
 
 use super::{Shop, Worker, events, hold_all, name_taken, next, pool, routed};
 
@@ -135,12 +135,7 @@ fn crashing_routee_is_replaced_with_backoff_then_abandoned() {
         assert!(next(&events).await.ends_with("terminated: failed"));
         assert!(next(&events).await.contains("gave up replacing"));
         assert!(workers.stats().routees.is_empty());
-        workers.resize(1).await.unwrap();
-        assert_eq!(
-            workers.work(0).await.unwrap(),
-            4,
-            "a new size is a new beginning"
-        );
+        soon(workers.stopped()).await;
     });
 }
 
@@ -169,6 +164,10 @@ fn a_pool_may_shrink_or_stop_when_a_routee_ends() {
         assert_eq!((letter.path, letter.method), (strict.path(), "work"));
         assert!(matches!(strict.resize(1).await, Err(RouterError::Stopped)));
         assert_eq!(system.top_level_actors(), 1, "of the first pool");
+
+        workers.routees()[0].stop();
+        soon(workers.stopped()).await;
+        assert_eq!(system.top_level_actors(), 0);
     });
 }
 
@@ -322,5 +321,17 @@ fn pool_fails_to_start_if_routees_do() {
         assert!(error.to_string().contains("no coffee"), "{error}");
         assert_eq!(system.top_level_actors(), 0);
         assert!(system.find_any("fussy").is_none());
+    });
+}
+
+#[test]
+fn pool_of_size_zero_warns_and_can_grow() {
+    in_virtual_time(|system| async move {
+        let warnings = Warnings::capture();
+        let shop = Shop::default();
+        let workers = pool(&system, 0).spawn_with(shop.factory()).await.unwrap();
+        assert!(warnings.take().contains("the pool has size 0"));
+        workers.resize(1).await.unwrap();
+        assert_eq!(workers.work(0).await, Ok(0));
     });
 }

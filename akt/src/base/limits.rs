@@ -707,7 +707,11 @@ pub const BATCH_ASKS: usize = 1024;
 pub const ROUTER_ROUTEES: usize = 1024;
 
 /// Number of points per routee on a consistent-hash ring. This balances keys to within about 10%.
+/// Set by `PoolBuilder::virtual_nodes` and `GroupBuilder::virtual_nodes`.
 pub const ROUTER_VIRTUAL_NODES: u32 = 128;
+
+/// Maximum number of points per routee. The ring of the largest router then takes 64 MiB.
+pub(crate) const ROUTER_VIRTUAL_NODES_MAX: u32 = 4096;
 
 /// Maximum load of a routee, as a multiple of the mean, under consistent hashing with bounded
 /// loads. Set by `bounded_hash`.

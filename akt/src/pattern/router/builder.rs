@@ -1,6 +1,7 @@
 //! Builders for router pools and groups.
 
 use std::fmt;
+use std::hash::BuildHasher;
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,15 +11,20 @@ use tokio::sync::{Semaphore, mpsc};
 use crate::actor::{Actor, ActorPath, Factory, Spawn, TypedRef};
 use crate::base::backoff::Backoff;
 use crate::base::id::next_uid;
-use crate::base::limits::{ROUTER_LOAD_FACTOR, ROUTER_PENDING_ASKS, ROUTER_RESIZES};
+use crate::base::limits::{
+    ROUTER_LOAD_FACTOR, ROUTER_PENDING_ASKS, ROUTER_RESIZES, ROUTER_VIRTUAL_NODES_MAX,
+};
+use crate::base::text::Sanitized;
 use crate::dispatch::task;
 use crate::pattern::router::delegate::PoolDelegate;
 use crate::pattern::router::event::RouterError;
 use crate::pattern::router::handle::{Group, Pool, Router};
 use crate::pattern::router::pool::{Configure, Plan, PoolTask};
+use crate::pattern::router::ring::Hashing;
 use crate::pattern::router::slots::{Replacements, RouteeStopPolicy};
 use crate::pattern::router::strategy::{Routing, sound_factor};
 use crate::pattern::router::supervisor::PoolSupervisor;
+use crate::pattern::router::table::Tables;
 use crate::pattern::router::target::Core;
 use crate::system::ActorSystem;
 
@@ -64,6 +70,23 @@ macro_rules! strategies {
             self.routing(Routing::BoundedHash { factor })
         }
 
+        /// Sets the hash function for the keys given to [`Router::keyed`]. Defaults to XXH3.
+        ///
+        /// Keys with the same hash have the same routee. The hashes need not be evenly distributed.
+        pub fn hasher(mut self, hasher: impl BuildHasher + Send + Sync + 'static) -> Self {
+            self.hashing.set_hasher(hasher);
+            self
+        }
+
+        /// Sets the number of points that each routee has on the hash ring, from 1 to 4096. Defaults
+        /// to [128](crate::base::limits::ROUTER_VIRTUAL_NODES).
+        ///
+        /// More points spread keys more evenly, but make adding or removing a routee slower.
+        pub fn virtual_nodes(mut self, points: u32) -> Self {
+            self.hashing.virtual_nodes = points.clamp(1, ROUTER_VIRTUAL_NODES_MAX);
+            self
+        }
+
         /// Sends each message to every routee. See [`Routing::Broadcast`].
         pub fn broadcast(self) -> Self {
             self.routing(Routing::Broadcast)
@@ -104,6 +127,7 @@ pub struct PoolBuilder<A: Actor> {
     name: Option<String>,
     size: usize,
     routing: Routing,
+    hashing: Hashing,
     held: usize,
     configure: Option<Arc<Configure<A>>>,
     on_end: RouteeStopPolicy,
@@ -119,6 +143,7 @@ impl<A: Actor> PoolBuilder<A> {
             name: None,
             size: system.workers(),
             routing: Routing::default(),
+            hashing: Hashing::default(),
             held: ROUTER_PENDING_ASKS,
             configure: None,
             on_end: RouteeStopPolicy::default(),
@@ -135,7 +160,8 @@ impl<A: Actor> PoolBuilder<A> {
         self
     }
 
-    /// Sets the initial number of routees. Defaults to the system's worker count.
+    /// Sets the initial number of routees. Defaults to the system's worker count. A size of 0 logs a
+    /// warning.
     pub fn size(mut self, size: usize) -> Self {
         self.size = size;
         self
@@ -177,7 +203,7 @@ impl<A: Actor> PoolBuilder<A> {
     ///
     /// By default, a routee is replaced [10 times](crate::base::limits::ROUTER_REPLACEMENTS): first
     /// immediately, then after [10 ms to 1 s](crate::base::limits::ROUTER_BACKOFF). After that, the
-    /// pool shrinks by one.
+    /// pool shrinks by one, and stops if that leaves it empty.
     pub fn replacements(mut self, times: u32, pauses: Backoff) -> Self {
         self.replacements = Replacements {
             limit: times,
@@ -208,7 +234,13 @@ impl<A: Actor> PoolBuilder<A> {
         }
         let supervisor = supervisor.await?.as_actor_ref().clone();
         let path = supervisor.path();
-        let strategy = (self.routing, self.held);
+        if self.size == 0 {
+            tracing::warn!(
+                router = %Sanitized(&path),
+                "the pool has size 0, so it rejects messages until `resize` is called"
+            );
+        }
+        let strategy = (Tables::new(self.routing, self.hashing), self.held);
         let core = Core::new(&self.system, path, supervisor.uid(), strategy, true);
         let core = Arc::new(core);
         PoolDelegate::<A>::install(&core, &supervisor);
@@ -248,6 +280,7 @@ pub struct GroupBuilder<A: Actor> {
     system: ActorSystem,
     name: Option<String>,
     routing: Routing,
+    hashing: Hashing,
     held: usize,
     actor: PhantomData<fn() -> A>,
 }
@@ -260,6 +293,7 @@ impl<A: Actor> GroupBuilder<A> {
             system: system.clone(),
             name: None,
             routing: Routing::default(),
+            hashing: Hashing::default(),
             held: ROUTER_PENDING_ASKS,
             actor: PhantomData,
         }
@@ -277,7 +311,7 @@ impl<A: Actor> GroupBuilder<A> {
         let identity = next_uid();
         let name = self.name.unwrap_or_else(|| format!("${identity}"));
         let path = ActorPath::new(format!("/router/{name}"));
-        let strategy = (self.routing, self.held);
+        let strategy = (Tables::new(self.routing, self.hashing), self.held);
         let core = Core::new(&self.system, path, identity, strategy, false);
         Router::<A, Group>::new(Arc::new(core), Group(()))
     }

@@ -14,7 +14,6 @@ use crate::dispatch::task;
 use crate::pattern::router::builder::{GroupBuilder, PoolBuilder};
 use crate::pattern::router::event::{RouteeStats, RouterError, RouterEvent, RouterStats};
 use crate::pattern::router::pool::Resize;
-use crate::pattern::router::ring::hash_of;
 use crate::pattern::router::strategy::{Load, Routing};
 use crate::pattern::router::table::{Routee, key};
 use crate::pattern::router::target::{Core, Target};
@@ -260,7 +259,7 @@ impl<A: Actor, K> Router<A, K> {
     /// ```
     #[must_use]
     pub fn keyed<Q: Hash + ?Sized>(&self, key: &Q) -> A::Ref {
-        reference::<A>(&self.core, Some(hash_of(key)))
+        reference::<A>(&self.core, Some(self.core.tables.hashing.position(key)))
     }
 
     /// Returns the routing strategy.

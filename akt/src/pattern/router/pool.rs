@@ -267,7 +267,10 @@ impl<A: Actor> PoolTask<A> {
         });
         match self.plan.on_end {
             RouteeStopPolicy::Replace => self.vacant(number),
-            RouteeStopPolicy::Remove => self.places.close(number),
+            RouteeStopPolicy::Remove => {
+                self.places.close(number);
+                self.stop_if_empty();
+            }
             RouteeStopPolicy::StopRouter => self.core.end(StopKind::Stop),
         }
     }
@@ -293,8 +296,17 @@ impl<A: Actor> PoolTask<A> {
                     self.core
                         .events
                         .publish(RouterEvent::GivenUp { router, old });
+                    self.stop_if_empty();
                 }
             }
+        }
+    }
+
+    /// Stops a pool that has lost its last slot. One that was resized to 0 stays, to grow again.
+    fn stop_if_empty(&self) {
+        if self.places.count() == 0 {
+            // Routees that a resize has removed may still have messages.
+            self.core.end(StopKind::Drain);
         }
     }
 

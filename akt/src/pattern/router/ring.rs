@@ -7,7 +7,7 @@
 //! See David Karger et al., "Consistent Hashing and Random Trees", 1997, and Vahab Mirrokni, Mikkel
 //! Thorup and Morteza Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2016.
 
-use std::hash::{Hash, Hasher};
+use std::hash::{BuildHasher, Hash, Hasher};
 
 use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
@@ -20,6 +20,43 @@ pub(super) fn hash_of<K: Hash + ?Sized>(key: &K) -> u64 {
     hasher.finish()
 }
 
+/// Hashes the key that its argument writes.
+type HashFunction = dyn Fn(&dyn Fn(&mut dyn Hasher)) -> u64 + Send + Sync;
+
+/// The settings of a router's ring.
+pub(super) struct Hashing {
+    pub(super) virtual_nodes: u32,
+    custom: Option<Box<HashFunction>>,
+}
+
+impl Default for Hashing {
+    fn default() -> Self {
+        Self {
+            virtual_nodes: ROUTER_VIRTUAL_NODES,
+            custom: None,
+        }
+    }
+}
+
+impl Hashing {
+    pub(super) fn set_hasher(&mut self, builder: impl BuildHasher + Send + Sync + 'static) {
+        self.custom = Some(Box::new(move |write| {
+            let mut hasher = builder.build_hasher();
+            write(&mut hasher);
+            hasher.finish()
+        }));
+    }
+
+    /// Returns the position of a key on the ring.
+    pub(super) fn position<K: Hash + ?Sized>(&self, key: &K) -> u64 {
+        match &self.custom {
+            // Hashed again, or a 32-bit function would put all keys before the first point.
+            Some(custom) => hash_of(&custom(&|mut hasher| key.hash(&mut hasher))),
+            None => hash_of(key),
+        }
+    }
+}
+
 /// The points of all routees, in order.
 #[derive(Debug, Default)]
 pub(super) struct Ring {
@@ -29,11 +66,11 @@ pub(super) struct Ring {
 
 impl Ring {
     /// Builds a ring from one seed per routee. Seeds determine the points and should be distinct.
-    pub(super) fn new(seeds: impl ExactSizeIterator<Item = u64>) -> Self {
+    pub(super) fn new(seeds: impl ExactSizeIterator<Item = u64>, virtual_nodes: u32) -> Self {
         let routees = seeds.len();
         let mut points = Vec::new();
         for (routee, seed) in seeds.enumerate() {
-            let nodes = 0..ROUTER_VIRTUAL_NODES;
+            let nodes = 0..virtual_nodes;
             points.extend(nodes.map(|node| (xxh3_64_with_seed(&node.to_le_bytes(), seed), routee)));
         }
         points.sort_unstable();
@@ -113,7 +150,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::{Ring, capacity, hash_of};
-    use crate::base::limits::ROUTER_LOAD_FLOOR;
+    use crate::base::limits::{ROUTER_LOAD_FLOOR, ROUTER_VIRTUAL_NODES};
 
     fn owner(ring: &Ring, seeds: &[u64], hash: u64) -> u64 {
         seeds[ring.walk(hash).next().unwrap()]
@@ -121,7 +158,12 @@ mod tests {
 
     #[test]
     fn empty_ring_has_no_owner() {
-        assert_eq!(Ring::new([].into_iter()).walk(7).next(), None);
+        assert_eq!(
+            Ring::new([].into_iter(), ROUTER_VIRTUAL_NODES)
+                .walk(7)
+                .next(),
+            None
+        );
     }
 
     #[test]
@@ -134,7 +176,7 @@ mod tests {
     #[test]
     fn every_routee_has_about_its_share() {
         let seeds: Vec<u64> = (0..10).collect();
-        let ring = Ring::new(seeds.iter().copied());
+        let ring = Ring::new(seeds.iter().copied(), ROUTER_VIRTUAL_NODES);
         let mut keys = [0_usize; 10];
         for key in 0..100_000_u64 {
             keys[ring.walk(hash_of(&key)).next().unwrap()] += 1;
@@ -162,7 +204,7 @@ mod tests {
         fn a_walk_meets_each_routee_once(
             seeds in prop::collection::btree_set(any::<u64>(), 1..40), hash in any::<u64>(),
         ) {
-            let ring = Ring::new(seeds.iter().copied());
+            let ring = Ring::new(seeds.iter().copied(), ROUTER_VIRTUAL_NODES);
             let met: Vec<usize> = ring.walk(hash).collect();
             prop_assert_eq!(met.len(), seeds.len());
             prop_assert_eq!(met.iter().collect::<BTreeSet<_>>().len(), seeds.len());
@@ -176,8 +218,8 @@ mod tests {
             let all: Vec<u64> = seeds.into_iter().collect();
             let mut rest = all.clone();
             let one = rest.remove(which.index(all.len()));
-            let with = Ring::new(all.iter().copied());
-            let without = Ring::new(rest.iter().copied());
+            let with = Ring::new(all.iter().copied(), ROUTER_VIRTUAL_NODES);
+            let without = Ring::new(rest.iter().copied(), ROUTER_VIRTUAL_NODES);
             for hash in hashes {
                 let before = owner(&with, &all, hash);
                 let after = owner(&without, &rest, hash);
@@ -192,7 +234,7 @@ mod tests {
         fn no_routee_exceeds_load_bound(
             routees in 1..12_usize, factor in 1.0..3.0_f64, hashes in prop::collection::vec(0..30_u64, 1..800),
         ) {
-            let ring = Ring::new((0..routees as u64).collect::<Vec<_>>().into_iter());
+            let ring = Ring::new((0..routees as u64).collect::<Vec<_>>().into_iter(), ROUTER_VIRTUAL_NODES);
             let mut loads = vec![0_usize; routees];
             for (total, hash) in hashes.into_iter().enumerate() {
                 let bound = capacity(total, routees, factor);

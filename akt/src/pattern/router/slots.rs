@@ -9,6 +9,8 @@ use crate::base::limits::{ROUTER_BACKOFF, ROUTER_REPLACEMENTS, ROUTER_STABLE_AFT
 use crate::base::time::Instant;
 
 /// The action a pool takes when a routee terminates. Supervised restarts do not trigger it.
+///
+/// With any policy, the pool stops when its last routee has terminated and will not be replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 #[non_exhaustive]
 pub enum RouteeStopPolicy {

@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use crate::actor::{ActorPath, ActorRef, AnyRef, Protocol, SendFault, Unsent};
 use crate::dispatch::task;
-use crate::pattern::router::ring::Ring;
+use crate::pattern::router::ring::{Hashing, Ring};
 use crate::pattern::router::strategy::{Load, Routing};
 
 /// One routee.
@@ -199,11 +199,12 @@ pub(super) struct Tables<P> {
     now: ArcSwap<Table<P>>,
     book: Mutex<Book<P>>,
     routing: Routing,
+    pub(super) hashing: Hashing,
 }
 
 impl<P: Protocol> Tables<P> {
-    pub(super) fn new(routing: Routing) -> Self {
-        let (table, released) = table(&[], false, routing);
+    pub(super) fn new(routing: Routing, hashing: Hashing) -> Self {
+        let (table, released) = table(&[], false, routing, &hashing);
         Self {
             now: ArcSwap::from_pointee(table),
             book: Mutex::new(Book {
@@ -212,6 +213,7 @@ impl<P: Protocol> Tables<P> {
                 released,
             }),
             routing,
+            hashing,
         }
     }
 
@@ -228,7 +230,7 @@ impl<P: Protocol> Tables<P> {
     pub(super) fn change<R>(&self, act: impl FnOnce(&mut Routees<P>) -> R) -> (R, Retired<P>) {
         let mut book = self.book.lock();
         let done = act(&mut book.routees);
-        let (new, released) = table(&book.routees, book.closed, self.routing);
+        let (new, released) = table(&book.routees, book.closed, self.routing, &self.hashing);
         let released = std::mem::replace(&mut book.released, released);
         let held = Arc::clone(&new.held);
         let table = self.now.swap(Arc::new(new));
@@ -260,10 +262,14 @@ fn table<P>(
     routees: &[Arc<Routee<P>>],
     closed: bool,
     routing: Routing,
+    hashing: &Hashing,
 ) -> (Table<P>, oneshot::Receiver<Infallible>) {
     let (told, released) = oneshot::channel();
     let ring = if routing.hashes() {
-        Ring::new(routees.iter().map(|routee| routee.seed))
+        Ring::new(
+            routees.iter().map(|routee| routee.seed),
+            hashing.virtual_nodes,
+        )
     } else {
         Ring::default()
     };
@@ -285,13 +291,13 @@ mod tests {
     use std::pin::pin;
     use std::task::{Context, Waker};
 
-    use super::Tables;
+    use super::{Hashing, Tables};
     use crate::pattern::router::strategy::Routing;
     use crate::pattern::router::supervisor::Work;
 
     #[test]
     fn table_is_released_after_all_earlier_tables() {
-        let tables = Tables::<Work>::new(Routing::RoundRobin);
+        let tables = Tables::<Work>::new(Routing::RoundRobin, Hashing::default());
         let first = tables.load();
         for _ in 0..100_000 {
             drop(tables.change(|_| ()));

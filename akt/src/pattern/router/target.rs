@@ -59,13 +59,13 @@ impl<P: Protocol> Core<P> {
         system: &ActorSystem,
         path: ActorPath,
         identity: u64,
-        (routing, held): (Routing, usize),
+        (tables, held): (Tables<P>, usize),
         is_pool: bool,
     ) -> Self {
         Self {
             path,
             identity,
-            tables: Tables::new(routing),
+            tables,
             turns: Turns::new(system.random()),
             waits: Turns::new(0),
             missed: AtomicU64::new(0),
