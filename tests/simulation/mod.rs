@@ -20,6 +20,7 @@ mod names;
 mod partial_faults;
 mod pending_work;
 mod placement;
+mod private_handlers;
 mod processes;
 mod references;
 mod register;

@@ -59,7 +59,7 @@ pub(crate) struct Handler {
 }
 
 impl Handler {
-    /// Returns `true` if other nodes can call the handler, provided that the actor is remote.
+    /// Returns `true` if any peer can call the handler, provided that the actor is remote.
     pub(crate) fn is_remote(&self) -> bool {
         self.public && self.wire.local.is_none()
     }

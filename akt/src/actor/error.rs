@@ -27,7 +27,8 @@ pub enum SendFault {
     /// The destination node has no actor with that name or incarnation.
     #[error("no such actor; it may have stopped, so look it up again")]
     NoSuchActor,
-    /// The handler is private or `local`, so the message cannot be sent between nodes.
+    /// The message cannot be sent between nodes. Either its handler is `local`, or it is private and
+    /// has types that cannot be serialized or a caller that is not a member of the cluster.
     #[error(
         "the message cannot be sent between nodes: its handler is private or `local`; make it \
          `pub` and not `local`, or call it on the actor's node"

@@ -152,6 +152,7 @@ pub use self::{
         unwritten,
     },
     remoting::method::{ManyArguments, TakesAny, WireMethod},
+    remoting::private::{NotSerializable, PrivateCodec, PrivateMethod, PrivateProbe},
     traits::{ContextOf, Crosses, DeclaredRef, HasHandlers, ResultParts},
 };
 

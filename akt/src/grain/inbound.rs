@@ -15,8 +15,20 @@ use crate::remote::{LocalGrain, OperationError, ReturnedCall};
 use crate::wire::KeyBytes;
 
 impl Host {
-    /// Returns `false` if the call comes from outside the cluster, and the policy refuses it.
+    /// Returns `false` if the call comes from outside the cluster, and its handler is private or the
+    /// policy refuses it.
     pub(super) fn permits(&self, key: &[u8], call: &InboundCall) -> bool {
+        // A view whose reads are refused retries them for as long as it can subscribe.
+        if !call.outsider.is_internal()
+            && let Some(name) = super::live::subscribed_method(call)
+            && self
+                .vtable
+                .private
+                .iter()
+                .any(|own| own.method.name == name)
+        {
+            return false;
+        }
         let describe = |caller, method| {
             let method: Arc<str> = match super::live::subscribed_method(call) {
                 Some(subscribed) => subscribed.into(),
@@ -26,7 +38,7 @@ impl Host {
             Some(CallInfo::new(caller, self.name.text, text, method))
         };
         let remote = self.router.remote();
-        remote.is_none_or(|remote| remote.permits(call, describe))
+        remote.is_none_or(|remote| remote.permits(call, self.vtable.private, describe))
     }
 
     /// Returns the text of a key for a policy, or `None` if the key is invalid or its text ambiguous.

@@ -26,7 +26,7 @@ use crate::grain::subscription::subscribe;
 use crate::grain::vtable::{AnyKey, KindVTable};
 use crate::remote::{Locator, hash_of};
 use crate::system::ActorSystem;
-use crate::wire::{KeyBytes, KeyError, MethodId};
+use crate::wire::{KeyBytes, KeyError};
 
 /// Returns the fault for a system without a grain service. After a shutdown, another node can take the call.
 pub(super) fn no_service(system: &ActorSystem) -> SendFault {
@@ -34,6 +34,20 @@ pub(super) fn no_service(system: &ActorSystem) -> SendFault {
         SendFault::Stopped
     } else {
         SendFault::NoGrains
+    }
+}
+
+/// Reports, even on a single node, a call that works only while its target is on the caller's node.
+#[cold]
+pub(super) fn warn_of_local_only(system: &ActorSystem, kind: &str, method: &str) {
+    let handler = format!("{kind}.{method}");
+    if system.is_first_warning("local-only handler", &handler) {
+        tracing::warn!(
+            handler,
+            "this call fails whenever its target is on another node: the handler is `local`, or its \
+             arguments or reply cannot be serialized; make it `pub` and not `local`, and the \
+             compiler names the type"
+        );
     }
 }
 
@@ -176,7 +190,19 @@ impl Route {
             message.set_inbound(call);
             return false;
         }
-        (self.vtable.method_name)(MethodId::of(message.method())).is_none()
+        let public = (self.vtable.methods)();
+        public.iter().all(|method| method.name != message.method())
+    }
+
+    /// Warns of a call that cannot be serialized, unless it never has to leave this node.
+    #[cold]
+    pub(super) fn check_local_only(&self, method: &'static str) {
+        let is_placed = self
+            .host_and_key()
+            .is_ok_and(|(host, _)| !host.is_stateless());
+        if is_placed && self.origin.is_none() {
+            warn_of_local_only(self.system(), (self.vtable.name)().text, method);
+        }
     }
 
     /// Sends a message, or leaves it in place.
@@ -187,7 +213,8 @@ impl Route {
     ) -> Result<(), SendFault> {
         let (host, bytes) = self.host_and_key()?;
         if let Some(entry) = self.entry.get() {
-            // The slot would hold the message for another node, which cannot call a private handler.
+            // The slot would hold the message for another node. But it belongs to this activation's
+            // work, and may not be serializable.
             if let Some(origin) = &self.origin
                 && entry.is_moving()
                 && self.is_private(message)

@@ -298,7 +298,7 @@ impl Service {
     fn permits_crossing(&self, kind: KindId, key: &[u8], call: &InboundCall) -> bool {
         match (self.hosts.get(&kind), self.router.remote()) {
             (Some(host), _) => host.permits(key, call),
-            (None, remote) => remote.is_none_or(|remote| remote.permits(call, |_, _| None)),
+            (None, remote) => remote.is_none_or(|remote| remote.permits(call, &[], |_, _| None)),
         }
     }
 

@@ -8,7 +8,10 @@ use futures_core::future::BoxFuture;
 use crate::actor::cell::message::with_message;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::{Activations, Relocatable};
-use crate::actor::{ActorPath, ActorRef, AnyRef, RefTarget, StopKind, StopReason, Unsent, Waiting};
+use crate::actor::{
+    ActorPath, ActorRef, AnyRef, Protocol, RefTarget, StopKind, StopReason, Unsent, Waiting,
+    WireProtocol,
+};
 use crate::grain::client::ClientTarget;
 use crate::grain::route::Route;
 use crate::grain::spec::{Grain, kind_of};
@@ -32,15 +35,24 @@ impl<G: Grain> GrainTarget<G> {
         let key = KeyOf(key);
         ActorRef::from_target(Arc::new(Self { key, route }))
     }
+
+    #[inline]
+    fn check(&self, message: &G::Protocol) {
+        if message.is_local_only() {
+            self.route.check_local_only(message.method());
+        }
+    }
 }
 
 impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
     fn deliver(&self, message: G::Protocol) -> Result<(), Unsent<G::Protocol>> {
+        self.check(&message);
         let mut message = Some(message);
         with_message(self.route.deliver(&self.key, &mut message), &mut message)
     }
 
     fn deliver_waiting(&self, message: G::Protocol) -> Waiting<'_, G::Protocol> {
+        self.check(&message);
         Box::pin(async move {
             let mut message = Some(message);
             let sent = self.route.deliver_waiting(&self.key, &mut message).await;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::actor::protocol::facet::method_name;
-use crate::actor::{ActorPath, ActorRef, MethodInfo, WireName, WireProtocol};
+use crate::actor::{ActorPath, ActorRef, MethodInfo, PrivateMethod, WireName, WireProtocol};
 use crate::grain::route::Route;
 use crate::grain::spec::{Grain, grain_path, kind_of};
 use crate::grain::target::GrainTarget;
@@ -28,6 +28,7 @@ pub(super) struct KindVTable {
     pub(super) idle_timeout: Duration,
     pub(super) methods: fn() -> Vec<MethodInfo>,
     pub(super) method_name: fn(MethodId) -> Option<&'static str>,
+    pub(super) private: &'static [PrivateMethod],
     pub(super) decode_key: fn(&[u8]) -> Result<BoxedKey, KeyError>,
     pub(super) parse_key: fn(&str) -> Option<BoxedKey>,
 }
@@ -43,6 +44,7 @@ impl KindVTable {
                 idle_timeout: G::IDLE_TIMEOUT,
                 methods: <G::Protocol as WireProtocol>::methods,
                 method_name: method_name::<G::Protocol>,
+                private: G::Protocol::PRIVATE,
                 decode_key: KeyOf::<G>::decode,
                 parse_key: KeyOf::<G>::parse,
             }

@@ -139,7 +139,7 @@ impl<P: WireProtocol> Keyed<P> {
         if let Some(fault) = fault {
             return Err(Unsent { fault, message });
         }
-        let mut loopback = Loopback::new(Encoding::Named);
+        let mut loopback = Loopback::new(Encoding::Named).allow_private(true);
         let home = self.actor.home();
         match home.and_then(|home| ActorSystem::of_services(HomeServices::of(&home).as_any())) {
             Some(system) => system.enter(|| message.encode(&mut loopback))?,

@@ -116,8 +116,8 @@ impl TestKitBuilder {
     /// Serializes and deserializes every message to a `remote` actor or grain, and its reply, as if
     /// it were sent to another node.
     ///
-    /// Use this to find fields that do not survive serialization. Messages to other actors and to
-    /// private handlers never leave the process and are unaffected.
+    /// Use this to find fields that do not survive serialization. Messages that can never leave the
+    /// process, such as those to `local` handlers, are unaffected.
     pub fn always_serialize(mut self) -> Self {
         self.always_serialize = true;
         self

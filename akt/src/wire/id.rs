@@ -73,6 +73,8 @@ pub struct Method {
     pub(crate) arguments: Arguments,
     /// Whether handling a message twice does no harm.
     pub(crate) idempotent: bool,
+    /// Whether only the members of the cluster may call it.
+    pub(crate) is_private: bool,
 }
 
 impl Method {
@@ -85,6 +87,7 @@ impl Method {
             aliases: &[],
             arguments,
             idempotent: false,
+            is_private: false,
         }
     }
 
@@ -99,6 +102,18 @@ impl Method {
     #[must_use]
     pub const fn idempotent(mut self) -> Self {
         self.idempotent = true;
+        self
+    }
+
+    /// Marks the method as private. It keeps the ID that it would have with `pub`, so that nodes can
+    /// differ in that, unless one of the `public` methods has claimed the ID.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn private(mut self, public: &[&Self]) -> Self {
+        self.is_private = true;
+        while overlap(&[&self], public) {
+            self.id.0 = self.id.0.wrapping_add(1);
+        }
         self
     }
 

@@ -63,6 +63,16 @@ impl<'a> Block<'a> {
         quote!(<#reference as #akt::DeclaredRef>::Actor)
     }
 
+    /// Returns `true` if only the members of a cluster can call the handler from other nodes.
+    pub(crate) fn is_private(&self, handler: &Handler) -> bool {
+        !handler.public && handler.wire.local.is_none() && self.model.scope.is_none()
+    }
+
+    /// Returns `true` if the handler has a `Method` constant and a codec.
+    pub(crate) fn has_codec(&self, handler: &Handler) -> bool {
+        handler.is_remote() || self.is_private(handler)
+    }
+
     /// Returns `true` if the actor has type or const parameters.
     pub(crate) fn is_generic(&self) -> bool {
         let generics = &self.model.generics;
@@ -128,7 +138,7 @@ pub(crate) fn method_name(handler: &Handler) -> Ident {
     format_ident!("__method_{}", handler.name, span = Span::call_site())
 }
 
-/// Generates a slice of all `Method` constants.
+/// Generates a slice of the `Method` constants of all `pub` handlers.
 pub(crate) fn all_methods(block: &Block<'_>) -> TokenStream {
     let handlers = block.model.handlers.iter();
     let methods = handlers

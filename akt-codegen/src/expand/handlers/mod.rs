@@ -8,6 +8,7 @@ mod futures;
 mod http;
 pub(crate) mod implement;
 pub(crate) mod options;
+mod private;
 pub(crate) mod protocol;
 pub(crate) mod stub;
 mod surrogate;

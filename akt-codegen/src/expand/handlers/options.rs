@@ -129,7 +129,7 @@ fn inbound_priority(block: &Block<'_>, configured: &[&Handler]) -> Option<TokenS
             let priority = Literal::u8_unsuffixed(*priority);
             let conditions = &handler.method.forwarded.conditions;
             let name = &handler.name;
-            let method = if handler.is_remote() {
+            let method = if block.has_codec(handler) {
                 let method = method_name(handler);
                 quote!(Some(#method))
             } else {

@@ -45,11 +45,13 @@ fn from_wire(block: &Block<'_>, name: &Ident, ty: &TokenStream) -> TokenStream {
     }
 }
 
-/// Generates a handler's `send` and `open` closures, if any of its types has a surrogate.
+/// Generates a handler's `send` and `open` closures, if any of its types has a surrogate. They
+/// wrap those of `private_codec`, if there is one.
 pub(crate) fn converters(
     block: &Block<'_>,
     handler: &Handler,
     remoting: &TokenStream,
+    private_codec: Option<&TokenStream>,
 ) -> Option<(TokenStream, TokenStream)> {
     let akt = block.akt;
     let (names, types) = sent(handler);
@@ -74,8 +76,18 @@ pub(crate) fn converters(
     let shown = |ty: Option<TokenStream>| ty.unwrap_or_else(|| quote!(_));
     let types = types.iter().map(|ty| shown(sent_for(block, ty)));
     let ok = shown(sent_for(block, &ok));
+    let (send, open) = match private_codec {
+        Some(codec) => (
+            quote!((#codec.send)),
+            quote!((#codec.open)(__call, __method)),
+        ),
+        None => (
+            quote!(#akt::send_call::<#remoting, _, _, _>),
+            quote!(__call.open::<#remoting, (#(#types,)*), #ok, _>(__method)),
+        ),
+    };
     let send = quote! {
-        |__out, __method, (#(#names,)*), __reply| match #akt::send_call::<#remoting, _, _, _>(
+        |__out, __method, (#(#names,)*), __reply| match #send(
             __out,
             __method,
             (#(#to_wire,)*),
@@ -91,8 +103,7 @@ pub(crate) fn converters(
         }
     };
     let open = quote! {
-        |__call, __method| __call
-            .open::<#remoting, (#(#types,)*), #ok, _>(__method)
+        |__call, __method| #open
             .map(|((#(#names,)*), __reply)| ((#(#from_wire,)*), __reply #handler))
     };
     Some((send, open))

@@ -13,7 +13,7 @@ use quote::{ToTokens, format_ident, quote};
 use syn::spanned::Spanned;
 
 use crate::expand::handlers::context::{Block, all_methods, method_name, sent};
-use crate::expand::handlers::{implement, options, surrogate};
+use crate::expand::handlers::{implement, options, private, surrogate};
 use crate::expand::message::named::default_value;
 use crate::model::handlers::{BorrowKind, Handler, Reply};
 use crate::span::{around, at};
@@ -73,20 +73,29 @@ pub(crate) fn implementation(block: &Block<'_>, identity: &Identity) -> TokenStr
     let all_serializable = (!public.is_empty()).then(|| all_serializable(block));
     let codecs = public.iter().map(|handler| codec(block, handler));
     let infos = public.iter().map(|handler| info(handler));
-    let encoded = public.iter().map(|handler| encode(block, handler));
-    let decoded = public.iter().map(|handler| decode(block, handler));
+    let private_codecs = private::codecs(block);
+    let private_items = private::items(block);
+    let coded = block
+        .model
+        .handlers
+        .iter()
+        .filter(|handler| block.has_codec(handler));
+    let encoded = coded.clone().map(|handler| encode(block, handler));
+    let decoded = coded.map(|handler| decode(block, handler));
     quote! {
         #all_serializable
         #conditions
         #[allow(clippy::result_large_err, clippy::type_complexity)]
         impl #declared #protocol_ty #clause {
             #(#codecs)*
+            #private_codecs
         }
         #head #akt::WireProtocol for #protocol_ty #clause {
             type Remoting = #remoting;
             const NAME: &'static ::core::primitive::str = #name;
             #concrete
             #protocols
+            #private_items
             fn methods() -> #akt::std::vec::Vec<#akt::MethodInfo> {
                 ::core::convert::From::from([#(#infos),*])
             }
@@ -110,7 +119,7 @@ pub(crate) fn implementation(block: &Block<'_>, identity: &Identity) -> TokenStr
 }
 
 /// Names a handler's codec constant: `__wire_deposit`.
-fn codec_name(handler: &Handler) -> Ident {
+pub(super) fn codec_name(handler: &Handler) -> Ident {
     format_ident!("__wire_{}", handler.name, span = Span::call_site())
 }
 
@@ -123,7 +132,7 @@ fn defaults_name(handler: &Handler) -> Ident {
 pub(crate) fn methods(block: &Block<'_>) -> TokenStream {
     let handlers = block.model.handlers.iter();
     handlers
-        .filter(|handler| handler.is_remote())
+        .filter(|handler| block.has_codec(handler))
         .map(|handler| {
             let conditions = &handler.method.forwarded.conditions;
             let name = method_name(handler);
@@ -161,12 +170,14 @@ fn method(block: &Block<'_>, handler: &Handler, defaults: Option<TokenStream>) -
         quote!(.aliases(&[#(#aliases),*]))
     });
     let idempotent = wire.idempotent.as_ref().map(|_| quote!(.idempotent()));
+    let public = block.is_private(handler).then(|| all_methods(block));
+    let private = public.map(|public| quote!(.private(#public)));
     quote! {
         &#akt::Method::new(
             #id,
             #name,
             #akt::Arguments::new(&[#(#arguments),*]) #defaults,
-        ) #aliases #idempotent
+        ) #aliases #idempotent #private
     }
 }
 
@@ -265,7 +276,7 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     };
     // The types keep their spans, so that an unknown type is reported where it is written.
     let span = span(block, handler);
-    let wire_method = match surrogate::converters(block, handler, &remoting) {
+    let wire_method = match surrogate::converters(block, handler, &remoting, None) {
         None => at(span, quote!(#akt::WireMethod::new::<#remoting>(#method))),
         Some((send, open)) => {
             let described = types.iter().map(|ty| surrogate::wire_type(block, ty));
@@ -347,6 +358,16 @@ fn info(handler: &Handler) -> TokenStream {
     quote!(#conditions (Self::#codec.info)(Self::#codec.method))
 }
 
+/// Names the `Method` that a handler's codec is called with.
+fn descriptor(handler: &Handler) -> TokenStream {
+    if handler.is_remote() {
+        let codec = codec_name(handler);
+        quote!(Self::#codec.method)
+    } else {
+        method_name(handler).into_token_stream()
+    }
+}
+
 fn encode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let akt = block.akt;
     let protocol = block.protocol;
@@ -354,10 +375,11 @@ fn encode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let variant = &handler.variant;
     let codec = codec_name(handler);
     let (arguments, _) = sent(handler);
+    let descriptor = descriptor(handler);
     quote! {
         #conditions
         #protocol::#variant { #(#arguments,)* __reply } => {
-            match (Self::#codec.send)(__out, Self::#codec.method, (#(#arguments,)*), __reply) {
+            match (Self::#codec.send)(__out, #descriptor, (#(#arguments,)*), __reply) {
                 ::core::result::Result::Ok(()) => ::core::result::Result::Ok(()),
                 ::core::result::Result::Err(#akt::Unsent { fault: __fault, message: ((#(#arguments,)*), __reply) }) => {
                     ::core::result::Result::Err(#akt::Unsent {
@@ -373,6 +395,7 @@ fn encode(block: &Block<'_>, handler: &Handler) -> TokenStream {
 fn decode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let protocol = block.protocol;
     let (arguments, _) = sent(handler);
+    let descriptor = descriptor(handler);
     let conditions = &handler.method.forwarded.conditions;
     let method = method_name(handler);
     let variant = &handler.variant;
@@ -380,7 +403,7 @@ fn decode(block: &Block<'_>, handler: &Handler) -> TokenStream {
     quote! {
         #conditions
         if #method.answers(__method) {
-            return match (Self::#codec.open)(__call, Self::#codec.method) {
+            return match (Self::#codec.open)(__call, #descriptor) {
                 ::core::result::Result::Ok(((#(#arguments,)*), __reply)) => {
                     ::core::result::Result::Ok(#protocol::#variant { #(#arguments,)* __reply })
                 }

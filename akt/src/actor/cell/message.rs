@@ -62,6 +62,9 @@ pub(crate) trait AnyMessage: Any + Send {
     #[cfg(feature = "remote")]
     fn protocol_methods(&self) -> Vec<crate::actor::MethodInfo>;
 
+    #[cfg(feature = "remote")]
+    fn private_methods(&self) -> &'static [crate::actor::PrivateMethod];
+
     /// Serializes the message as a call, or leaves it in place.
     #[cfg(feature = "remote")]
     fn encode(&mut self, out: &mut dyn crate::actor::Outbound) -> Result<(), SendFault>;
@@ -217,6 +220,11 @@ impl<P: WireProtocol + Send> AnyMessage for Option<P> {
     #[cfg(feature = "remote")]
     fn protocol_methods(&self) -> Vec<crate::actor::MethodInfo> {
         P::methods()
+    }
+
+    #[cfg(feature = "remote")]
+    fn private_methods(&self) -> &'static [crate::actor::PrivateMethod] {
+        P::PRIVATE
     }
 
     #[cfg(feature = "remote")]

@@ -65,6 +65,8 @@ pub(crate) struct CellVTable {
     pub(crate) protocol: fn() -> TypeId,
     pub(crate) methods: fn() -> Vec<MethodInfo>,
     pub(crate) method_name: Option<fn(MethodId) -> Option<&'static str>>,
+    #[cfg(feature = "remote")]
+    pub(crate) private: &'static [crate::actor::PrivateMethod],
     pub(crate) facets: Option<Facets>,
     /// Set for a remote actor.
     pub(crate) round_trip: Option<RoundTrip>,
@@ -123,6 +125,8 @@ impl<A: Actor> VTableOf<A> {
         } else {
             None
         },
+        #[cfg(feature = "remote")]
+        private: A::Protocol::PRIVATE,
         facets: Facets::of::<A::Protocol>(),
         round_trip: if Self::REMOTE {
             Some(round_trip_erased::<A::Protocol>)

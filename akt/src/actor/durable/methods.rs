@@ -6,6 +6,7 @@ use crate::actor::macro_support::debug_probe::shown;
 use crate::actor::protocol::facet::remote_protocols;
 use crate::actor::remoting::codec::{MethodInfo, WireProtocol};
 use crate::actor::remoting::loopback::Loopback;
+use crate::actor::remoting::private::PrivateMethod;
 use crate::actor::remoting::transport::InboundCall;
 use crate::wire::{CodedOrder, Encoding, MethodId, Purpose};
 
@@ -14,6 +15,7 @@ use crate::wire::{CodedOrder, Encoding, MethodId, Purpose};
 pub(crate) struct MethodTable {
     /// The actor's own methods, and then those of its remote protocols.
     methods: fn() -> Vec<MethodInfo>,
+    private: &'static [PrivateMethod],
     /// Decodes a call with the current types and encodes it again. Returns `false` on failure.
     reencode: fn(InboundCall, &mut Loopback) -> bool,
     show: fn(InboundCall) -> Option<String>,
@@ -47,6 +49,7 @@ impl MethodTable {
     pub(crate) const fn of<P: WireProtocol>() -> Self {
         Self {
             methods: all_methods::<P>,
+            private: P::PRIVATE,
             reencode: |call, loopback| {
                 P::decode(call).is_ok_and(|message| message.encode(loopback).is_ok())
             },
@@ -61,7 +64,9 @@ impl MethodTable {
 
     /// Returns the handler that `id` reaches, whether it is a current ID or an alias.
     pub(crate) fn find(&self, id: MethodId) -> Option<Handler> {
-        let methods = (self.methods)();
+        let mut methods = (self.methods)();
+        let private = self.private.iter().find(|own| own.method.id == id);
+        methods.extend(private.and_then(|own| Some(own.info?(own.method))));
         let found = methods
             .iter()
             .find(|method| method.id == id || method.aliases.contains(&id))?;
@@ -116,7 +121,7 @@ impl MethodTable {
     }
 
     fn compared(&self, method: MethodId, body: &Bytes, order: CodedOrder) -> Option<Loopback> {
-        let mut loopback = Loopback::named(Purpose::Comparison(order));
+        let mut loopback = Loopback::named(Purpose::Comparison(order)).allow_private(true);
         (self.reencode)(named_call(method, body), &mut loopback).then_some(loopback)
     }
 }

@@ -299,5 +299,7 @@ pub(crate) fn method_name<P: WireProtocol>(method: MethodId) -> Option<&'static 
     let mut own = P::methods().into_iter();
     let own = own.find(|own| own.id == method || own.aliases.contains(&method));
     let own = own.map(|own| own.name);
+    let private = P::PRIVATE.iter().find(|own| own.method.id == method);
+    let own = own.or(private.map(|own| own.method.name));
     own.or_else(|| Some(declaring::<P>(method)?.1))
 }

@@ -157,6 +157,11 @@ impl AnyRef {
         ))
     }
 
+    #[cfg(feature = "remote")]
+    pub(crate) fn private_methods(&self) -> &'static [crate::actor::PrivateMethod] {
+        self.0.base().vtable().private
+    }
+
     /// Builds the list of methods that other nodes can call.
     #[must_use]
     pub fn methods(&self) -> Vec<crate::actor::MethodInfo> {

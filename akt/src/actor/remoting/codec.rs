@@ -19,6 +19,7 @@ use crate::actor::context::Ctx;
 use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
 use crate::actor::protocol::facet::Implemented;
 use crate::actor::remoting::name::WireName;
+use crate::actor::remoting::private::PrivateMethod;
 use crate::actor::remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
 use crate::actor::reply::{Handover, Reply, ReplyPort, unhandled_reason};
 use crate::actor::traits::{Actor, Protocol};
@@ -246,6 +247,15 @@ pub trait WireProtocol: Protocol {
     const NAME: &'static str;
     /// The protocols that the actor implements; one that has errors is `None`.
     const PROTOCOLS: &'static [Option<Implemented<Self>>] = &[];
+    /// The handlers that are neither `pub` nor `local`.
+    #[doc(hidden)]
+    const PRIVATE: &'static [PrivateMethod] = &[];
+
+    /// Returns `true` if the message's handler is `local`, or has types that are not serializable.
+    #[doc(hidden)]
+    fn is_local_only(&self) -> bool {
+        false
+    }
 
     /// Returns the wire name, including any type arguments.
     #[must_use]
@@ -253,7 +263,7 @@ pub trait WireProtocol: Protocol {
         const { WireName::new(Self::NAME) }
     }
 
-    /// The methods that can be called from other nodes, in source order.
+    /// The `pub` methods that can be called from other nodes, in source order.
     fn methods() -> Vec<MethodInfo>;
 
     /// Serializes the message as a call.

@@ -95,7 +95,7 @@ fn round_trip_typed<P: WireProtocol>(message: P) -> RoundTripResult<P> {
         None => message,
     };
     let method = message.method();
-    let mut loopback = Loopback::new(Encoding::Archived);
+    let mut loopback = Loopback::new(Encoding::Archived).allow_private(true);
     if let Err(Unsent { fault, message }) = message.encode(&mut loopback) {
         let message = around(message);
         return match fault {
@@ -115,6 +115,7 @@ fn round_trip_typed<P: WireProtocol>(message: P) -> RoundTripResult<P> {
 /// The loopback transport.
 pub(crate) struct Loopback {
     form: Encoding,
+    allows_private: bool,
     method: MethodId,
     fingerprint: u32,
     body: AlignedBuffer,
@@ -125,6 +126,7 @@ impl Loopback {
     pub(crate) fn new(form: Encoding) -> Self {
         Self {
             form,
+            allows_private: false,
             method: MethodId(0),
             fingerprint: 0,
             body: AlignedBuffer::new(),
@@ -139,6 +141,12 @@ impl Loopback {
             body: AlignedBuffer::new().with_purpose(purpose),
             ..Self::new(Encoding::Named)
         }
+    }
+
+    /// Sets whether private handlers are accepted. By default they are not, as the call may be stored.
+    pub(crate) fn allow_private(mut self, is_allowed: bool) -> Self {
+        self.allows_private = is_allowed;
+        self
     }
 
     /// Returns `true` if the data depends on the order inside a value with a codec.
@@ -171,6 +179,9 @@ impl Outbound for Loopback {
         fingerprint: u32,
         encode: Encode<'_>,
     ) -> Result<(), SendFault> {
+        if method.is_private && !self.allows_private {
+            return Err(SendFault::LocalOnly);
+        }
         self.method = method.id;
         self.fingerprint = fingerprint;
         encode(&mut self.body, self.form).map_err(fault)

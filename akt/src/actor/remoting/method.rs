@@ -25,10 +25,11 @@ pub struct WireMethod<A, T, E> {
     pub info: fn(&'static Method) -> MethodInfo,
 }
 
-type SendCall<A, T, E> =
+pub(super) type SendCall<A, T, E> =
     fn(&mut dyn Outbound, &'static Method, A, Reply<T, E>) -> Result<(), UnsentCall<A, T, E>>;
 
-type OpenCall<A, T, E> = fn(InboundCall, &'static Method) -> Result<(A, Reply<T, E>), RejectedCall>;
+pub(super) type OpenCall<A, T, E> =
+    fn(InboundCall, &'static Method) -> Result<(A, Reply<T, E>), RejectedCall>;
 
 impl<A, T: Send + 'static, E: Send + 'static> WireMethod<A, T, E> {
     /// Creates the method for remoting mode `R`.

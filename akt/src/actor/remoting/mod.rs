@@ -6,4 +6,5 @@ pub(crate) mod loopback;
 mod marker;
 pub(super) mod method;
 pub(super) mod name;
+pub(super) mod private;
 pub(crate) mod transport;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use futures_util::{Stream, StreamExt};
 
-use super::target::current_caller;
+use super::target::{Via, current_caller};
 use super::{Target, view};
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{ActorRef, AskError, AskFault, Call, WireProtocol};
@@ -49,7 +49,8 @@ impl Replies {
         }
         let target = Target::new(grain, message.method(), current_caller())?;
         let system = target.system.clone();
-        let mut loopback = Loopback::new(Encoding::Named);
+        let is_client = matches!(Via::of(&system), Ok(Via::Client(_)));
+        let mut loopback = Loopback::new(Encoding::Named).allow_private(!is_client);
         system.enter(|| message.encode(&mut loopback).map_err(|unsent| unsent.fault))?;
         let call = loopback.into_call();
         let stream = view(target, call.method, call.body.clone());

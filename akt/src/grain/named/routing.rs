@@ -145,7 +145,9 @@ impl Directory {
         } else {
             let describe = |caller, method| actor.describe_call(caller, method);
             let remote = self.router.remote();
-            if remote.is_some_and(|remote| !remote.permits(&call, describe)) {
+            if remote
+                .is_some_and(|remote| !remote.permits(&call, actor.private_methods(), describe))
+            {
                 return Err((SendFault::Unauthorized, call));
             }
             return actor.deliver_inbound(call);

@@ -20,6 +20,7 @@ use crate::actor::{
 };
 use crate::base::time;
 use crate::grain::handle::Grains;
+use crate::grain::route::warn_of_local_only;
 use crate::remote::{LOCATE, Locator, NAMED, OperationError, Target, hash_of, stop_call};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
 
@@ -128,6 +129,12 @@ impl NamedTarget {
             .locate(root(&self.path), &self.directory.coordinator().view())
     }
 
+    fn check<P: WireProtocol>(&self, message: &P) {
+        if message.is_local_only() {
+            warn_of_local_only(self.directory.router.system(), P::NAME, message.method());
+        }
+    }
+
     fn send_serialized(&self, mut call: InboundCall) {
         call.extras.get_or_insert_default().context = MessageContext::current();
         self.directory.call(self.path.as_bytes(), call);
@@ -143,6 +150,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
             }
             Err(message) => message,
         };
+        self.check(&message);
         let directory = &self.directory;
         directory.coordinator().sync();
         let view = directory.coordinator().view();
@@ -167,7 +175,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
                 message,
             }),
             None => {
-                let mut loopback = Loopback::new(Encoding::Named);
+                let mut loopback = Loopback::new(Encoding::Named).allow_private(true);
                 directory.within(|| message.encode(&mut loopback))?;
                 self.send_serialized(loopback.into_call());
                 Ok(())
@@ -176,6 +184,7 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
     }
 
     fn deliver_waiting(&self, mut message: P) -> Waiting<'_, P> {
+        self.check(&message);
         Box::pin(async move {
             loop {
                 match (self.locate(), self.directory.router.remote()) {

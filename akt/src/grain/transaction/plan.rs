@@ -163,7 +163,7 @@ impl CallList {
             ));
         }
         let handler = message.method();
-        let mut loopback = Loopback::new(Encoding::Named);
+        let mut loopback = Loopback::new(Encoding::Named).allow_private(!is_foreign);
         let encoded = message.encode(&mut loopback);
         encoded.map_err(|unsent| Refusal::NotSent(index, unsent.fault))?;
         let call = loopback.into_call();

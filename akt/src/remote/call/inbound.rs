@@ -258,7 +258,7 @@ impl Inbound {
 
     /// Applies the policy to a call to an actor, and returns the fault if it must not be delivered.
     fn refusal(&mut self, header: &Header, call: &InboundCall) -> Option<SendFault> {
-        if self.core.hooks.authorize_call.is_none() || call.outsider.is_internal() {
+        if call.outsider.is_internal() {
             return None;
         }
         let actor = self.actor(header).cloned();

@@ -14,13 +14,14 @@ use crate::actor::remoting::transport::Encode;
 use crate::actor::reply::Handover;
 use crate::actor::{
     AskFault, Caller, InboundCall, MessageContext, Outbound, PendingReply, ReplySink, SendFault,
-    Unsent, WireProtocol,
+    Unsent, WireProtocol, local_only,
 };
 use crate::base::{limits, time};
 use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::failover::{Failover, Reroute};
 use crate::remote::call::retry::RetryOnce;
 use crate::remote::compat::method_map::{MethodMap, form_code};
+use crate::remote::node_id::is_client;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, grain_lane};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, Method, MethodId};
@@ -218,7 +219,14 @@ impl Outbound for OutboundCall<'_> {
         encode: Encode<'_>,
     ) -> Result<(), SendFault> {
         self.repeats = method.idempotent;
-        let (id, form) = self.method_map.of(method.id);
+        let (id, form) = if !method.is_private {
+            self.method_map.of(method.id)
+        } else if is_outsider_to(self.peer) {
+            return Err(SendFault::LocalOnly);
+        } else {
+            // The peer's announcements say nothing about its version of a private handler.
+            (method.id, Encoding::Named)
+        };
         self.write(id, fingerprint, form, encode)
     }
 
@@ -251,6 +259,12 @@ impl Outbound for OutboundCall<'_> {
             self.peer.undelivered(1);
         }
     }
+}
+
+/// Returns `true` if this node is a client, or is known to be in another datacenter than `peer`.
+fn is_outsider_to(peer: &Peer) -> bool {
+    let core = peer.core.upgrade();
+    peer.is_foreign() || core.is_some_and(|core| is_client(core.id.addr))
 }
 
 /// Appends a frame whose body is encoded in place.
@@ -289,6 +303,9 @@ pub(crate) fn send<P: WireProtocol>(
     reroute: Option<&Arc<dyn Reroute>>,
 ) -> Result<(), Unsent<P>> {
     match message.into_inbound() {
+        Ok(call) if call.is_for(P::PRIVATE) && is_outsider_to(peer) => {
+            Err(local_only(P::from_inbound(call)))
+        }
         // A call with an idempotency key is already serialized.
         Ok(call) => match forward(peer, target, *call, reroute) {
             Ok(()) => Ok(()),
@@ -314,6 +331,10 @@ pub(crate) fn send_erased(
     reroute: Option<&Arc<dyn Reroute>>,
 ) -> Result<(), SendFault> {
     if let Some(call) = message.take_inbound() {
+        if call.is_for(message.private_methods()) && is_outsider_to(peer) {
+            message.set_inbound(call);
+            return Err(SendFault::LocalOnly);
+        }
         return forward(peer, target, *call, reroute).map_err(|(fault, call)| {
             message.set_inbound(Box::new(call));
             fault

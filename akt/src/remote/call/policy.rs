@@ -4,7 +4,7 @@
 //! it. That node knows the target's names, so it applies the policy, before any activation.
 
 use crate::actor::call::caller::Credentials;
-use crate::actor::{AnyRef, CallInfo, Caller, InboundCall};
+use crate::actor::{AnyRef, CallInfo, Caller, InboundCall, PrivateMethod};
 use crate::base::panic::contain;
 use crate::remote::Remote;
 use crate::remote::authorize::{PeerCertificate, Permissions};
@@ -32,13 +32,22 @@ pub(in crate::remote) fn identify(
 
 impl Core {
     /// Applies the policy. `describe` names the call, and a call that it cannot name is refused.
+    /// No policy can open the target's `private` handlers.
     fn permits(
         &self,
         call: &InboundCall,
+        private: &[PrivateMethod],
         describe: impl FnOnce(Caller, MethodId) -> Option<CallInfo>,
     ) -> bool {
-        let policy = self.hooks.authorize_call.as_ref();
-        let Some(policy) = policy.filter(|_| !call.outsider.is_internal()) else {
+        if call.outsider.is_internal() {
+            return true;
+        }
+        if call.is_for(private) {
+            tracing::debug!(caller = ?call.outsider, "call to a private handler refused");
+            self.stats.denied();
+            return false;
+        }
+        let Some(policy) = &self.hooks.authorize_call else {
             return true;
         };
         let method = call.keyed_method().unwrap_or(call.method);
@@ -68,7 +77,9 @@ impl Core {
     }
 
     pub(in crate::remote) fn permits_actor(&self, call: &InboundCall, actor: &AnyRef) -> bool {
-        self.permits(call, |caller, method| actor.describe_call(caller, method))
+        self.permits(call, actor.private_methods(), |caller, method| {
+            actor.describe_call(caller, method)
+        })
     }
 }
 
@@ -100,8 +111,9 @@ impl Remote {
     pub(crate) fn permits(
         &self,
         call: &InboundCall,
+        private: &[PrivateMethod],
         describe: impl FnOnce(Caller, MethodId) -> Option<CallInfo>,
     ) -> bool {
-        self.core.permits(call, describe)
+        self.core.permits(call, private, describe)
     }
 }

@@ -23,6 +23,7 @@ use crate::actor::{
 };
 use crate::base::time;
 use crate::remote::core::Core;
+use crate::remote::node_id::is_client;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::grain_lane;
 use crate::remote::refs::actor::{is_named, within};
@@ -99,7 +100,8 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         let mut call = match message.into_inbound() {
             Ok(call) => *call,
             Err(message) => {
-                let mut loopback = Loopback::new(Encoding::Named);
+                let is_member = !is_client(core.id.addr);
+                let mut loopback = Loopback::new(Encoding::Named).allow_private(is_member);
                 within(&self.node, || message.encode(&mut loopback))?;
                 loopback.into_call()
             }

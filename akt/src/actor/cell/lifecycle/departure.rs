@@ -1,6 +1,6 @@
 //! Ends the pipes of a grain that moves to another node.
 //!
-//! A pipe may call its grain's private handlers, which no other node can run. So the activation keeps
+//! A pipe may call its grain's private handlers, with values that only this activation can use. So it keeps
 //! handling messages until its pipes have ended, and only then drains. Its slot is closed meanwhile.
 //! If that keeps calls waiting, the grain service has the pipes interrupted.
 
