@@ -38,7 +38,7 @@ impl Kitchen {
             return reply.ok(format!("{guest} is happy"));
         }
         let me = ctx.this();
-        match ctx.stash(me.order(guest.clone()).answering(reply)) {
+        match ctx.stash(me.order(guest.clone()).reply_to(reply)) {
             Ok(()) => println!("{guest} waits"),
             // The error contains the message; dropping it fails the ask with `NoReply`.
             Err(_full) => println!("{guest} is sent away"),

@@ -85,6 +85,24 @@ async fn with_flaw(system: &ActorSystem, flaw: impl FnOnce(&ActorSystem)) -> Shu
 }
 
 #[test]
+fn hook_can_fail_with_a_string_or_a_boxed_error() {
+    in_virtual_time(|system| async move {
+        let report = with_flaw(&system, |system| {
+            let boxed = || Box::<dyn std::error::Error + Send + Sync>::from("full");
+            for hook in [
+                ShutdownHook::new("string", || async { Err("full".to_owned()) }),
+                ShutdownHook::new("str", || async { Err("full") }),
+                ShutdownHook::new("boxed", move || async move { Err(boxed()) }),
+            ] {
+                system.add_shutdown_hook(Phase::BEFORE_STOP, hook).unwrap();
+            }
+        });
+        let failed = vec![HookOutcome::Failed("full".to_owned()); 3];
+        assert_eq!(outcomes(&report.await, &Phase::BEFORE_STOP), failed);
+    });
+}
+
+#[test]
 fn panic_in_error_display_or_drop_fails_the_hook() {
     in_virtual_time(|system| async move {
         let report = with_flaw(&system, |system| {

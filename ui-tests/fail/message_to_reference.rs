@@ -21,4 +21,8 @@ fn save(account: &AccountRef) {
     let _ = account.tell(Deposit(1));
 }
 
+async fn save_and_wait(account: AccountRef) {
+    let _ = account.ask(Deposit(1)).await;
+}
+
 fn main() {}

@@ -24,6 +24,8 @@ pub(crate) struct Handlers {
     pub(crate) scope: Option<TokenStream>,
     pub(crate) handlers: Vec<Handler>,
     pub(crate) hooks: Vec<Hook>,
+    /// The names of the methods that are neither handlers nor hooks, without duplicates.
+    pub(crate) unmarked: Vec<Ident>,
     pub(crate) indexes: Vec<super::index::Index>,
 }
 

@@ -112,6 +112,7 @@ pub(crate) fn contract(
         scope: Some(wire_name.clone()),
         handlers: Vec::new(),
         hooks: Vec::new(),
+        unmarked: Vec::new(),
         indexes: Vec::new(),
     };
     read_methods(items, remote, &mut methods, &mut unsupported, diagnostics);

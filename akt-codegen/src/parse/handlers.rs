@@ -99,6 +99,7 @@ pub(crate) fn block(
         protocols,
         handlers: Vec::new(),
         hooks: Vec::new(),
+        unmarked: Vec::new(),
         indexes: Vec::new(),
     };
     for item in block.items {
@@ -228,7 +229,14 @@ fn sort(raw: RawMethod, model: &mut Handlers, diagnostics: &mut Diagnostics) {
                 });
             }
         }
-        (None, None) => {}
+        (None, None) => {
+            // With `cfg`, several methods can have the same name.
+            let name = raw.signature.ident.unraw();
+            let is_new = model.unmarked.iter().all(|other| other.unraw() != name);
+            if is_new && raw.signature.receiver().is_some() {
+                model.unmarked.push(raw.signature.ident);
+            }
+        }
     }
 }
 

@@ -12,11 +12,12 @@ pub use akt_macros::{for_derives, implement};
 pub use rkyv;
 
 pub use crate::actor::{
-    Accepts, Actor, ActorRef, ActorSpec, Answering, BehaviorState, Call, CallInfo, CloneProbe,
-    Codec, ContextOf, Contract, ContractRef, Crosses, Ctx, DeclaredRef, DeferProbe, DeferredSend,
-    Durability, ErrorCounter, Facet, ForOtherNodes, Handles, HasHandlers, HasStates, Hides,
-    HookProbe, HookResult, HookSlot, IfAllTravel, Implemented, Implements, InboundCall,
-    MailboxKind, MakesRequests, Manner, ManyArguments, Message, MessageContext, MethodInfo, Moment,
+    Accepts, Actor, ActorRef, ActorSpec, AddHandlerAttributeToTheMethod, Answering, BehaviorState,
+    Call, CallInfo, CallTheHandlerByItsName, CloneProbe, Codec, ContextOf, Contract, ContractRef,
+    Crosses, Ctx, DeclaredRef, DeferProbe, DeferredSend, Durability, ErrorCounter, Facet,
+    ForOtherNodes, Handles, HasHandlers, HasStates, Hides, HookProbe, HookResult, HookSlot,
+    IfAllTravel, Implemented, Implements, InboundCall, MailboxKind, MakesRequests, Manner,
+    ManyArguments, MergeHandlersBlocksIntoOne, Message, MessageContext, MethodInfo, Moment,
     NarrowRef, NoSchema, NoStates, NotBoxed, NotClone, NotGated, NotMoved, NotSerializable,
     NotShared, NotShown, Otherwise, Outbound, Overflow, Passivation, PrivateCodec, PrivateMethod,
     PrivateProbe, Protocol, Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo, RemoteYes,

@@ -134,6 +134,10 @@ pub use self::{
     macro_support::error_counter::ErrorCounter,
     macro_support::future_size::{assert_future_fits, future_bytes},
     macro_support::handler_future::Answering,
+    macro_support::hints::{
+        AddHandlerAttributeToTheMethod, CallTheHandlerByItsName, HasFactory,
+        MergeHandlersBlocksIntoOne, UseIntoFuture,
+    },
     macro_support::hook_probe::{HookProbe, NotBoxed},
     macro_support::sync_probe::{NotMoved, NotShared, Refused, ShareProbe, SharedState},
     mailbox::kind::capacity,

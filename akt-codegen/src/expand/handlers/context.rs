@@ -106,8 +106,8 @@ impl<'a> Block<'a> {
     }
 }
 
-/// Wraps the items in an anonymous constant. Two `#[handlers]` blocks for one actor then cause a
-/// single error, the conflicting `Actor` impls, and no name clashes.
+/// Wraps the items in an anonymous constant. Two `#[handlers]` blocks for one actor then cause
+/// conflicting impls, but no name clashes.
 ///
 /// The message enum stays reachable as `<Account as Actor>::Protocol`.
 pub(crate) fn enclosed(

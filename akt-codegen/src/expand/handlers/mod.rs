@@ -5,6 +5,7 @@ pub(crate) mod calls;
 pub(crate) mod context;
 mod dispatch;
 mod futures;
+mod hints;
 mod http;
 pub(crate) mod implement;
 pub(crate) mod options;
@@ -34,6 +35,7 @@ pub(crate) fn block(model: &Handlers) -> TokenStream {
             protocol::declaration(&block, &model.handlers),
             protocol::implementation(&block, &model.handlers),
             calls::calls(&block),
+            hints::hints(&block),
             dispatch::actor(&block),
             dispatch::apply(&block, true),
             futures::limits(&block),

@@ -7,5 +7,6 @@ pub(super) mod envelope;
 pub(super) mod error_counter;
 pub(super) mod future_size;
 pub(super) mod handler_future;
+pub(super) mod hints;
 pub(super) mod hook_probe;
 pub(super) mod sync_probe;

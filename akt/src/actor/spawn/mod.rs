@@ -23,6 +23,7 @@ use std::time::Duration;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::context::Ctx;
 use crate::actor::error::{AskError, SpawnError};
+use crate::actor::macro_support::hints::HasFactory;
 use crate::actor::mailbox::kind::MailboxKind;
 use crate::actor::metrics::MetricsLevel;
 use crate::actor::path::ActorPath;
@@ -291,7 +292,8 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
     }
 }
 
-impl<A: Actor> Spawn<'_, A, Factory<A>> {
+// With the bound on the impl block, rustc would report a missing method.
+impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
     /// Sets the restart budget, the backoff and the action when the budget is exhausted. Overrides
     /// the system's policy, which defaults to 5 restarts within 10 seconds.
     ///
@@ -303,7 +305,10 @@ impl<A: Actor> Spawn<'_, A, Factory<A>> {
     /// let spawn = system.spawn(actor).restart(akt::supervision::Restart::default());
     /// # }
     /// ```
-    pub fn restart(mut self, restart: Restart) -> Self {
+    pub fn restart(mut self, restart: Restart) -> Self
+    where
+        S: HasFactory,
+    {
         self.options().restart = Some(restart);
         self
     }
@@ -322,7 +327,10 @@ impl<A: Actor> Spawn<'_, A, Factory<A>> {
     /// # let _ = actor;
     /// # Ok(()) }
     /// ```
-    pub fn start_retries(mut self, times: u32, pauses: Backoff) -> Self {
+    pub fn start_retries(mut self, times: u32, pauses: Backoff) -> Self
+    where
+        S: HasFactory,
+    {
         let options = self.options();
         options.start_retries = times;
         options.start_backoff = pauses;

@@ -2,8 +2,10 @@
 
 use std::any::Any;
 use std::borrow::Cow;
+use std::error::Error;
 use std::fmt;
 use std::future::Future;
+use std::marker::PhantomData;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,6 +44,46 @@ impl Drop for Act {
     }
 }
 
+/// The closure of a [`ShutdownHook`]. `F` is inferred, and keeps the impls from overlapping.
+#[diagnostic::on_unimplemented(
+    message = "this closure cannot be a shutdown hook",
+    label = "it must return a `Send` future of `()` or `Result<(), E>`",
+    note = "`E` may be an error, a boxed error or a string; convert another type, such as \
+            `anyhow::Error`, with `.map_err(StartError::new)`"
+)]
+pub trait ShutdownFn<F> {
+    /// Starts an attempt.
+    fn attempt(&mut self) -> Running;
+}
+
+impl<C: FnMut() -> F, F: Future<Output: HookResult> + Send + 'static> ShutdownFn<F> for C {
+    fn attempt(&mut self) -> Running {
+        let running = self();
+        Box::pin(async move { running.await.into_result() })
+    }
+}
+
+/// Error types that do not implement `Error`. They might one day, so `HookResult` cannot cover them.
+pub trait UntypedError: Into<Box<dyn Error + Send + Sync>> {}
+
+impl UntypedError for String {}
+impl UntypedError for &str {}
+impl UntypedError for Box<dyn Error + Send + Sync> {}
+
+/// Selects the impl of [`ShutdownFn`] for a future that fails with an [`UntypedError`].
+#[derive(Debug)]
+pub struct Untyped<F>(PhantomData<F>);
+
+impl<C: FnMut() -> F, F, E: UntypedError> ShutdownFn<Untyped<F>> for C
+where
+    F: Future<Output = Result<(), E>> + Send + 'static,
+{
+    fn attempt(&mut self) -> Running {
+        let running = self();
+        Box::pin(async move { running.await.map_err(StartError::new) })
+    }
+}
+
 /// An action that runs during system shutdown. Register it with
 /// [`ActorSystem::add_shutdown_hook`](crate::system::ActorSystem::add_shutdown_hook).
 ///
@@ -60,28 +102,22 @@ pub struct ShutdownHook {
 }
 
 impl ShutdownHook {
-    /// Creates a hook that calls `act` and awaits the future, whose output is `()` or a
-    /// `Result<(), E>` with any error type.
+    /// Creates a hook that calls the `FnMut` closure `act` and awaits its future, whose output is `()` or a
+    /// `Result<(), E>`. `E` may be any error type, a boxed error or a string.
     ///
     /// By default the hook is attempted once, is limited by the shutdown timeout, and is
     /// [skipped](OnFailure::Skip) on failure.
     pub fn new<F>(
         name: impl Into<Cow<'static, str>>,
-        mut act: impl FnMut() -> F + Send + 'static,
-    ) -> Self
-    where
-        F: Future<Output: HookResult> + Send + 'static,
-    {
+        mut act: impl ShutdownFn<F> + Send + 'static,
+    ) -> Self {
         Self {
             name: name.into(),
             on_failure: OnFailure::default(),
             deadline: None,
             retries: 0,
             backoff: Duration::ZERO,
-            act: Act(Some(Box::new(move || {
-                let running = act();
-                Box::pin(async move { running.await.into_result() })
-            }))),
+            act: Act(Some(Box::new(move || act.attempt()))),
             is_own: false,
         }
     }
