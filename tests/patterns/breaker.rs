@@ -401,7 +401,7 @@ fn timeout_of_a_pipe_is_a_failure_and_its_cancellation_is_not() {
         let (breaker, changes) = nervous();
         for (lifetime, expected) in [
             (SECOND / 2, &[][..]),
-            (20 * SECOND, &["closed > open"]),
+            (2 * SECOND, &["closed > open"]),
             (2 * SECOND, &["open > half-open", "half-open > open"]),
         ] {
             let before = changes.all().len();
@@ -411,9 +411,11 @@ fn timeout_of_a_pipe_is_a_failure_and_its_cancellation_is_not() {
             };
             let piper = system.spawn(piper).await.unwrap();
             piper.hang().await.unwrap();
-            tokio::time::sleep(lifetime).await;
+            settle().await;
+            pass(lifetime).await;
             piper.stop();
             settle().await;
+            pass(10 * SECOND).await;
             assert_eq!(changes.all()[before..], *expected);
         }
     });

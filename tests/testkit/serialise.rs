@@ -45,8 +45,9 @@ impl Desk {
         vec![0; usize::try_from(size).unwrap()]
     }
 
+    /// Members can call a private handler, so its calls are serialized too.
     #[handler]
-    pub fn take(&self, bytes: Vec<u8>) -> u32 {
+    fn take(&self, bytes: Vec<u8>) -> u32 {
         u32::try_from(bytes.len()).unwrap()
     }
 

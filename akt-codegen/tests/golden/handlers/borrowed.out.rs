@@ -683,6 +683,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Reader {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl ReaderRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Reader {
         type Protocol = __ReaderProtocol;
         type Ref = ReaderRef;
@@ -913,6 +924,14 @@ const _: () = {
     impl ::akt::__private::WireProtocol for __ReaderProtocol {
         type Remoting = <<ReaderRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::Remoting;
         const NAME: &'static ::core::primitive::str = <<ReaderRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::NAME;
+        const PRIVATE: &'static [::akt::__private::PrivateMethod] = &[];
+        #[inline]
+        fn is_local_only(&self) -> ::core::primitive::bool {
+            match self {
+                __ReaderProtocol::Inside { .. } => true,
+                _ => false,
+            }
+        }
         fn methods() -> ::akt::__private::std::vec::Vec<::akt::__private::MethodInfo> {
             ::core::convert::From::from([
                 (Self::__wire_rename.info)(Self::__wire_rename.method),

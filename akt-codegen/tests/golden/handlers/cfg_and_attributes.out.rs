@@ -449,6 +449,19 @@ const _: () = {
     #[cfg(unix)]
     #[allow(deprecated)]
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Meter {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl MeterRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[cfg(unix)]
+    #[allow(deprecated)]
+    #[automatically_derived]
     impl ::akt::__private::Actor for Meter {
         type Protocol = __MeterProtocol;
         type Ref = MeterRef;

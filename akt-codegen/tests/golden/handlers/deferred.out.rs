@@ -515,6 +515,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Ledger {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl LedgerRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Ledger {
         type Protocol = __LedgerProtocol;
         type Ref = LedgerRef;

@@ -126,6 +126,17 @@ const _: () = {
     #[allow(clippy::all, clippy::pedantic)]
     impl IdleRef {}
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Idle {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl IdleRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Idle {
         type Protocol = __IdleProtocol;
         type Ref = IdleRef;

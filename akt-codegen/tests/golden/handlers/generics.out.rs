@@ -523,6 +523,25 @@ const _: () = {
         K,
         V: Clone + ::core::marker::Send + 'static,
         const N: usize,
+    > ::akt::__private::MergeHandlersBlocksIntoOne for Cache<K, V, N>
+    where
+        K: Ord + ::core::marker::Send + 'static,
+    {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl<K, V: Clone + ::core::marker::Send + 'static, const N: usize> CacheRef<K, V, N>
+    where
+        K: Ord + ::core::marker::Send + 'static,
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
+    impl<
+        K,
+        V: Clone + ::core::marker::Send + 'static,
+        const N: usize,
     > ::akt::__private::Actor for Cache<K, V, N>
     where
         K: Ord + ::core::marker::Send + 'static,
@@ -997,6 +1016,18 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl<T: ::core::marker::Send + 'static> store::CacheRef<T> {}
+    #[automatically_derived]
+    impl<T: ::core::marker::Send + 'static> ::akt::__private::MergeHandlersBlocksIntoOne
+    for store::Cache<T> {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl<T: ::core::marker::Send + 'static> store::CacheRef<T>
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
     #[automatically_derived]
     impl<T: ::core::marker::Send + 'static> ::akt::__private::Actor for store::Cache<T> {
         type Protocol = __CacheProtocol<T>;

@@ -340,6 +340,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Account {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl AccountRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Account {
         type Protocol = __AccountProtocol;
         type Ref = AccountRef;

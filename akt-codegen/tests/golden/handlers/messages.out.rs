@@ -48,6 +48,12 @@ const _: () = {
         "on_transfer",
         ::akt::__private::Arguments::new(&["transfer"]),
     );
+    const __method_on_tick: &::akt::__private::Method = &::akt::__private::Method::new(
+            ::akt::__private::MethodId::of("on_tick"),
+            "on_tick",
+            ::akt::__private::Arguments::new(&["tick"]),
+        )
+        .private(&[__method_on_transfer]);
     #[doc(hidden)]
     pub enum __AccountProtocol<__A = Account> {
         OnTransfer {
@@ -296,6 +302,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Account {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl AccountRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Account {
         type Protocol = __AccountProtocol;
         type Ref = AccountRef;
@@ -385,11 +402,37 @@ const _: () = {
                 <Self as ::akt::__private::WireProtocol>::Remoting,
             >>::Remoting,
         >(__method_on_transfer);
+        const __wire_on_tick: ::akt::__private::PrivateCodec<
+            (Tick,),
+            u8,
+            ::core::convert::Infallible,
+        > = {
+            use ::akt::__private::NotSerializable as _;
+            ::akt::__private::PrivateProbe::<
+                <Self as ::akt::__private::WireProtocol>::Remoting,
+                (Tick,),
+                u8,
+                ::core::convert::Infallible,
+            >::CODEC
+        };
     }
     #[automatically_derived]
     impl ::akt::__private::WireProtocol for __AccountProtocol {
         type Remoting = <<AccountRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::Remoting;
         const NAME: &'static ::core::primitive::str = <<AccountRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::NAME;
+        const PRIVATE: &'static [::akt::__private::PrivateMethod] = &[
+            ::akt::__private::PrivateMethod {
+                method: __method_on_tick,
+                info: Self::__wire_on_tick.info,
+            },
+        ];
+        #[inline]
+        fn is_local_only(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::OnTick { .. } => Self::__wire_on_tick.info.is_none(),
+                _ => false,
+            }
+        }
         fn methods() -> ::akt::__private::std::vec::Vec<::akt::__private::MethodInfo> {
             ::core::convert::From::from([
                 (Self::__wire_on_transfer.info)(Self::__wire_on_transfer.method),
@@ -426,6 +469,27 @@ const _: () = {
                         }
                     }
                 }
+                __AccountProtocol::OnTick { _tick, __reply } => {
+                    match (Self::__wire_on_tick
+                        .send)(__out, __method_on_tick, (_tick,), __reply)
+                    {
+                        ::core::result::Result::Ok(()) => ::core::result::Result::Ok(()),
+                        ::core::result::Result::Err(
+                            ::akt::__private::Unsent {
+                                fault: __fault,
+                                message: ((_tick,), __reply),
+                            },
+                        ) => {
+                            ::core::result::Result::Err(::akt::__private::Unsent {
+                                fault: __fault,
+                                message: __AccountProtocol::OnTick {
+                                    _tick,
+                                    __reply,
+                                },
+                            })
+                        }
+                    }
+                }
                 __AccountProtocol::__Carried(__carried) => {
                     ::akt::__private::WireProtocol::encode(__carried.0, __out)
                 }
@@ -445,6 +509,19 @@ const _: () = {
                     ::core::result::Result::Ok(((transfer,), __reply)) => {
                         ::core::result::Result::Ok(__AccountProtocol::OnTransfer {
                             transfer,
+                            __reply,
+                        })
+                    }
+                    ::core::result::Result::Err(__rejected) => {
+                        ::core::result::Result::Err(__rejected)
+                    }
+                };
+            }
+            if __method_on_tick.answers(__method) {
+                return match (Self::__wire_on_tick.open)(__call, __method_on_tick) {
+                    ::core::result::Result::Ok(((_tick,), __reply)) => {
+                        ::core::result::Result::Ok(__AccountProtocol::OnTick {
+                            _tick,
                             __reply,
                         })
                     }

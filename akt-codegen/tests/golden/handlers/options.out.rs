@@ -531,6 +531,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for rooms::Door {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl rooms::DoorRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for rooms::Door {
         type Protocol = __DoorProtocol;
         type Ref = rooms::DoorRef;

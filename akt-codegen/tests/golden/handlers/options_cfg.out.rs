@@ -363,6 +363,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Door {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl DoorRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Door {
         type Protocol = __DoorProtocol;
         type Ref = DoorRef;

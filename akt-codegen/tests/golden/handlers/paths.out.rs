@@ -32,6 +32,12 @@ const _: () = {
         "balance",
         crate::facade::__private::Arguments::new(&[]),
     );
+    const __method_secret: &crate::facade::__private::Method = &crate::facade::__private::Method::new(
+            crate::facade::__private::MethodId::of("secret"),
+            "secret",
+            crate::facade::__private::Arguments::new(&[]),
+        )
+        .private(&[__method_balance]);
     #[doc(hidden)]
     pub enum __AccountProtocol<__A = super::bank::Account> {
         Balance { __reply: crate::facade::__private::Reply<u64> },
@@ -251,6 +257,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl crate::facade::__private::MergeHandlersBlocksIntoOne for super::bank::Account {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl super::bank::AccountRef
+    where
+        for<'__r> Self: crate::facade::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl crate::facade::__private::Actor for super::bank::Account {
         type Protocol = __AccountProtocol;
         type Ref = super::bank::AccountRef;
@@ -309,11 +326,37 @@ const _: () = {
                 <Self as crate::facade::__private::WireProtocol>::Remoting,
             >>::Remoting,
         >(__method_balance);
+        const __wire_secret: crate::facade::__private::PrivateCodec<
+            (),
+            (),
+            ::core::convert::Infallible,
+        > = {
+            use crate::facade::__private::NotSerializable as _;
+            crate::facade::__private::PrivateProbe::<
+                <Self as crate::facade::__private::WireProtocol>::Remoting,
+                (),
+                (),
+                ::core::convert::Infallible,
+            >::CODEC
+        };
     }
     #[automatically_derived]
     impl crate::facade::__private::WireProtocol for __AccountProtocol {
         type Remoting = <<super::bank::AccountRef as crate::facade::__private::DeclaredRef>::Actor as crate::facade::__private::ActorSpec>::Remoting;
         const NAME: &'static ::core::primitive::str = <<super::bank::AccountRef as crate::facade::__private::DeclaredRef>::Actor as crate::facade::__private::ActorSpec>::NAME;
+        const PRIVATE: &'static [crate::facade::__private::PrivateMethod] = &[
+            crate::facade::__private::PrivateMethod {
+                method: __method_secret,
+                info: Self::__wire_secret.info,
+            },
+        ];
+        #[inline]
+        fn is_local_only(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::Secret { .. } => Self::__wire_secret.info.is_none(),
+                _ => false,
+            }
+        }
         fn methods() -> crate::facade::__private::std::vec::Vec<
             crate::facade::__private::MethodInfo,
         > {
@@ -346,6 +389,25 @@ const _: () = {
                         }
                     }
                 }
+                __AccountProtocol::Secret { __reply } => {
+                    match (Self::__wire_secret.send)(__out, __method_secret, (), __reply)
+                    {
+                        ::core::result::Result::Ok(()) => ::core::result::Result::Ok(()),
+                        ::core::result::Result::Err(
+                            crate::facade::__private::Unsent {
+                                fault: __fault,
+                                message: ((), __reply),
+                            },
+                        ) => {
+                            ::core::result::Result::Err(crate::facade::__private::Unsent {
+                                fault: __fault,
+                                message: __AccountProtocol::Secret {
+                                    __reply,
+                                },
+                            })
+                        }
+                    }
+                }
                 __AccountProtocol::__Carried(__carried) => {
                     crate::facade::__private::WireProtocol::encode(__carried.0, __out)
                 }
@@ -366,6 +428,18 @@ const _: () = {
                 {
                     ::core::result::Result::Ok(((), __reply)) => {
                         ::core::result::Result::Ok(__AccountProtocol::Balance {
+                            __reply,
+                        })
+                    }
+                    ::core::result::Result::Err(__rejected) => {
+                        ::core::result::Result::Err(__rejected)
+                    }
+                };
+            }
+            if __method_secret.answers(__method) {
+                return match (Self::__wire_secret.open)(__call, __method_secret) {
+                    ::core::result::Result::Ok(((), __reply)) => {
+                        ::core::result::Result::Ok(__AccountProtocol::Secret {
                             __reply,
                         })
                     }

@@ -65,6 +65,12 @@ const _: () = {
         "slow",
         ::akt::__private::Arguments::new(&["amount", "times"]),
     );
+    const __method_reset: &::akt::__private::Method = &::akt::__private::Method::new(
+            ::akt::__private::MethodId::of("reset"),
+            "reset",
+            ::akt::__private::Arguments::new(&[]),
+        )
+        .private(&[__method_add, __method_slow]);
     #[doc(hidden)]
     pub enum __CounterProtocol<__A = Counter> {
         Add { amount: u64, __reply: ::akt::__private::Reply<u64> },
@@ -352,6 +358,25 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Counter {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl CounterRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl CounterRef
+    where
+        for<'__r> Self: ::akt::__private::AddHandlerAttributeToTheMethod<'__r>,
+    {
+        pub fn helper(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Counter {
         type Protocol = __CounterProtocol;
         type Ref = CounterRef;
@@ -447,11 +472,37 @@ const _: () = {
                 <Self as ::akt::__private::WireProtocol>::Remoting,
             >>::Remoting,
         >(__method_slow);
+        const __wire_reset: ::akt::__private::PrivateCodec<
+            (),
+            (),
+            ::core::convert::Infallible,
+        > = {
+            use ::akt::__private::NotSerializable as _;
+            ::akt::__private::PrivateProbe::<
+                <Self as ::akt::__private::WireProtocol>::Remoting,
+                (),
+                (),
+                ::core::convert::Infallible,
+            >::CODEC
+        };
     }
     #[automatically_derived]
     impl ::akt::__private::WireProtocol for __CounterProtocol {
         type Remoting = <<CounterRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::Remoting;
         const NAME: &'static ::core::primitive::str = <<CounterRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::NAME;
+        const PRIVATE: &'static [::akt::__private::PrivateMethod] = &[
+            ::akt::__private::PrivateMethod {
+                method: __method_reset,
+                info: Self::__wire_reset.info,
+            },
+        ];
+        #[inline]
+        fn is_local_only(&self) -> ::core::primitive::bool {
+            match self {
+                __CounterProtocol::Reset { .. } => Self::__wire_reset.info.is_none(),
+                _ => false,
+            }
+        }
         fn methods() -> ::akt::__private::std::vec::Vec<::akt::__private::MethodInfo> {
             ::core::convert::From::from([
                 (Self::__wire_add.info)(Self::__wire_add.method),
@@ -506,6 +557,24 @@ const _: () = {
                         }
                     }
                 }
+                __CounterProtocol::Reset { __reply } => {
+                    match (Self::__wire_reset.send)(__out, __method_reset, (), __reply) {
+                        ::core::result::Result::Ok(()) => ::core::result::Result::Ok(()),
+                        ::core::result::Result::Err(
+                            ::akt::__private::Unsent {
+                                fault: __fault,
+                                message: ((), __reply),
+                            },
+                        ) => {
+                            ::core::result::Result::Err(::akt::__private::Unsent {
+                                fault: __fault,
+                                message: __CounterProtocol::Reset {
+                                    __reply,
+                                },
+                            })
+                        }
+                    }
+                }
                 __CounterProtocol::__Carried(__carried) => {
                     ::akt::__private::WireProtocol::encode(__carried.0, __out)
                 }
@@ -537,6 +606,18 @@ const _: () = {
                         ::core::result::Result::Ok(__CounterProtocol::Slow {
                             amount,
                             times,
+                            __reply,
+                        })
+                    }
+                    ::core::result::Result::Err(__rejected) => {
+                        ::core::result::Result::Err(__rejected)
+                    }
+                };
+            }
+            if __method_reset.answers(__method) {
+                return match (Self::__wire_reset.open)(__call, __method_reset) {
+                    ::core::result::Result::Ok(((), __reply)) => {
+                        ::core::result::Result::Ok(__CounterProtocol::Reset {
                             __reply,
                         })
                     }

@@ -37,6 +37,12 @@ const _: () = {
         "post",
         facade::__private::Arguments::new(&["amount"]),
     );
+    const __method_on_close: &facade::__private::Method = &facade::__private::Method::new(
+            facade::__private::MethodId::of("on_close"),
+            "on_close",
+            facade::__private::Arguments::new(&["close"]),
+        )
+        .private(&[__method_post]);
     #[doc(hidden)]
     pub enum __AccountProtocol<__A = Account> {
         Post { amount: u64, __reply: facade::__private::Reply<u64> },
@@ -314,6 +320,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl facade::__private::MergeHandlersBlocksIntoOne for Account {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl AccountRef
+    where
+        for<'__r> Self: facade::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl facade::__private::Actor for Account {
         type Protocol = __AccountProtocol;
         type Ref = AccountRef;
@@ -376,6 +393,19 @@ const _: () = {
                 <Self as facade::__private::WireProtocol>::Remoting,
             >>::Remoting,
         >(__method_post);
+        const __wire_on_close: facade::__private::PrivateCodec<
+            (Close,),
+            (),
+            ::core::convert::Infallible,
+        > = {
+            use facade::__private::NotSerializable as _;
+            facade::__private::PrivateProbe::<
+                <Self as facade::__private::WireProtocol>::Remoting,
+                (Close,),
+                (),
+                ::core::convert::Infallible,
+            >::CODEC
+        };
     }
     #[automatically_derived]
     impl facade::__private::WireProtocol for __AccountProtocol {
@@ -393,6 +423,19 @@ const _: () = {
                 < dyn bank::Audit > ()) }
             },
         ];
+        const PRIVATE: &'static [facade::__private::PrivateMethod] = &[
+            facade::__private::PrivateMethod {
+                method: __method_on_close,
+                info: Self::__wire_on_close.info,
+            },
+        ];
+        #[inline]
+        fn is_local_only(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::OnClose { .. } => Self::__wire_on_close.info.is_none(),
+                _ => false,
+            }
+        }
         fn methods() -> facade::__private::std::vec::Vec<facade::__private::MethodInfo> {
             ::core::convert::From::from([
                 (Self::__wire_post.info)(Self::__wire_post.method),
@@ -424,6 +467,27 @@ const _: () = {
                         }
                     }
                 }
+                __AccountProtocol::OnClose { close, __reply } => {
+                    match (Self::__wire_on_close
+                        .send)(__out, __method_on_close, (close,), __reply)
+                    {
+                        ::core::result::Result::Ok(()) => ::core::result::Result::Ok(()),
+                        ::core::result::Result::Err(
+                            facade::__private::Unsent {
+                                fault: __fault,
+                                message: ((close,), __reply),
+                            },
+                        ) => {
+                            ::core::result::Result::Err(facade::__private::Unsent {
+                                fault: __fault,
+                                message: __AccountProtocol::OnClose {
+                                    close,
+                                    __reply,
+                                },
+                            })
+                        }
+                    }
+                }
                 __AccountProtocol::__Carried(__carried) => {
                     facade::__private::WireProtocol::encode(__carried.0, __out)
                 }
@@ -441,6 +505,19 @@ const _: () = {
                     ::core::result::Result::Ok(((amount,), __reply)) => {
                         ::core::result::Result::Ok(__AccountProtocol::Post {
                             amount,
+                            __reply,
+                        })
+                    }
+                    ::core::result::Result::Err(__rejected) => {
+                        ::core::result::Result::Err(__rejected)
+                    }
+                };
+            }
+            if __method_on_close.answers(__method) {
+                return match (Self::__wire_on_close.open)(__call, __method_on_close) {
+                    ::core::result::Result::Ok(((close,), __reply)) => {
+                        ::core::result::Result::Ok(__AccountProtocol::OnClose {
+                            close,
                             __reply,
                         })
                     }

@@ -282,6 +282,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for r#struct {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl structRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for r#struct {
         type Protocol = __structProtocol;
         type Ref = structRef;

@@ -525,6 +525,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Desk {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl DeskRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Desk {
         type Protocol = __DeskProtocol;
         type Ref = DeskRef;
@@ -670,6 +681,14 @@ const _: () = {
     impl ::akt::__private::WireProtocol for __DeskProtocol {
         type Remoting = <<DeskRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::Remoting;
         const NAME: &'static ::core::primitive::str = <<DeskRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::NAME;
+        const PRIVATE: &'static [::akt::__private::PrivateMethod] = &[];
+        #[inline]
+        fn is_local_only(&self) -> ::core::primitive::bool {
+            match self {
+                __DeskProtocol::Here { .. } => true,
+                _ => false,
+            }
+        }
         fn methods() -> ::akt::__private::std::vec::Vec<::akt::__private::MethodInfo> {
             ::core::convert::From::from([
                 (Self::__wire_add.info)(Self::__wire_add.method),

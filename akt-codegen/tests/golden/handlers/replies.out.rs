@@ -449,6 +449,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Speaker {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl SpeakerRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Speaker {
         type Protocol = __SpeakerProtocol;
         type Ref = SpeakerRef;

@@ -212,6 +212,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Watcher {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl WatcherRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Watcher {
         type Protocol = __WatcherProtocol;
         type Ref = WatcherRef;

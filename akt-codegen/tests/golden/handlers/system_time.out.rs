@@ -320,6 +320,17 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl ::akt::__private::MergeHandlersBlocksIntoOne for Desk {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl DeskRef
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl ::akt::__private::Actor for Desk {
         type Protocol = __DeskProtocol;
         type Ref = DeskRef;

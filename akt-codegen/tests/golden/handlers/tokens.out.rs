@@ -435,6 +435,18 @@ const _: () = {
         }
     }
     #[automatically_derived]
+    impl<T: ::core::marker::Send + 'static> ::akt::__private::MergeHandlersBlocksIntoOne
+    for Desk<T> {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl<T: ::core::marker::Send + 'static> DeskRef<T>
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
+    #[automatically_derived]
     impl<T: ::core::marker::Send + 'static> ::akt::__private::Actor for Desk<T> {
         type Protocol = __DeskProtocol<T>;
         type Ref = DeskRef<T>;

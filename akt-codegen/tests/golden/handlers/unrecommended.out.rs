@@ -127,6 +127,18 @@ const _: () = {
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl<M: ::core::marker::Send + 'static> RelayRef<M> {}
+    #[automatically_derived]
+    impl<M: ::core::marker::Send + 'static> ::akt::__private::MergeHandlersBlocksIntoOne
+    for Relay<M> {}
+    #[doc(hidden)]
+    #[allow(clippy::all, clippy::pedantic)]
+    impl<M: ::core::marker::Send + 'static> RelayRef<M>
+    where
+        for<'__r> Self: ::akt::__private::CallTheHandlerByItsName<'__r>,
+    {
+        pub fn ask(&self) {}
+        pub fn tell(&self) {}
+    }
     #[diagnostic::do_not_recommend]
     #[automatically_derived]
     impl<M: ::core::marker::Send + 'static> ::akt::__private::Actor for Relay<M> {
