@@ -144,7 +144,7 @@ fn members_call_private_handlers_wherever_they_run() {
                 assert_eq!(both.await, Ok((before + 3, 0)));
                 assert_eq!(till.total().watch().recv().await, Some(Ok(before + 3)));
             }
-            let clock = node.lookup::<Clock>("clock").await.unwrap();
+            let clock = node.lookup_global::<Clock>("clock").await.unwrap();
             let time = SystemTime::UNIX_EPOCH;
             assert_eq!(clock.echo(time).await, Ok(time));
         });
