@@ -5,6 +5,7 @@ use std::time::SystemTime;
 use akt::actor::{CallInfo, SendFault};
 use akt::grain::TransactionError;
 use akt::node::NodeBuilder;
+use akt::pattern::router::Router;
 use akt::persistence::MemoryStore;
 use akt::prelude::*;
 use akt::remote::{ActorKind, Spawnable};
@@ -170,7 +171,8 @@ macro_rules! assert_refused {
         }
         let named = $client.lookup_global::<$clock>("clock").await.unwrap();
         let remote = $client.remote().lookup::<$clock>($addr, "own").await.unwrap();
-        for clock in [named, remote] {
+        let pool = $client.remote().lookup::<$clock>($addr, "pool").await.unwrap();
+        for clock in [named, remote, pool] {
             assert_eq!(clock.echo(SystemTime::UNIX_EPOCH).await.err(), refused);
         }
     };
@@ -189,6 +191,8 @@ async fn clients_cannot_call_private_handlers() {
     let addr = first.cluster().local_node().addr;
     first.spawn::<Clock>(()).name("clock").await.unwrap();
     first.system().spawn(Clock).name("own").await.unwrap();
+    let pool = Router::<Clock>::pool(first.system()).name("pool").size(1);
+    let _pool = pool.spawn_with(|| Clock).await.unwrap();
     let client = |identity| {
         let client = Client::builder("tills").contacts([addr]).identity(identity);
         client.remote(|remote| remote.bind("127.0.0.1:0")).start()

@@ -159,7 +159,7 @@ impl AnyRef {
 
     #[cfg(feature = "remote")]
     pub(crate) fn private_methods(&self) -> &'static [crate::actor::PrivateMethod] {
-        self.0.base().vtable().private
+        self.interface().private
     }
 
     /// Builds the list of methods that other nodes can call.
