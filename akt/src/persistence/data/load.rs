@@ -9,12 +9,13 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::{DataError, Instance, Page, StoredEntity, StoredKind, read};
+use super::{DataError, Instance, Page, StoredEntity, StoredKind};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::{catch, discard};
-use crate::persistence::entity::{Carried, Snapshots};
+use crate::persistence::event_reader::EventReader;
 use crate::persistence::format;
-use crate::persistence::store::{Activation, EntityId, PageLimit};
+use crate::persistence::snapshot::{Carried, Snapshots};
+use crate::persistence::store::{Activation, EntityId};
 
 /// How often a load is repeated because a write deleted the events that it needed.
 const ATTEMPTS: usize = 4;
@@ -97,7 +98,9 @@ impl StoredEntity {
         let mut replica = self.replica()?;
         let store = self.kind.store().await?;
         let initial = format::encode_state(replica.grain.fields())?;
-        let snapshots = self.snapshots(&replica.carried).with_initial(&initial);
+        let snapshots = self
+            .snapshots(&replica.carried)
+            .with_initial(Some(&initial));
         let loaded = snapshots.load(store, &row.snapshot, replica.grain.fields());
         match loaded.await {
             Ok(_) => self.replay(&mut replica, row.snapshot.event, last).await?,
@@ -120,16 +123,11 @@ impl StoredEntity {
         last: u64,
     ) -> Result<(), StoreError> {
         let store = self.kind.store().await?;
-        let mut page = Vec::new().into_iter();
+        let mut events = EventReader::new(store, &self.id);
         for number in after + 1..=last {
-            if page.len() == 0 {
-                let events =
-                    read(store.event_page(&self.id, number - 1, PageLimit::DEFAULT)).await?;
-                page = events.into_iter();
-            }
-            let event = page.next().filter(|event| event.number == number);
+            let event = events.read(number).await?;
             let apply = |data: Bytes| catch(|| format::apply_event(replica.grain.fields(), &data));
-            let reason = match event.map(|event| event.data).map(apply) {
+            let reason = match event.map(apply) {
                 Some(Ok(Ok(()))) => continue,
                 Some(Ok(Err(failure))) => failure.to_string(),
                 Some(Err(payload)) => {

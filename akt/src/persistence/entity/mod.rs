@@ -59,11 +59,6 @@ use parking_lot::Mutex;
 pub(crate) use self::driver::shared_commit::AwaitedResponse;
 use self::env::Env;
 use self::fields::FieldCodec;
-pub(super) use self::fields::snapshot::Carried;
-#[cfg(feature = "cluster")]
-pub(super) use self::fields::snapshot::Snapshots;
-#[cfg(all(feature = "cluster", feature = "json"))]
-pub(super) use self::fields::snapshot::first_replayable_event;
 #[cfg(feature = "cluster")]
 pub(crate) use self::handler::NewReminder;
 use self::lock::{Form, Locked};
@@ -72,6 +67,7 @@ use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AnyRef, StoreError, Ticket};
 use crate::persistence::DurableOptions;
+use crate::persistence::snapshot::Carried;
 
 pub(crate) struct Entity {
     env: Env,

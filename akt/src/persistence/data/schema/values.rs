@@ -101,7 +101,9 @@ impl ValueCheck {
         let mismatch = self.compare(state, &mut |input| fields.load(input));
         if entity.is_event_sourced() {
             let store = entity.kind.store().await?;
-            let snapshots = entity.snapshots(&replica.carried).with_initial(&initial);
+            let snapshots = entity
+                .snapshots(&replica.carried)
+                .with_initial(Some(&initial));
             match snapshots.load(store, snapshot, fields).await {
                 // The snapshot was rebuilt from the events, so it need not fit.
                 Ok(0) if snapshot.event > 0 => return Ok(None),

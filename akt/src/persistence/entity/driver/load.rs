@@ -9,11 +9,12 @@ use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Changes, EventNumber, Keys, Sequence};
+use crate::persistence::event_reader::EventReader;
 use crate::persistence::format;
 use crate::persistence::index::index_store;
 use crate::persistence::journal::{Connection, bounded, inspectable, unavailable};
 use crate::persistence::restore::Confirmed;
-use crate::persistence::store::{Activation, PageLimit, Record, Store, Write};
+use crate::persistence::store::{Activation, Record, Store, Write};
 
 fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
@@ -222,15 +223,9 @@ async fn replay(
     stored: &Activation,
     fields: &mut dyn StoredState,
 ) -> Result<(), StoreError> {
-    let mut page = Vec::new().into_iter();
-    for after in stored.snapshot.event..stored.last_event {
-        if page.len() == 0 {
-            page = bounded(store.event_page(&entity.id, after, PageLimit::DEFAULT))
-                .await?
-                .into_iter();
-        }
-        let number = after + 1;
-        let Some(event) = page.next().filter(|event| event.number == number) else {
+    let mut events = EventReader::new(store, &entity.id);
+    for number in stored.snapshot.event + 1..=stored.last_event {
+        let Some(event) = events.read(number).await? else {
             // A newer activation may have deleted it. An empty write finds out.
             let probe = Write::new(entity.id.clone(), stored.epoch, stored.sequence);
             let mut probe = Box::new(probe);
@@ -238,11 +233,11 @@ async fn replay(
             submit(entity, probe, 0).await?;
             return Err(corrupt(format!("event {number}"), "it is missing"));
         };
-        if event.data.is_empty() {
+        if event.is_empty() {
             let erased = "the entity was erased while it was loading";
             return Err(StoreError::new(StoreErrorKind::Superseded, erased));
         }
-        format::apply_event(fields, &event.data)
+        format::apply_event(fields, &event)
             .map_err(|failure| failure.of(format_args!("event {number}")))?;
     }
     Ok(())

@@ -81,7 +81,7 @@ impl FieldCodec<'_> {
     ) -> IndexedValues {
         let mut values = IndexedValues::new();
         for index in self.env.options.indexes() {
-            if !self.snapshots().has_state(last_event) {
+            if !self.snapshots().has_state(last_event.get()) {
                 // The initial state has no entries, so the first write adds even unchanged values.
                 values.insert(index.name, None);
             } else if let Ok(value) = index.compute(fields) {

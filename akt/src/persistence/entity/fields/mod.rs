@@ -4,7 +4,6 @@
 
 pub(super) mod entries;
 pub(super) mod indexes;
-pub(super) mod snapshot;
 pub(super) mod undo;
 
 use std::sync::{Arc, OnceLock};
@@ -12,7 +11,6 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use self::snapshot::Carried;
 use super::env::Env;
 use super::proto::{Baseline, Beginning, Draft, Encoded, EventNumber};
 use crate::actor::durable::Access;
@@ -21,6 +19,7 @@ use crate::actor::{StoreError, StoredState};
 use crate::base::text::Sanitized;
 use crate::persistence::format;
 use crate::persistence::format::rejected;
+use crate::persistence::snapshot::{Carried, Snapshots};
 use crate::persistence::store::Snapshot;
 
 pub(super) struct FieldCodec<'a> {
@@ -30,6 +29,12 @@ pub(super) struct FieldCodec<'a> {
 }
 
 impl FieldCodec<'_> {
+    pub(super) fn snapshots(&self) -> Snapshots<'_> {
+        Snapshots::new(&self.env.id, self.env.options, self.carried)
+            .with_initial(self.initial.get().map(Arc::as_ref))
+            .of_activation(&self.env.actor, &self.env.system)
+    }
+
     pub(super) fn baseline(
         &self,
         fields: &dyn StoredState,

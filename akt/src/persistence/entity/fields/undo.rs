@@ -1,11 +1,11 @@
 //! Takes the changes of an aborted transaction or a lost claim out of the stored fields.
 
 use super::FieldCodec;
-use super::snapshot::Carried;
 use crate::actor::durable::Undone;
 use crate::actor::{StoreError, StoredState};
 use crate::persistence::entity::proto::ChangedBy;
 use crate::persistence::format::{StateCopy, rejected};
+use crate::persistence::snapshot::Carried;
 use crate::persistence::{DurableOptions, format};
 
 /// The entity before a step changed its fields.

@@ -11,19 +11,18 @@ use std::mem::take;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use super::FieldCodec;
 use crate::actor::meter::Measure;
-use crate::actor::{StoreError, StoreErrorKind, StoredState};
+use crate::actor::{AnyRef, StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::DURABLE_STATE_BYTES;
 use crate::base::panic::{catch, discard};
 use crate::base::text::Sanitized;
 use crate::persistence::collections::{mark_if_in_use, prefixes_in};
-use crate::persistence::entity::env::Env;
-use crate::persistence::entity::proto::EventNumber;
+use crate::persistence::event_reader::EventReader;
 use crate::persistence::format::rejected;
 use crate::persistence::journal::bounded;
-use crate::persistence::store::{EntityId, PageLimit, Snapshot, Store};
+use crate::persistence::store::{EntityId, Snapshot, Store};
 use crate::persistence::{DurableOptions, format};
+use crate::system::ActorSystem;
 use crate::wire::inspect::Composite;
 use crate::wire::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
 
@@ -35,7 +34,7 @@ const SNAPSHOT_VERSION: &str = "akt.snapshot_version";
 
 /// What an activation carries from the state that it loaded to those that it saves.
 #[derive(Default, Clone)]
-pub(in crate::persistence) struct Carried {
+pub(super) struct Carried {
     extras: Option<Box<Extras>>,
     origin: Origin,
 }
@@ -126,7 +125,7 @@ impl Origin {
 
 /// Returns the event from which a replay onto the initial state leads to `snapshot`, if there is one.
 #[cfg(all(feature = "cluster", feature = "json"))]
-pub(in crate::persistence) fn first_replayable_event(snapshot: &Snapshot) -> Option<u64> {
+pub(super) fn first_replayable_event(snapshot: &Snapshot) -> Option<u64> {
     match Origin::of(snapshot) {
         Origin::Event(first) => Some(first),
         Origin::StoredState => None,
@@ -178,28 +177,24 @@ struct Check {
 }
 
 /// Loads and saves the snapshots of an entity, for its activation or for an operator.
-pub(in crate::persistence) struct Snapshots<'a> {
+pub(super) struct Snapshots<'a> {
     id: &'a EntityId,
     options: &'static DurableOptions,
     carried: &'a Mutex<Carried>,
     /// The stored fields as the actor was created. Only loading needs them.
     initial: Option<&'a Bytes>,
     /// Only an activation logs and counts what it finds.
-    activation: Option<&'a Env>,
+    activation: Option<Reporter<'a>>,
 }
 
-impl FieldCodec<'_> {
-    pub(crate) fn snapshots(&self) -> Snapshots<'_> {
-        Snapshots {
-            initial: self.initial.get().map(|initial| &**initial),
-            activation: Some(self.env),
-            ..Snapshots::new(&self.env.id, self.env.options, self.carried)
-        }
-    }
+#[derive(Clone, Copy)]
+struct Reporter<'a> {
+    actor: &'a AnyRef,
+    system: &'a ActorSystem,
 }
 
 impl<'a> Snapshots<'a> {
-    pub(in crate::persistence) fn new(
+    pub(super) fn new(
         id: &'a EntityId,
         options: &'static DurableOptions,
         carried: &'a Mutex<Carried>,
@@ -213,15 +208,19 @@ impl<'a> Snapshots<'a> {
         }
     }
 
-    pub(in crate::persistence) fn with_initial(self, initial: &'a Bytes) -> Self {
-        let initial = Some(initial);
+    pub(super) fn with_initial(self, initial: Option<&'a Bytes>) -> Self {
         Self { initial, ..self }
     }
 
+    pub(super) fn of_activation(self, actor: &'a AnyRef, system: &'a ActorSystem) -> Self {
+        let activation = Some(Reporter { actor, system });
+        Self { activation, ..self }
+    }
+
     /// Returns `false` if the entity has had no snapshot or event since it was created or deleted.
-    pub(super) fn has_state(&self, last_event: EventNumber) -> bool {
+    pub(super) fn has_state(&self, last_event: u64) -> bool {
         match self.carried.lock().origin {
-            Origin::Event(first) => self.options.has_events && first <= last_event.get(),
+            Origin::Event(first) => self.options.has_events && first <= last_event,
             Origin::StoredState | Origin::Unknown => true,
         }
     }
@@ -230,7 +229,7 @@ impl<'a> Snapshots<'a> {
     ///
     /// Returns the event from which the distance to the next snapshot counts. It is 0 after a
     /// rebuild, so that the next event replaces the snapshot.
-    pub(in crate::persistence) async fn load(
+    pub(super) async fn load(
         &self,
         store: &dyn Store,
         snapshot: &Snapshot,
@@ -263,7 +262,7 @@ impl<'a> Snapshots<'a> {
             Ok(()) => {
                 if let Some(entity) = self.activation {
                     if let Err(error) = missing {
-                        tracing::warn!(entity = ?entity.path(), error = %Sanitized(&error), "replayed the events of an undecodable snapshot");
+                        tracing::warn!(entity = ?entity.actor.base().log_path(), error = %Sanitized(&error), "replayed the events of an undecodable snapshot");
                     }
                     entity.system.count(Measure::STATE_MISMATCH, "replayed", 1);
                 }
@@ -284,7 +283,7 @@ impl<'a> Snapshots<'a> {
         }
         if let Some(entity) = self.activation {
             tracing::warn!(
-                entity = ?entity.path(),
+                entity = ?entity.actor.base().log_path(),
                 fields = ?missing,
                 "new fields start from their defaults at the last snapshot, because {}", Sanitized(&reason)
             );
@@ -408,18 +407,13 @@ impl<'a> Snapshots<'a> {
         last: u64,
         fields: &mut dyn StoredState,
     ) -> Result<(), RebuildError> {
-        let mut page = Vec::new().into_iter();
+        let mut events = EventReader::new(store, self.id);
         for number in first..=last {
-            if page.len() == 0 {
-                let events =
-                    bounded(store.event_page(self.id, number - 1, PageLimit::DEFAULT)).await;
-                page = events.map_err(RebuildError::Store)?.into_iter();
-            }
-            let Some(event) = page.next().filter(|event| event.number == number) else {
+            let Some(event) = events.read(number).await.map_err(RebuildError::Store)? else {
                 return Err(RebuildError::impossible(EVENTS_DELETED));
             };
             // A program may no longer support events that its snapshots have covered for long.
-            let reason = match catch(|| format::apply_event(fields, &event.data)) {
+            let reason = match catch(|| format::apply_event(fields, &event)) {
                 Ok(Ok(())) => continue,
                 Ok(Err(failure)) => format!("event {number} cannot be decoded ({failure})"),
                 Err(payload) => {
@@ -433,10 +427,7 @@ impl<'a> Snapshots<'a> {
     }
 
     /// Adds what the activation carries to a snapshot that is about to be written.
-    pub(in crate::persistence) fn complete(
-        &self,
-        mut snapshot: Snapshot,
-    ) -> Result<Snapshot, StoreError> {
+    pub(super) fn complete(&self, mut snapshot: Snapshot) -> Result<Snapshot, StoreError> {
         match &mut snapshot.state {
             None => {
                 let mut carried = self.carried.lock();
@@ -454,10 +445,7 @@ impl<'a> Snapshots<'a> {
 
     /// Like [`complete`](Self::complete), for a state that the events do not lead to.
     #[cfg(feature = "cluster")]
-    pub(in crate::persistence) fn complete_replaced(
-        &self,
-        state: &mut Bytes,
-    ) -> Result<(), StoreError> {
+    pub(super) fn complete_replaced(&self, state: &mut Bytes) -> Result<(), StoreError> {
         if !self.options.has_events {
             return self.complete_plain(state);
         }
@@ -508,7 +496,7 @@ impl<'a> Snapshots<'a> {
             && let Some(entity) = self.activation
         {
             tracing::warn!(
-                entity = ?entity.path(),
+                entity = ?entity.actor.base().log_path(),
                 fields = ?dropped.names,
                 count = dropped.count,
                 "dropping stored fields that this release does not know, because the values that held them changed"
