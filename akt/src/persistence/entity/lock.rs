@@ -49,6 +49,13 @@ impl Form {
         Self::Expanded(expanded)
     }
 
+    #[inline(never)]
+    fn expanded(idle: &mut IdleCore) -> Self {
+        let mut expanded = Box::<Expanded>::default();
+        idle.expand(&mut expanded.core);
+        Self::Expanded(expanded)
+    }
+
     /// Returns `true` if the state is compact, and was current at `contests`.
     pub(super) fn is_ready(&self, contests: u32) -> bool {
         matches!(self, Self::Idle(idle) if idle.is_ready(contests))
@@ -62,12 +69,11 @@ pub(super) struct Locked<'a> {
 }
 
 impl<'a> Locked<'a> {
+    #[inline]
     pub(super) fn new(entity: &'a Entity) -> Self {
         let mut form = entity.state.lock();
         if let Form::Idle(idle) = &mut *form {
-            let mut expanded = Box::<Expanded>::default();
-            idle.expand(&mut expanded.core);
-            *form = Form::Expanded(expanded);
+            *form = Form::expanded(idle);
         }
         Self {
             entity,
@@ -102,6 +108,7 @@ impl<'a> Locked<'a> {
         self.unlock(driver::start_here);
     }
 
+    #[inline(never)]
     fn unlock(&mut self, start_driver: fn(&Entity)) {
         let Some(mut form) = self.form.take() else {
             return;
@@ -147,7 +154,9 @@ impl<'a> Locked<'a> {
 
 impl Drop for Locked<'_> {
     fn drop(&mut self) {
-        self.unlock(driver::spawn);
+        if self.form.is_some() && self.has_effects() {
+            self.unlock(driver::spawn);
+        }
     }
 }
 

@@ -230,7 +230,7 @@ async fn replay(
             let probe = Write::new(entity.id.clone(), stored.epoch, stored.sequence);
             let mut probe = Box::new(probe);
             probe.last_event = stored.last_event;
-            submit(entity, probe, 0).await?;
+            submit(entity, probe).await?;
             return Err(corrupt(format!("event {number}"), "it is missing"));
         };
         if event.is_empty() {

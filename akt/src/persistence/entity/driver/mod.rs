@@ -91,7 +91,7 @@ async fn run(entity: Arc<Entity>) {
     }
 }
 
-async fn write_steps(entity: &Entity, submission: Box<Submission>, sharing: Sharing) {
+async fn write_steps(entity: &Entity, submission: Submission, sharing: Sharing) {
     let start = time::now();
     let last_step = submission.last_step;
     let budget = entity.core().waits().turn.budget.take();

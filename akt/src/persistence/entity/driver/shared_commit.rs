@@ -28,6 +28,7 @@ use super::writes::{WriteNotice, write_as_owner};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::time;
 use crate::persistence::entity::Entity;
+use crate::persistence::entity::proto::write_size;
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::{EntityId, Record, Write, WriteOutcome};
 
@@ -89,13 +90,8 @@ impl Drop for AwaitedResponse {
 /// A response that is not committed. Dropping it makes the responder write alone.
 pub(super) struct Offer {
     response: Record,
-    write: oneshot::Sender<RequesterWrite>,
+    write: oneshot::Sender<Write>,
     outcome: oneshot::Receiver<Result<Committed, StoreError>>,
-}
-
-struct RequesterWrite {
-    write: Write,
-    bytes: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -181,14 +177,13 @@ pub(super) async fn write_shared(
     entity: &Entity,
     role: Role,
     write: Box<Write>,
-    bytes: usize,
 ) -> Result<(), StoreError> {
     match role {
         Role::Responder {
             requester,
             response,
-        } => write_as_responder(entity, &requester, *response, write, bytes).await,
-        Role::Requester(offer) => write_as_requester(entity, *offer, write, bytes).await,
+        } => write_as_responder(entity, &requester, *response, write).await,
+        Role::Requester(offer) => write_as_requester(entity, *offer, write).await,
     }
 }
 
@@ -206,7 +201,6 @@ async fn write_as_responder(
     requester: &Entity,
     response: Record,
     write: Box<Write>,
-    bytes: usize,
 ) -> Result<(), StoreError> {
     let transactions = &entity.journal.connect().await?.transactions;
     let name = response.name.clone();
@@ -224,12 +218,10 @@ async fn write_as_responder(
         let mut own = Write::clone(&write);
         own.put.retain(|record| record.name != name);
         let own_notice = WriteNotice::of(entity, &own);
-        let their_notice = WriteNotice::of(requester, &theirs.write);
-        let writes = vec![own, theirs.write];
-        match transactions
-            .submit(entity.id.clone(), writes, bytes + theirs.bytes)
-            .await
-        {
+        let their_notice = WriteNotice::of(requester, &theirs);
+        let writes = vec![own, theirs];
+        let bytes = writes.iter().map(write_size).sum();
+        match transactions.submit(entity.id.clone(), writes, bytes).await {
             Ok(WriteOutcome::Committed) => {
                 own_notice.announce(entity);
                 their_notice.announce(requester);
@@ -244,7 +236,7 @@ async fn write_as_responder(
             Ok(WriteOutcome::Conflict | WriteOutcome::NoKey) | Err(_) => {}
         }
     }
-    let result = write_as_owner(entity, write, bytes).await;
+    let result = write_as_owner(entity, write).await;
     drop(report.send(match result {
         Ok(()) => Ok(Committed::OnlyResponder),
         Err(_) => Err(unavailable("the called grain failed to commit its reply")),
@@ -256,7 +248,6 @@ async fn write_as_requester(
     entity: &Entity,
     offer: Offer,
     write: Box<Write>,
-    bytes: usize,
 ) -> Result<(), StoreError> {
     let name = offer.response.name;
     // A step that has failed postpones the record instead of deleting it.
@@ -265,7 +256,7 @@ async fn write_as_requester(
         let mut write = Write::clone(&write);
         write.require.clear();
         write.delete.retain(|deleted| *deleted != name);
-        drop(offer.write.send(RequesterWrite { write, bytes }));
+        drop(offer.write.send(write));
     } else {
         drop(offer.write);
     }
@@ -277,5 +268,5 @@ async fn write_as_requester(
         );
         return Ok(());
     }
-    write_as_owner(entity, write, bytes).await
+    write_as_owner(entity, write).await
 }

@@ -6,7 +6,7 @@ use super::shared_commit::{role_in_shared_commit, write_shared};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
-use crate::persistence::entity::proto::{Epoch, Submission};
+use crate::persistence::entity::proto::{Epoch, Submission, write_size};
 use crate::persistence::epochs::Commit;
 use crate::persistence::index::{has_claims, submit_claim};
 use crate::persistence::journal::unavailable;
@@ -67,7 +67,7 @@ pub(crate) fn no_key() -> StoreError {
 
 pub(super) async fn complete_and_write(
     entity: &Entity,
-    mut submission: Box<Submission>,
+    mut submission: Submission,
     sharing: Sharing,
 ) -> Result<(), StoreError> {
     // See `persistence::epochs` for who may defer the commit of an epoch.
@@ -78,15 +78,13 @@ pub(super) async fn complete_and_write(
         Commit::Awaited
     };
     complete(entity, &mut submission, creation).await?;
-    let bytes = submission.bytes;
-    // Boxed, because each future that it is passed through would otherwise have space for it.
-    let write = Box::new(submission.write);
+    let write = submission.write;
     if sharing == Sharing::Allowed
         && let Some(role) = role_in_shared_commit(entity, &write)
     {
-        return Box::pin(write_shared(entity, role, write, bytes)).await;
+        return Box::pin(write_shared(entity, role, write)).await;
     }
-    write_as_owner(entity, write, bytes).await
+    write_as_owner(entity, write).await
 }
 
 /// Waits until the entity may write, and adds what the write needs from the node and the store.
@@ -150,11 +148,10 @@ async fn create_row(entity: &Entity, commit: Commit) -> Result<Epoch, StoreError
 pub(crate) async fn write_as_owner(
     entity: &Entity,
     mut write: Box<Write>,
-    bytes: usize,
 ) -> Result<(), StoreError> {
     let is_owner = || entity.is_exclusive() == Some(true);
     for _ in (0..RECLAIMS).take_while(|_| is_owner()) {
-        let conflict = match submit(entity, write.clone(), bytes).await {
+        let conflict = match submit(entity, write.clone()).await {
             Err(error) if error.kind() == StoreErrorKind::Superseded && is_owner() => error,
             result => return result,
         };
@@ -165,16 +162,13 @@ pub(crate) async fn write_as_owner(
         }
         write.epoch = stored.epoch;
     }
-    submit(entity, write, bytes).await
+    submit(entity, write).await
 }
 
 /// Submits a write, which the store applies only if its epoch and sequence match the row.
-pub(super) async fn submit(
-    entity: &Entity,
-    write: Box<Write>,
-    bytes: usize,
-) -> Result<(), StoreError> {
+pub(super) async fn submit(entity: &Entity, write: Box<Write>) -> Result<(), StoreError> {
     let notice = WriteNotice::of(entity, &write);
+    let bytes = write_size(&write);
     let connection = entity.journal.connect().await?;
     let outcome = if has_claims(&write) {
         Box::pin(submit_claim(connection, &write, bytes)).await

@@ -331,7 +331,7 @@ impl Core {
     }
 
     /// Returns the last part's write, with any key that was [added](Self::add_key) since its handler.
-    pub(crate) fn prepare_part(&mut self, id: &EntityId, keeps_changes: bool) -> Box<Submission> {
+    pub(crate) fn prepare_part(&mut self, id: &EntityId, keeps_changes: bool) -> Submission {
         let Phase::Deciding { mut step, .. } = take(&mut self.phase) else {
             unreachable!("invariant: a part locks its actor until it is queued");
         };

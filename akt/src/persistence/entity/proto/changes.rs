@@ -166,32 +166,37 @@ impl Changes {
     }
 
     pub(crate) fn append(&mut self, later: Self) {
+        // Most steps have a write to themselves.
+        if self.is_empty() && self.depends_on.is_empty() {
+            debug_assert!(
+                self.required.is_empty() && self.indexes.is_empty(),
+                "these come only with other changes"
+            );
+            *self = later;
+            return;
+        }
         for name in &later.required {
             self.require_call(name);
         }
         self.snapshot = later.snapshot.or(self.snapshot.take());
-        self.events.extend(later.events);
+        self.delete_events_to = self.delete_events_to.max(later.delete_events_to);
         self.depends_on.extend(later.depends_on);
         self.indexes.extend(later.indexes);
-        self.delete_events_to = self.delete_events_to.max(later.delete_events_to);
-        self.unsettled
-            .retain(|name, _| !later.records.contains_key(name));
-        self.unsettled.extend(later.unsettled);
-        if self.records.is_empty() {
-            self.records = later.records;
-        } else {
+        if later.bytes > 0 {
+            self.events.extend(later.events);
+            self.unsettled
+                .retain(|name, _| !later.records.contains_key(name));
+            self.unsettled.extend(later.unsettled);
             self.records.extend(later.records);
+            self.bytes += later.bytes;
         }
-        self.bytes += later.bytes;
     }
 
     pub(super) fn into_submission(
         self,
-        mut write: Write,
+        mut write: Box<Write>,
         last_step: StepNumber,
-    ) -> Box<Submission> {
-        let state = self.snapshot().and_then(|snapshot| snapshot.state.as_ref());
-        let bytes = self.bytes + state.map_or(0, Bytes::len);
+    ) -> Submission {
         write.snapshot = self.snapshot;
         write.events = self.events;
         write.delete_events_to = self.delete_events_to.get();
@@ -203,12 +208,40 @@ impl Changes {
                 None => write.delete.push(name),
             }
         }
-        Box::new(Submission {
+        Submission {
             write,
             last_step,
-            bytes,
             indexes: self.indexes,
             unsettled: self.unsettled,
-        })
+        }
+    }
+}
+
+/// Includes the names of records, because they hold the keys of a collection.
+pub(crate) fn write_size(write: &Write) -> usize {
+    let state = write.snapshot.iter().flat_map(|snapshot| &snapshot.state);
+    let records = write.put.iter().flat_map(|it| [&it.name, &it.data]);
+    let values = state.chain(&write.events).chain(records);
+    let bytes: usize = values.chain(&write.delete).map(Bytes::len).sum();
+    bytes + OVERHEAD * (write.events.len() + write.put.len() + write.delete.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::persistence::store::EntityId;
+
+    #[test]
+    fn size_includes_record_names() {
+        let entity = EntityId::new("Room", vec![1]);
+        let mut write = Write::new(entity.clone(), 1, 0);
+        write.put.push(Record {
+            entity,
+            name: vec![0_u8; 100].into(),
+            data: vec![0_u8; 20].into(),
+            due: None,
+        });
+        write.delete.push(vec![0_u8; 3].into());
+        assert_eq!(write_size(&write), 123 + 2 * OVERHEAD);
     }
 }

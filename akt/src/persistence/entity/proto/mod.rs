@@ -28,7 +28,7 @@ use std::mem::take;
 pub(crate) use self::chain::aborted;
 use self::chain::{Chain, Joined};
 pub(crate) use self::chain::{Found, NewPart, PartEnd, dependent_abort, is_error};
-pub(crate) use self::changes::Changes;
+pub(crate) use self::changes::{Changes, write_size};
 pub(crate) use self::idle::IdleCore;
 pub(crate) use self::inbox::DueToken;
 use self::inbox::Inbox;
@@ -154,6 +154,10 @@ pub(crate) struct Context<'a> {
 }
 
 impl Core {
+    pub(crate) fn has_effects(&self) -> bool {
+        self.effects != Effects::default()
+    }
+
     pub(crate) fn take_effects(&mut self) -> Effects {
         take(&mut self.effects)
     }

@@ -46,9 +46,9 @@ enum Verification {
 pub(crate) enum Job {
     Release(Decided),
     /// Ends with [`Core::written`].
-    Write(Box<Submission>),
+    Write(Submission),
     /// The same, or with [`Core::refuse_claim`].
-    Claim(Box<Submission>),
+    Claim(Submission),
     /// Ends with [`Core::resolve_part`].
     Transact(NewPart),
     /// Ends with [`Core::queue_due`].
@@ -59,9 +59,9 @@ pub(crate) enum Job {
 
 /// A write, and what it needs before it goes to the store.
 pub(crate) struct Submission {
-    pub(crate) write: Write,
+    /// Boxed, because each future that it is passed through would otherwise have space for it.
+    pub(crate) write: Box<Write>,
     pub(crate) last_step: StepNumber,
-    pub(crate) bytes: usize,
     /// The changed values, by the name of the index.
     pub(crate) indexes: BTreeMap<&'static str, IndexChange>,
     /// The reminders that must still be compared with the stored ones.
@@ -222,7 +222,7 @@ impl Core {
     }
 
     /// Returns the write of changes that no running step has made. No other may be in flight.
-    pub(crate) fn next_write(&self, id: &EntityId, changes: Changes) -> Box<Submission> {
+    pub(crate) fn next_write(&self, id: &EntityId, changes: Changes) -> Submission {
         self.submission(id, changes, self.counts(), self.steps.last_ended())
     }
 
@@ -233,8 +233,8 @@ impl Core {
         changes: Changes,
         after: Counts,
         last_step: StepNumber,
-    ) -> Box<Submission> {
-        let mut write = self.row.empty_write(id.clone());
+    ) -> Submission {
+        let mut write = Box::new(self.row.empty_write(id.clone()));
         write.last_event = after.events.last.get();
         write.summary = after
             .counter

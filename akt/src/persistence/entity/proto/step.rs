@@ -3,6 +3,7 @@
 use std::mem::take;
 
 use bytes::Bytes;
+use smallvec::SmallVec;
 
 use super::chain::Joined;
 use super::changes::Changes;
@@ -105,7 +106,7 @@ pub(crate) struct Beginning {
 pub(crate) struct Draft {
     pub(crate) number: StepNumber,
     pub(crate) access: Access,
-    pub(crate) events: Vec<Bytes>,
+    pub(crate) events: SmallVec<[Bytes; 1]>,
     pub(crate) deleted_after: Option<usize>,
     /// The size of its events and records.
     pub(crate) bytes: usize,
@@ -341,7 +342,7 @@ impl Core {
         Draft {
             number: self.current(),
             access,
-            events: step.changes.events().to_vec(),
+            events: step.changes.events().into(),
             deleted_after: step.deleted_after,
             bytes: step.changes.bytes(),
             counts: self.events,

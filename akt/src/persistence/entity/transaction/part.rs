@@ -19,7 +19,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::TRANSACTION_READ_CHECKS;
 use crate::base::rng::Rng;
 use crate::persistence::entity::driver::writes::{WriteNotice, complete, no_key, write_as_owner};
-use crate::persistence::entity::proto::{Epoch, Found, ReminderChanges, is_error};
+use crate::persistence::entity::proto::{Epoch, Found, ReminderChanges, is_error, write_size};
 use crate::persistence::epochs::Commit;
 use crate::persistence::journal::{bounded, inspectable};
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
@@ -123,7 +123,7 @@ impl Part {
             entity: Arc::clone(&self.entity),
             step: self.step,
             earlier: self.earlier.clone(),
-            early_bytes: can_end_early.then(|| size(write)),
+            early_bytes: can_end_early.then(|| write_size(write)),
         })
     }
 
@@ -162,7 +162,7 @@ impl Part {
         if self.holds_messages() || self.earlier.is_some() {
             self.mark(&mut submission.write);
         }
-        Ok(submission.write)
+        Ok(*submission.write)
     }
 
     /// Commits the writes of all parts, or none of them.
@@ -245,38 +245,9 @@ impl Part {
         let write = self.prepare(response).await?;
         self.prepared = None;
         let entity = &self.entity;
-        let bytes = size(&write);
-        let written = write_as_owner(entity, Box::new(write), bytes).await;
+        let written = write_as_owner(entity, Box::new(write)).await;
         written.map_err(StoreError::unwritten)?;
         entity.core().abort_written();
         Ok(())
-    }
-}
-
-/// Includes the names of records, because they hold the keys of a collection.
-pub(super) fn size(write: &Write) -> usize {
-    let state = write.snapshot.iter().flat_map(|snapshot| &snapshot.state);
-    let records = write.put.iter().flat_map(|it| [&it.name, &it.data]);
-    let values = state.chain(&write.events).chain(records);
-    values.chain(&write.delete).map(Bytes::len).sum()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::persistence::store::Record;
-
-    #[test]
-    fn size_includes_record_names() {
-        let entity = EntityId::new("Room", vec![1]);
-        let mut write = Write::new(entity.clone(), 1, 0);
-        write.put.push(Record {
-            entity,
-            name: vec![0_u8; 100].into(),
-            data: vec![0_u8; 20].into(),
-            due: None,
-        });
-        write.delete.push(vec![0_u8; 3].into());
-        assert_eq!(size(&write), 123);
     }
 }

@@ -18,7 +18,6 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use super::part::size;
 use super::{Earlier, LocalPart};
 use crate::actor::admission::Operation;
 use crate::actor::durable::StepNumber;
@@ -26,6 +25,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES};
 use crate::base::rng::Rng;
 use crate::persistence::entity::env::Env;
+use crate::persistence::entity::proto::write_size;
 use crate::persistence::index::{has_claims, merge_updates, submit_claims};
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
 
@@ -104,7 +104,7 @@ impl Group {
 
     fn add(&mut self, transaction: &Transaction) {
         for write in transaction.writes.iter().cloned() {
-            self.bytes += size(&write);
+            self.bytes += write_size(&write);
             let last = transaction.part_of(&write.entity).cloned();
             match self.writers.entry(write.entity.clone()) {
                 Entry::Occupied(entry) => {
@@ -264,7 +264,7 @@ async fn commit_claims(entity: &Env, transaction: Transaction) -> Outcome {
 
 async fn submit_transaction(entity: &Env, writes: Vec<Write>) -> Outcome {
     let transactions = &entity.journal.connect().await?.transactions;
-    let bytes = writes.iter().map(size).sum();
+    let bytes = writes.iter().map(write_size).sum();
     let permit = entity.journal.admission.force(None);
     let outcome = transactions
         .submit(entity.id.clone(), writes, bytes)

@@ -658,7 +658,7 @@ impl<'a> World<'a> {
             }
             let pipeline = &core.pipeline;
             (
-                next.bytes,
+                pipeline.pending.bytes(),
                 pipeline.is_awaited,
                 pipeline.is_verifying(),
                 pipeline.has_written,
