@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::{Batcher, Concurrency};
@@ -28,7 +28,7 @@ use crate::actor::admission::Admission;
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES, STORE_TIMEOUT,
 };
-use crate::base::ordered::{OrderedMap, OrderedSet};
+use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Pulse};
 use crate::system::ActorSystem;
 
@@ -57,8 +57,6 @@ pub(crate) struct Journal {
     write_watchers: RwLock<OrderedMap<&'static str, Arc<Notify>>>,
     /// The name of each kind, and the initial state of its first entity. Entities share both.
     kinds: RwLock<OrderedMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
-    /// The handlers that left a stored call's work in memory, by kind and method ID.
-    pub(super) unstored_work: Mutex<OrderedSet<(Arc<str>, u32)>>,
 }
 
 pub(crate) struct Connection {
@@ -197,7 +195,6 @@ impl Journal {
                 sharing: Sharing::default(),
                 write_watchers: RwLock::default(),
                 kinds: RwLock::default(),
-                unstored_work: Mutex::default(),
             })
         })
     }
@@ -401,6 +398,10 @@ pub(crate) async fn bounded<T>(
 
 pub(crate) fn unavailable(detail: impl std::fmt::Display) -> StoreError {
     StoreError::new(StoreErrorKind::Unavailable, detail)
+}
+
+pub(super) fn superseded(detail: &str) -> StoreError {
+    StoreError::new(StoreErrorKind::Superseded, detail)
 }
 
 /// Rounds up, and saturates low enough that sums of times fit a signed SQL integer.

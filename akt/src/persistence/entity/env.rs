@@ -12,7 +12,7 @@ use crate::persistence::DurableOptions;
 use crate::persistence::index::build_request;
 use crate::persistence::journal::{Journal, unix_millis};
 use crate::persistence::restore::Confirmed;
-use crate::persistence::store::{EntityId, IndexId, Write};
+use crate::persistence::store::{EntityId, IndexId, Loaded, Write};
 use crate::system::ActorSystem;
 use crate::wire::MethodId;
 
@@ -94,6 +94,12 @@ impl Env {
     /// Returns `true` if another activation may have taken this one's place.
     pub(super) fn has_ended(&self) -> bool {
         self.actor.is_stopped() || self.actor.base().is_superseded()
+    }
+
+    /// Raises the entity's epoch and reads its row, if an indexed store has one.
+    pub(super) async fn load_row(&self) -> Result<Option<Loaded>, StoreError> {
+        let loads = &self.journal.connect().await?.loads;
+        loads.submit(self.id.clone(), self.id.clone(), 0).await
     }
 
     /// Returns the row that `write` expects.

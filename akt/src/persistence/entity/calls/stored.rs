@@ -2,7 +2,7 @@
 //!
 //! Work that a handler leaves to a deferred reply cannot be stored, so it is reported.
 
-use std::sync::{Arc, Weak};
+use std::sync::Weak;
 use std::time::Duration;
 
 use super::CallStep;
@@ -14,7 +14,9 @@ use crate::actor::{AskFault, InboundCall, ReplySink};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
-use crate::persistence::entity::proto::{CLOCK_SKEW_MILLIS, DueToken, ReplyUse, next_tick};
+use crate::persistence::entity::proto::{
+    CLOCK_SKEW_MILLIS, Changes, DueToken, ReplyUse, next_tick,
+};
 use crate::persistence::format;
 use crate::persistence::format::{Envelope, OnDone, named_call};
 use crate::persistence::store::Record;
@@ -74,7 +76,7 @@ pub(super) fn admit_due(
         Ok(Some(next)) => next,
         Err(reason) => postponed(entity, record, &reason),
     };
-    entity.core().reschedule(record);
+    entity.core().stage(Ok(record), Changes::put);
 }
 
 /// Passes a stored call to `decode`, and returns the record of its next tick.
@@ -135,11 +137,12 @@ fn set_reply_use(entity: &Entity, step: StepNumber, reply: ReplyUse) {
 
 /// Warns once for each handler.
 pub(crate) fn warn_of_unstored_work(entity: &Entity, method: MethodId) {
-    let handler = (Arc::clone(&entity.id.kind), method.0);
-    if entity.journal.unstored_work.lock().insert(handler) {
+    let method = entity.method_name(method);
+    let handler = format!("{}::{method}", entity.id.kind);
+    if entity.system.is_first_warning("unstored work", &handler) {
         tracing::warn!(
             entity = ?entity.path(),
-            method = entity.method_name(method),
+            method,
             "a reminder or durable send counts as handled, but its work continues in memory, \
              where a crash would lose it; keep the work in a stored field"
         );

@@ -12,11 +12,11 @@ use crate::persistence::entity::proto::{Changes, EventNumber, Keys, Sequence};
 use crate::persistence::event_reader::EventReader;
 use crate::persistence::format;
 use crate::persistence::index::index_store;
-use crate::persistence::journal::{Connection, bounded, inspectable, unavailable};
+use crate::persistence::journal::{Connection, bounded, inspectable, superseded, unavailable};
 use crate::persistence::restore::Confirmed;
 use crate::persistence::store::{Activation, Record, Store, Write};
 
-fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
+pub(super) fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
 }
 
@@ -29,17 +29,13 @@ async fn fence_and_read(
     if entity.options.indexes().any(|index| !index.is_optional) {
         index_store(&*connection.store)?;
     }
-    let id = entity.id.clone();
     if connection.store.indexed().is_none() {
-        let stored = connection.activations.raise(&id).await?;
+        let stored = connection.activations.raise(&entity.id).await?;
         let keys = Keys::loaded(&stored.records, entity.methods);
-        return Ok((
-            stored,
-            keys.map_err(|reason| corrupt("idempotency key", &reason))?,
-        ));
+        let keys = keys.map_err(|reason| corrupt("idempotency key", &reason))?;
+        return Ok((stored, keys));
     }
-    let loaded = connection.loads.submit(id.clone(), id, 0).await?;
-    let loaded = loaded.unwrap_or_default();
+    let loaded = entity.load_row().await?.unwrap_or_default();
     if loaded.summary.is_some() {
         entity.journal.start_expiry(&entity.system);
     }
@@ -186,7 +182,7 @@ pub(crate) async fn rebuild(
             .unwrap_or_default();
         if stored.last_event != entity.core().last_event().get() {
             let detail = "another activation or a repair has changed the entity";
-            return Err(StoreError::new(StoreErrorKind::Superseded, detail));
+            return Err(superseded(detail));
         }
         entity.codec().reset(fields)?;
         load_fields(entity, store, &stored, fields).await?;
@@ -234,8 +230,7 @@ async fn replay(
             return Err(corrupt(format!("event {number}"), "it is missing"));
         };
         if event.is_empty() {
-            let erased = "the entity was erased while it was loading";
-            return Err(StoreError::new(StoreErrorKind::Superseded, erased));
+            return Err(superseded("the entity was erased while it was loading"));
         }
         format::apply_event(fields, &event)
             .map_err(|failure| failure.of(format_args!("event {number}")))?;

@@ -4,8 +4,9 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 
+use super::load::corrupt;
 use crate::actor::durable::StepNumber;
-use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::actor::{AskFault, StoreError};
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key, Known, Lookup};
@@ -27,12 +28,8 @@ pub(crate) fn start_lookup(entity: &Entity) {
         let found = read_keys(entity, &lookup).await;
         let judge = |key: &Key| {
             let record = match &found {
-                Ok(found) => record_of(&entity.id, key, found).map_err(|reason| {
-                    StoreError::new(
-                        StoreErrorKind::Corrupt,
-                        format!("idempotency key: {reason}"),
-                    )
-                }),
+                Ok(found) => record_of(&entity.id, key, found)
+                    .map_err(|reason| corrupt("idempotency key", &reason)),
                 Err(error) => Err(error.clone()),
             };
             match record {

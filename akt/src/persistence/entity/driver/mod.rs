@@ -34,6 +34,7 @@ use crate::base::panic::contain;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
+use crate::persistence::journal::superseded;
 use crate::persistence::store::DueBy;
 
 pub(super) fn spawn(entity: &Entity) {
@@ -138,16 +139,9 @@ pub(super) fn report_failed_write(
 }
 
 async fn check_absent(entity: &Entity) -> Result<(), StoreError> {
-    let loads = &entity.journal.connect().await?.loads;
-    match loads
-        .submit(entity.id.clone(), entity.id.clone(), 0)
-        .await?
-    {
+    match entity.load_row().await? {
         None => Ok(()),
-        Some(_) => Err(StoreError::new(
-            StoreErrorKind::Superseded,
-            "another activation wrote first",
-        )),
+        Some(_) => Err(superseded("another activation wrote first")),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::persistence::entity::env::Env;
 use crate::persistence::entity::proto::{Epoch, Submission, write_size};
 use crate::persistence::epochs::Commit;
 use crate::persistence::index::{has_claims, submit_claim};
-use crate::persistence::journal::unavailable;
+use crate::persistence::journal::{superseded, unavailable};
 use crate::persistence::restore::Confirmed;
 use crate::persistence::store::{Activation, EntityId, Write, WriteOutcome};
 
@@ -138,7 +138,7 @@ async fn create_row(entity: &Entity, commit: Commit) -> Result<Epoch, StoreError
         core.require_key(key_id);
         return Ok(Epoch::new(stored.epoch));
     };
-    Err(StoreError::new(StoreErrorKind::Superseded, detail))
+    Err(superseded(detail))
 }
 
 /// Writes, and takes the epoch back if a previous owner's delayed load has raised it.
@@ -188,7 +188,7 @@ pub(super) async fn submit(entity: &Entity, write: Box<Write>) -> Result<(), Sto
 async fn explain_conflict(entity: &Entity, expected: &Confirmed) -> StoreError {
     if !matches!(entity.journal.has_lost(expected).await, Ok(true)) {
         let detail = "another activation, a repair or a restore has changed the entity";
-        return StoreError::new(StoreErrorKind::Superseded, detail);
+        return superseded(detail);
     }
     let detector = &entity.journal.restore_detector;
     let restores = detector.restores();

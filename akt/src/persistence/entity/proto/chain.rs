@@ -38,11 +38,11 @@ use super::step::{Step, StepOrigin};
 use super::{Core, Counts, Outcome, Phase};
 use crate::actor::durable::StepNumber;
 use crate::actor::undo::UndoFlag;
-use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
 use crate::persistence::entity::fields::undo::Undo;
 use crate::persistence::entity::transaction::join::PartCall;
-use crate::persistence::journal::unavailable;
+use crate::persistence::journal::{superseded, unavailable};
 use crate::persistence::store::{Activation, EntityId, Write};
 use crate::wire::inspect::Composite;
 
@@ -51,8 +51,7 @@ const MAX_PARTS: usize = 64;
 
 /// Like any conflict, this is transient and restarts no grain.
 pub(crate) fn dependent_abort() -> StoreError {
-    let detail = "an earlier transaction of one of the grains has failed";
-    StoreError::new(StoreErrorKind::Superseded, detail)
+    superseded("an earlier transaction of one of the grains has failed")
 }
 
 /// A summary of version 0, which says nothing about the entity's keys.
@@ -219,11 +218,6 @@ impl Chain {
 
     pub(super) fn pop(&mut self) {
         self.parts.pop_front();
-    }
-
-    /// Returns `true` if `step` was committed in the write of an earlier part.
-    pub(super) fn is_written(&self, step: StepNumber) -> bool {
-        step <= self.written_to
     }
 }
 
@@ -428,7 +422,7 @@ impl Core {
 
     /// Returns `true` if a part was committed in the write of an earlier one.
     pub(crate) fn is_part_written(&self, step: StepNumber) -> bool {
-        self.chain.is_written(step)
+        step <= self.chain.written_to
     }
 
     /// Returns the mark of the oldest part's write.

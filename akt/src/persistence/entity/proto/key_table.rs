@@ -54,16 +54,10 @@ pub(crate) enum IdleKeys {
 impl From<Keys> for IdleKeys {
     fn from(keys: Keys) -> Self {
         // Every use of a key registers its handler first.
-        match (&keys.counter, &keys.rest, keys.handlers.is_empty()) {
-            (None, Rest::Nothing, true) => Self::Uncounted,
-            (
-                Some(Counter {
-                    count: 0,
-                    sweep_due: 0,
-                }),
-                Rest::Hashes(_),
-                true,
-            ) => Self::None,
+        match (keys.counter, &keys.rest) {
+            _ if !keys.handlers.is_empty() => Self::Some(Box::new(keys)),
+            (None, Rest::Nothing) => Self::Uncounted,
+            (Some(counter), Rest::Hashes(_)) if counter == Counter::default() => Self::None,
             _ => Self::Some(Box::new(keys)),
         }
     }
@@ -118,7 +112,7 @@ impl Handled {
 }
 
 /// The numbers that an entity keeps in its summary.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Counter {
     /// The keyed calls that the entity has handled.
     pub(super) count: u64,
@@ -277,17 +271,14 @@ impl Keys {
         take(&mut self.wanted)
     }
 
-    pub(super) fn end_lookup(&mut self) {
+    pub(super) fn end_lookup(&mut self, keys: Vec<Key>, found: Vec<Known>) {
+        let names = keys.into_iter().map(|key| key.name);
+        self.known.extend(names.zip(found));
         self.is_looking_up = false;
     }
 
     pub(crate) fn is_looking_up(&self) -> bool {
         self.is_looking_up
-    }
-
-    /// Records the result of a lookup.
-    pub(super) fn found(&mut self, key: Key, known: Known) {
-        self.known.insert(key.name, known);
     }
 
     /// Drops the result of a lookup after its call was admitted, so that a retry asks again.

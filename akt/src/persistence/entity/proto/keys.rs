@@ -140,10 +140,7 @@ impl Core {
     }
 
     pub(crate) fn end_lookup(&mut self, keys: Vec<Key>, found: Vec<Known>) {
-        for (key, known) in keys.into_iter().zip(found) {
-            self.keys.found(key, known);
-        }
-        self.keys.end_lookup();
+        self.keys.end_lookup(keys, found);
         self.effects.wake_actor = true;
     }
 

@@ -301,7 +301,7 @@ impl Core {
                     self.end_current(Kept::Changes);
                 }
                 // The parts of a merged write raise the sequence once.
-                if !(is_part && self.chain.is_written(number)) {
+                if !(is_part && self.is_part_written(number)) {
                     self.row.written();
                     self.inbox.written();
                     self.effects.end_turn = true;

@@ -65,11 +65,6 @@ impl Core {
         Some(record)
     }
 
-    /// Replaces that record with its next tick or attempt.
-    pub(crate) fn reschedule(&mut self, record: Record) {
-        self.step.changes.put(record);
-    }
-
     pub(crate) fn stored_call(&self) -> Option<&Record> {
         match &self.step.origin {
             StepOrigin::Stored(call) => Some(&call.record),

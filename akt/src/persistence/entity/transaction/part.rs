@@ -21,13 +21,12 @@ use crate::base::rng::Rng;
 use crate::persistence::entity::driver::writes::{WriteNotice, complete, no_key, write_as_owner};
 use crate::persistence::entity::proto::{Epoch, Found, ReminderChanges, is_error, write_size};
 use crate::persistence::epochs::Commit;
-use crate::persistence::journal::{bounded, inspectable};
+use crate::persistence::journal::{bounded, inspectable, superseded};
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
 use crate::persistence::unchanged;
 
 pub(crate) fn conflict() -> StoreError {
-    let detail = "a grain of the transaction has been loaded again or repaired";
-    StoreError::new(StoreErrorKind::Superseded, detail)
+    superseded("a grain of the transaction has been loaded again or repaired")
 }
 
 impl Part {
@@ -214,11 +213,7 @@ impl Part {
             return Err(error);
         }
         // This raises the epoch, so the write can no longer be applied afterwards.
-        let load = async {
-            let loads = &entity.journal.connect().await?.loads;
-            loads.submit(entity.id.clone(), entity.id.clone(), 0).await
-        };
-        let Ok(Some(loaded)) = load.await else {
+        let Ok(Some(loaded)) = entity.load_row().await else {
             return Err(error);
         };
         let found = entity
