@@ -29,7 +29,7 @@ use super::step::{AttemptError, Outcome};
 use super::step_records::StepRecords;
 use super::{Saga, SagaFilter, SagaHistory, SagaStatus, SignalError, status_index};
 use crate::actor::call::message_context::Scope;
-use crate::actor::durable::Gate;
+use crate::actor::durable::OutputGate;
 use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::{AwaitedResponse, Entity};

@@ -15,9 +15,8 @@ use crate::actor::undo::UndoFlag;
 
 /// The persistence layer's side of one activation.
 ///
-/// The cell's methods come first, in the order in which a message meets them. The last five serve the
-/// replies and messages of a step, through its ticket.
-pub(crate) trait Gate: Any + Send + Sync {
+/// The methods are in the order in which a message meets them.
+pub(crate) trait Gate: OutputGate {
     /// Supersedes earlier activations and loads the state. After [`Undone::NeedsRebuild`], it only
     /// gives the new instance the stored fields as they were before the abort.
     fn load(self: Arc<Self>, state: &mut dyn StoredState) -> BoxFuture<'_, Result<(), StoreError>>;
@@ -56,11 +55,6 @@ pub(crate) trait Gate: Any + Send + Sync {
     /// outcome of a lifecycle hook.
     fn begin(&self, state: &dyn StoredState, access: Access, is_handler: bool) -> Option<Undoable>;
 
-    /// Describes the step that is running or is about to run.
-    fn step(&self) -> StepInfo;
-
-    fn note(&self, fact: Fact);
-
     /// Stores a call that is stashed while a stored call is handled, and returns the envelope to stash
     /// instead. Returns `call` itself if it cannot be stored.
     fn stash(&self, call: InboundCall) -> InboundCall;
@@ -78,13 +72,22 @@ pub(crate) trait Gate: Any + Send + Sync {
 
     /// Restores the stored fields after an abort.
     fn undo(&self, state: &mut dyn StoredState, transient: Transient) -> Undone;
+}
+
+/// What the replies and messages of a step may do through its ticket. A ticket can move to any task, so
+/// it cannot begin or end a step.
+pub(crate) trait OutputGate: Any + Send + Sync {
+    /// Describes the step that is running or is about to run.
+    fn step(&self) -> StepInfo;
+
+    fn note(&self, fact: Fact);
 
     /// Returns what the reply to the running step's call needs in order to be held, or `None` if the
     /// call has come in an envelope, whose reply the gate already holds.
     fn open_reply(&self) -> Option<HeldReply>;
 
     /// With `discard_on_error`, lets an error discard the running step, and returns `true` unless a
-    /// transaction does that. It must precede [`begin`](Self::begin).
+    /// transaction does that. It must precede [`begin`](Gate::begin).
     fn allow_discard(&self) -> bool;
 
     /// Fails if the running step is part of a transaction, and so must not wait for a recipient. That

@@ -16,7 +16,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) use self::gate::{Fact, Gate, Recovered, StepInfo, Undoable, Until, Visit};
+pub(crate) use self::gate::{Fact, Gate, OutputGate, Recovered, StepInfo, Undoable, Until, Visit};
 use self::methods::MethodTable;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::store_error::StoreError;

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use super::output::{Output, Verdict};
-use super::{Gate, StepNumber};
+use super::{OutputGate, StepNumber};
 use crate::actor::call::message_context::{self, MessageToken};
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
@@ -26,7 +26,7 @@ thread_local! {
 /// Identifies one step of a durable activation.
 #[derive(Clone)]
 pub struct Ticket {
-    pub(crate) gate: Arc<dyn Gate>,
+    pub(crate) gate: Arc<dyn OutputGate>,
     pub(crate) step: StepNumber,
     pub(crate) undone: UndoFlag,
     /// Set if the cell must know what the step sends to its own actor.
@@ -70,7 +70,7 @@ impl Ticket {
     }
 
     /// Must precede each message that leaves before the running step commits. See
-    /// [`check_wait`](Gate::check_wait).
+    /// [`check_wait`](OutputGate::check_wait).
     pub(crate) fn check_wait() -> Result<(), AskFault> {
         Self::current().map_or(Ok(()), |ticket| ticket.gate.check_wait())
     }

@@ -19,15 +19,14 @@ use super::{Entity, calls};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::output::{ClaimOutcome, HeldReply, OpenReply, Output};
 use crate::actor::durable::{
-    Access, Decision, Fact, Gate, Recovered, Status, StepInfo, StepNumber, Transient, Undoable,
-    Undone, Until, Visit,
+    Access, Decision, Fact, Gate, OutputGate, Recovered, Status, StepInfo, StepNumber, Transient,
+    Undoable, Undone, Until, Visit,
 };
 use crate::actor::meter::Measure;
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::format::Envelope;
 
 impl Gate for Entity {
     fn load(
@@ -81,15 +80,8 @@ impl Gate for Entity {
                 false
             }
             Until::Verified => true,
-            // Without an index, an entity can neither recognize a write nor forget an aborted key.
-            Until::Chained(_) if !self.journal.is_indexed() || must_verify_message(self) => false,
             Until::Chained(envelope) => {
-                let Some(envelope @ Envelope::Transaction(_)) = Envelope::decode(envelope) else {
-                    return false;
-                };
-                let mut core = self.core();
-                let key = core.key_in(self.methods, &envelope);
-                !core.waits().turn.is_queued() && core.poll_chain(key.as_ref(), self.contests())
+                !must_verify_message(self) && calls::poll_chain(self, envelope)
             }
         }
     }
@@ -108,14 +100,7 @@ impl Gate for Entity {
     }
 
     fn look_up(&self, for_each_envelope: &mut dyn FnMut(Visit<'_>)) {
-        for_each_envelope(&|envelope| {
-            if let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late()) {
-                let mut core = self.core();
-                if let Some(key) = core.key_in(self.methods, &opened) {
-                    core.want_key(key);
-                }
-            }
-        });
+        for_each_envelope(&|envelope| calls::want_key(self, envelope));
         start_lookup(self);
     }
 
@@ -145,34 +130,6 @@ impl Gate for Entity {
             self.core().set_baseline(baseline);
         }
         beginning.undoable
-    }
-
-    fn step(&self) -> StepInfo {
-        self.core().describe_step()
-    }
-
-    fn note(&self, fact: Fact) {
-        match fact {
-            Fact::ChangedCell => self.core().force_write(),
-            Fact::HandlerError => self.core().note_handler_error(),
-            Fact::DeferredStoredCall => self.core().note_deferred(),
-            Fact::LeftQueue => self.core().waits().turn.abandon(),
-            Fact::UnstoredStash => {
-                if let Some(call) = self.stored_call() {
-                    warn_of_unstored_work(self, call.method);
-                }
-            }
-            #[cfg(feature = "cluster")]
-            Fact::ChangingView => {
-                if self.system.is_first_warning("changing view", &self.id.kind) {
-                    tracing::warn!(
-                        entity = ?self.path(),
-                        "a watched handler emits an event or deletes the state, so each read of its view \
-                         causes another; watch a handler that only reads"
-                    );
-                }
-            }
-        }
     }
 
     #[cfg(feature = "cluster")]
@@ -215,14 +172,9 @@ impl Gate for Entity {
         let mut core = self.core();
         let undo = core.begin_undo();
         if transient == Transient::Rebuild
-            && undo.is_some_and(|undo| undo.is_incomplete(self.options))
+            && let Some(needed) = undo.and_then(|undo| self.codec().needs_new_instance(undo))
         {
-            let can_rebuild = !self.options.has_events || self.journal.is_inspectable();
-            return if can_rebuild {
-                Undone::NeedsRebuild
-            } else {
-                Undone::NeedsReload
-            };
+            return needed;
         }
         let undo = core.take_undo();
         drop(core);
@@ -231,6 +183,36 @@ impl Gate for Entity {
         };
         self.core().finish_undo(undone);
         undone
+    }
+}
+
+impl OutputGate for Entity {
+    fn step(&self) -> StepInfo {
+        self.core().describe_step()
+    }
+
+    fn note(&self, fact: Fact) {
+        match fact {
+            Fact::ChangedCell => self.core().force_write(),
+            Fact::HandlerError => self.core().note_handler_error(),
+            Fact::DeferredStoredCall => self.core().note_deferred(),
+            Fact::LeftQueue => self.core().waits().turn.abandon(),
+            Fact::UnstoredStash => {
+                if let Some(call) = self.stored_call() {
+                    warn_of_unstored_work(self, call.method);
+                }
+            }
+            #[cfg(feature = "cluster")]
+            Fact::ChangingView => {
+                if self.system.is_first_warning("changing view", &self.id.kind) {
+                    tracing::warn!(
+                        entity = ?self.path(),
+                        "a watched handler emits an event or deletes the state, so each read of its view \
+                         causes another; watch a handler that only reads"
+                    );
+                }
+            }
+        }
     }
 
     fn open_reply(&self) -> Option<HeldReply> {

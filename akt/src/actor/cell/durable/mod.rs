@@ -206,7 +206,7 @@ impl Turn {
         let session = self.session()?;
         let (step, _) = session.open?;
         Some(Ticket {
-            gate: Arc::clone(&session.gate),
+            gate: Arc::clone(&session.gate) as _,
             undone: session.undone.clone(),
             tells: session.tells.clone(),
             step,
@@ -369,6 +369,7 @@ impl Turn {
             }
             is_decoded = false;
             is_gated = call.is_envelope();
+            let gate = is_gated.then(|| self.gate()).flatten();
             let mut decode = |call: InboundCall| {
                 if authorization == Authorization::Postponed {
                     call.refuse(SendFault::Unauthorized.into());
@@ -377,8 +378,8 @@ impl Turn {
                 is_decoded = decode_into(message, call, self.base());
                 is_decoded
             };
-            if is_gated {
-                ticket.gate.open(*call, &mut decode);
+            if let Some(gate) = gate {
+                gate.open(*call, &mut decode);
             } else {
                 decode(*call);
             }

@@ -33,6 +33,25 @@ pub(super) fn is_known(entity: &Entity, envelope: &InboundCall) -> bool {
     key.is_none_or(|key| core.pin_key(key))
 }
 
+/// Adds the key in `envelope` to the next lookup.
+pub(super) fn want_key(entity: &Entity, envelope: &InboundCall) {
+    if let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late()) {
+        entity.core().want_key(entity.methods, &opened);
+    }
+}
+
+/// Returns `true` if `envelope` has a transaction that may extend the entity's chain now.
+pub(super) fn poll_chain(entity: &Entity, envelope: &InboundCall) -> bool {
+    // Without an index, an entity can neither recognize a write nor forget an aborted key.
+    let opened = Envelope::decode(envelope).filter(|_| entity.journal.is_indexed());
+    let Some(opened @ Envelope::Transaction(_)) = opened else {
+        return false;
+    };
+    let mut core = entity.core();
+    let key = core.key_in(entity.methods, &opened);
+    !core.waits().turn.is_queued() && core.poll_chain(key.as_ref(), entity.contests())
+}
+
 /// Returns the call in `envelope`, if its handler would run.
 pub(super) fn peek(entity: &Entity, envelope: &InboundCall) -> Option<InboundCall> {
     let opened = Envelope::decode(envelope)?;

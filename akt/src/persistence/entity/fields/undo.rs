@@ -4,9 +4,9 @@ use super::FieldCodec;
 use crate::actor::durable::Undone;
 use crate::actor::{StoreError, StoredState};
 use crate::persistence::entity::proto::ChangedBy;
+use crate::persistence::format;
 use crate::persistence::format::{StateCopy, rejected};
 use crate::persistence::snapshot::Carried;
-use crate::persistence::{DurableOptions, format};
 
 /// The entity before a step changed its fields.
 pub(crate) struct Undo {
@@ -41,18 +41,27 @@ impl Undo {
     pub(crate) fn size(&self) -> usize {
         self.fields.as_ref().map_or(0, |copy| copy.encoded.len())
     }
-
-    /// Returns `true` if restoring the stored fields may leave changes of the step in the actor.
-    pub(crate) fn is_incomplete(&self, options: &DurableOptions) -> bool {
-        let has_coded_value = self.fields.as_ref().is_some_and(|it| it.has_coded_value);
-        has_coded_value || (options.has_transient_fields && self.cause == ChangedBy::MutableCode)
-    }
 }
 
 impl FieldCodec<'_> {
     pub(super) fn save(&self, fields: &dyn StoredState, cause: ChangedBy) -> Box<Undo> {
         let copy = format::copy_state(fields).ok();
         Undo::new(copy, self.carried.lock().clone(), cause)
+    }
+
+    /// Returns how the actor is replaced, if restoring the stored fields may leave changes of the step in it.
+    pub(crate) fn needs_new_instance(&self, undo: &Undo) -> Option<Undone> {
+        let options = self.env.options;
+        let has_coded_value = undo.fields.as_ref().is_some_and(|it| it.has_coded_value);
+        let has_changed_transient =
+            options.has_transient_fields && undo.cause == ChangedBy::MutableCode;
+        if !has_coded_value && !has_changed_transient {
+            None
+        } else if options.has_events && !self.env.journal.is_inspectable() {
+            Some(Undone::NeedsReload)
+        } else {
+            Some(Undone::NeedsRebuild)
+        }
     }
 
     pub(crate) fn restore(

@@ -120,8 +120,10 @@ impl Core {
     }
 
     /// Adds the key of a later call to that lookup.
-    pub(crate) fn want_key(&mut self, key: Key) {
-        self.keys.want(key);
+    pub(crate) fn want_key(&mut self, methods: &MethodTable, envelope: &Envelope) {
+        if let Some(key) = self.key_in(methods, envelope) {
+            self.keys.want(key);
+        }
     }
 
     /// The actor handles no message until [`end_lookup`](Self::end_lookup). An earlier write may still

@@ -465,7 +465,7 @@ impl<'a> World<'a> {
 
     fn vote(&mut self, index: usize, step: StepNumber) {
         let node = &mut self.nodes[index];
-        let mut write = node.core.prepare_part(&self.id, true).write;
+        let mut write = *node.core.prepare_part(&self.id, true).write;
         node.core.mark_part(step, &mut write, self.begun.into());
         if write.epoch > 0 {
             node.core.note_queued(step, Some(0));
@@ -484,7 +484,7 @@ impl<'a> World<'a> {
         let mut submit = |submission: Submission, kind| {
             let step = submission.last_step;
             node.flights.push_back(Flight {
-                write: submission.write,
+                write: *submission.write,
                 step,
                 kind,
                 is_committed: None,
@@ -492,8 +492,8 @@ impl<'a> World<'a> {
         };
         match node.core.poll(&self.id) {
             None => node.has_driver = false,
-            Some(Job::Write(submission)) => submit(*submission, Call::Write),
-            Some(Job::Claim(submission)) => submit(*submission, Call::Claim),
+            Some(Job::Write(submission)) => submit(submission, Call::Write),
+            Some(Job::Claim(submission)) => submit(submission, Call::Claim),
             Some(Job::Transact(part)) => self.vote(index, part.step),
             Some(Job::ReadDue) => {
                 let mut page = DuePage::default();
@@ -646,7 +646,7 @@ impl<'a> World<'a> {
             let core = &node.core;
             let next = core.next_write(&self.id, core.pipeline.pending.clone());
             let flights = node.flights.iter().map(|flight| &flight.write);
-            for write in flights.chain(&node.abandoned).chain([&next.write]) {
+            for write in flights.chain(&node.abandoned).chain([&*next.write]) {
                 (
                     write.epoch,
                     write.sequence,
