@@ -212,6 +212,11 @@ impl Fetcher {
         let tell = |me: FetcherRef| me.fetch("hook".into()).tell().unwrap();
         let key = ctx.key::<String>().clone();
         match key.as_str() {
+            "shared closure" => self.fetch("hook".into(), ctx),
+            "own closure" => {
+                ctx.pipe(pass(10))
+                    .then(|me: &mut Self, _, _| me.fetched.push("hook".into()));
+            }
             "tell" => tell(ctx.this()),
             "tell by key" => tell(ctx.grain::<Self>(key)),
             "tell with baggage" => MessageContext::new()
@@ -246,6 +251,7 @@ impl Fetcher {
 #[tokio::test(start_paused = true)]
 async fn hook_and_caller_that_share_a_handler_each_keep_their_pipe() {
     let keys = [
+        "own closure",
         "tell",
         "tell by key",
         "tell with baggage",
@@ -274,4 +280,21 @@ async fn hook_and_caller_that_share_a_handler_each_keep_their_pipe() {
         }
     }
     assert!(failures.is_empty(), "{failures:#?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn skipped_pipe_of_a_hook_is_reported_once() {
+    let logs = Warnings::capture();
+    let node = builder(MemoryStore::new()).grain::<Fetcher>();
+    let node = node.start().await.unwrap();
+    for (key, warnings) in [("own closure", 0), ("shared closure", 1)] {
+        let fetcher = node.grain::<Fetcher>(key.into());
+        fetcher.fetch("caller".into()).await.unwrap();
+        for _ in 0..2 {
+            node.transaction(fetcher.decline()).await.unwrap_err();
+        }
+        fetcher.fetched().await.unwrap();
+        let logs = logs.take();
+        assert_eq!(logs.matches("same closure").count(), warnings, "{logs}");
+    }
 }

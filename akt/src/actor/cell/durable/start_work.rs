@@ -286,6 +286,16 @@ impl Turn {
                 repeated.extend(work.end_wait(id));
             }
         }
+        let base = self.base();
+        let kind = (base.vtable().name)().text;
+        // Nothing shows whether the two are one job, and running a job twice is the worse mistake.
+        if !repeated.is_empty() && base.services().is_first_warning("repeated pipe", kind) {
+            tracing::warn!(
+                actor.path = ?base.log_path(),
+                "after an abort, a start hook's pipe or request is skipped, because a handler has one \
+                 with the same closure pending; if they are different jobs, give each its own closure"
+            );
+        }
         self.discard_waits(repeated);
     }
 
