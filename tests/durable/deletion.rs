@@ -198,6 +198,11 @@ fn only_the_purge_of_a_kept_grain_needs_a_quorum() {
         assert!(error.to_string().contains("kept alive"), "{error}");
         assert!(kept.exists().await.unwrap());
         other.purge().await.unwrap();
+
+        // An erasure does not wait for the quorum, but reports that the grain may return.
+        let error = node.erase::<Member>(0).await.unwrap_err();
+        assert!(error.to_string().contains("kept alive"), "{error}");
+        assert!(!kept.exists().await.unwrap());
     });
 }
 

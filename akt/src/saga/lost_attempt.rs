@@ -103,3 +103,19 @@ async fn report_if_lost(saga: SagaName, row: CommittedRow) {
         "a restore has lost a saga step that may have taken effect; check the grains that it called"
     );
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Only the record's existence counts, so its name is its whole format.
+    #[test]
+    fn record_name_matches_the_golden_file() {
+        let attempt = KeyedAttempt {
+            token: 0x0102_0304_0506_0708,
+            began: 9,
+        };
+        let golden = include_bytes!("../../../tests/compat/saga-attempt-1.bin");
+        assert_eq!(attempt.record_name(), golden.as_slice());
+    }
+}
