@@ -122,6 +122,10 @@ install_tool() {
       install_once node/tools from_npm typescript@5.9.3
       ;;
     cargo-hack) command -v cargo-hack >/dev/null || install_once cargo-hack from_crates_io cargo-hack@0.6.46 ;;
+    template)
+      install_once compose from_conda docker-compose
+      install_once cargo-generate from_crates_io cargo-generate@0.23.5
+      ;;
     rust-src) install_component rust-src has_rust_src ;;
     rust-analyzer) install_component rust-analyzer has_rust_analyzer ;;
     *)
@@ -136,6 +140,7 @@ install_tool() {
 # Installs these tools if they are missing, and adds their programs to PATH.
 need() {
   export PATH=$TOOLS/servers/bin:$TOOLS/node/tools/node_modules/.bin:$TOOLS/node/runtime/bin:$PATH:$TOOLS/cargo-hack/bin:/usr/sbin
+  PATH+=:$TOOLS/cargo-generate/bin:$TOOLS/compose/bin
   mkdir -p "$TOOLS"
   (
     # A step waits here for a background step that is still installing its tools.

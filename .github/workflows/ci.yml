@@ -59,7 +59,7 @@ jobs:
           - name: features
             command: .ci/full features
           - name: compatibility
-            command: .ci/full compat package
+            command: .ci/full compat package template
           - name: storage faults
             command: .ci/full faults outage sagas copy kafka
           - name: cluster faults
