@@ -12,7 +12,7 @@
 //! ```
 //!
 //! The node that receives a request queries the other members over QUIC, so only one node needs an
-//! HTTP port. No request sends a message to an actor.
+//! HTTP port. Listing actors sends them no message.
 //!
 //! A node's `/ready` reports `no store` if it has lost the store, and either another node still reaches the store or
 //! this one sees at most half of the members. In such a minority, a host of strict grains that has lost its lease
