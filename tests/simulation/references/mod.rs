@@ -20,6 +20,16 @@ const HOST: usize = 0;
 /// The member that calls. The client runs on its machine.
 const OTHER: usize = 3;
 
+const ROWS_WITHOUT_A_STOP: [&str; 7] = [
+    "Ask, `tell`, `send`",
+    "Streaming reply",
+    "`restart`",
+    "`suspend`, `reinstate`",
+    "`Remote::restart`",
+    "`Remote::actor_stats`",
+    "`Remote::children`",
+];
+
 /// Every node knows the actor's methods, which dead letters need, but only one runs the grains.
 fn one_host(node: usize, builder: NodeBuilder) -> NodeBuilder {
     if node == HOST {
@@ -123,6 +133,7 @@ fn each_cell_matches_the_manual_during_a_rolling_restart() {
 }
 
 #[test]
+#[allow(clippy::too_many_lines, reason = "the watches span the whole scenario")]
 fn references_follow_their_targets_through_a_rolling_restart_and_a_crash() {
     let mut sim = cluster(|node, builder| match node {
         OTHER => builder,
@@ -157,7 +168,7 @@ fn references_follow_their_targets_through_a_rolling_restart_and_a_crash() {
         for caller in callers.clone() {
             sim.run_on(OTHER, |_| async move {
                 let system = caller.system();
-                for row in ["`restart`", "`suspend`, `reinstate`", "`Remote::children`"] {
+                for row in ROWS_WITHOUT_A_STOP {
                     let name = caller.lookup("moving").await.unwrap();
                     caller.check::<Plain>(row, "Name", name).await.unwrap();
                     let grain = system.grain::<Virtual>("moving".to_owned());
@@ -188,6 +199,16 @@ fn references_follow_their_targets_through_a_rolling_restart_and_a_crash() {
         watches.map(|watch| sim.join(watch)),
         [Some(StopReason::Failed); 2]
     );
+    // Both subscriptions reach that new actor.
+    sim.run_for(SECOND * 3);
+    for (caller, count) in callers.into_iter().zip(1..) {
+        sim.run_on(OTHER, move |_| async move {
+            let name = caller.lookup("moving").await.unwrap();
+            let topic = caller.system().topic::<Bump>("moving").unwrap();
+            assert_eq!(topic.publish(Bump).taken, 1);
+            assert_eq!(name.add(0).await, Ok(count));
+        });
+    }
 }
 
 #[actor(remote, mailbox = bounded(2))]

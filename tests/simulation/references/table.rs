@@ -258,6 +258,11 @@ impl<A: Subject> Cell<'_, A> {
         matches!(self.kind, "Grain" | "Singleton")
     }
 
+    /// The reference reaches the next activation, or the next actor with its name.
+    fn outlives_its_actor(&self) -> bool {
+        self.is_grain() || self.kind == "Name"
+    }
+
     async fn count(&self) -> Outcome<u64> {
         Ok(A::increase(&self.target, 0).await?)
     }
@@ -412,7 +417,7 @@ impl<A: Subject> Cell<'_, A> {
         group.add(&self.target)?;
         ensure!(A::increase(&group.reference(), 0).await? == self.initial);
         self.stop().await;
-        eventually!(group.routees().len() == usize::from(self.is_grain()));
+        eventually!(group.routees().len() == usize::from(self.outlives_its_actor()));
         Ok(())
     }
 
@@ -422,7 +427,7 @@ impl<A: Subject> Cell<'_, A> {
         ensure!(topic.publish(Bump).taken == 1);
         ensure!(self.count().await? == self.initial + 1);
         self.stop().await;
-        eventually!(topic.stats().subscribers == usize::from(self.is_grain()));
+        eventually!(topic.stats().subscribers == usize::from(self.outlives_its_actor()));
         topic.unsubscribe(&self.actor);
         Ok(())
     }
@@ -436,6 +441,8 @@ impl<A: Subject> Cell<'_, A> {
         self.stop().await;
         if self.is_grain() {
             eventually!(self.count().await? > 0);
+        }
+        if self.outlives_its_actor() {
             ensure!(schedule.cancel());
         }
         eventually!(schedule.is_ended());

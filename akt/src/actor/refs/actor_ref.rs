@@ -502,7 +502,7 @@ impl<P: Protocol> ActorRef<P> {
     }
 
     /// Starts to wait until the target takes no more messages, which ends its subscriptions, schedules
-    /// and group memberships. Returns `None` for a grain, which the next message activates again.
+    /// and group memberships. Returns `None` for a grain or a cluster-wide name, which can have another actor later.
     ///
     /// A lost node may return, so the wait continues, and `set_down` learns of both changes.
     pub(crate) fn ended(
@@ -516,7 +516,7 @@ impl<P: Protocol> ActorRef<P> {
                     .map_or(StopReason::AlreadyStopped, |end| end.reason)
             }));
         }
-        if self.relocatable().is_some_and(|target| !target.is_name()) {
+        if self.relocatable().is_some() {
             return None;
         }
         let end = self.watch_remote()?;

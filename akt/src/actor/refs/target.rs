@@ -185,8 +185,6 @@ pub trait RefTarget<P>: Send + Sync + 'static {
 
 /// A grain or a cluster-wide name, whose actor must be found for each operation.
 pub trait Relocatable: Any + Send + Sync {
-    fn is_name(&self) -> bool;
-
     /// Watches a grain's current activation, or a name's actor through its relocations.
     fn watch(self: Arc<Self>, uid: u64) -> BoxFuture<'static, Terminated>;
 

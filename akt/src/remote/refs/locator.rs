@@ -219,14 +219,10 @@ impl Locator {
 }
 
 impl Relocatable for Locator {
-    fn is_name(&self) -> bool {
-        self.protocol.is_some()
-    }
-
     fn watch(self: Arc<Self>, uid: u64) -> BoxFuture<'static, Terminated> {
         let first = self.locate();
         Box::pin(async move {
-            let reason = if self.is_name() {
+            let reason = if self.protocol.is_some() {
                 self.end_of_name(first.await).await
             } else {
                 self.end_of_activation(first.await).await
