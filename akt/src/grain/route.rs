@@ -332,6 +332,10 @@ impl Route {
 
     pub(super) fn locator(&self, key: &dyn AnyKey) -> Option<Arc<dyn Relocatable>> {
         let (host, bytes) = self.host_and_key().ok()?;
+        // No single activation stands for a stateless worker.
+        if host.is_stateless() {
+            return None;
+        }
         let kind = host.kind_id();
         let bytes = bytes.clone();
         let system = self.system().clone();

@@ -40,7 +40,7 @@ impl TestKit {
     /// Waits for an actor or a grain's activation to terminate, if it has not already.
     ///
     /// # Panics
-    /// Panics if the actor does not terminate before the timeout.
+    /// Panics if the actor does not terminate before the timeout, or cannot be watched.
     #[track_caller]
     #[allow(clippy::panic, reason = "this is how a test fails")]
     pub fn expect_terminated<P: Protocol>(
@@ -49,6 +49,12 @@ impl TestKit {
     ) -> impl Future<Output = Terminated> {
         let at = Location::caller();
         let expect_timeout = self.expect_timeout();
+        let is_known = target.is_local() || target.is_stopped() || target.watch_remote().is_some();
+        assert!(
+            is_known,
+            "{} is not one actor, so it cannot be watched",
+            target.path()
+        );
         let stopped = target.stopped();
         async move {
             match time::within(expect_timeout, stopped).await {

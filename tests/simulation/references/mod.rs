@@ -305,3 +305,16 @@ fn test_kit_waits_for_a_live_grain_or_router() {
         check(&kit, &pool.await.unwrap().reference()).await;
     });
 }
+
+#[test]
+#[should_panic = "cannot be watched"]
+fn stateless_worker_cannot_be_watched() {
+    let kind = || akt::grain::GrainKind::<Virtual>::default().stateless(2);
+    let builder = TestKit::builder().grains(move |grains| grains.register_kind(kind()));
+    builder.run(async |kit| {
+        let worker = kit.grain::<Virtual>("any".to_owned());
+        kit.expect_reply(worker.add(1), 1).await;
+        assert!(worker.restart().is_err());
+        kit.expect_terminated(&worker).await;
+    });
+}

@@ -304,7 +304,7 @@ impl<A> Ctx<A> {
     /// See [`ActorRef::stopped`] for grains and cluster-wide names.
     ///
     /// # Errors
-    /// Returns [`NotLocal`] for a custom target, and for a grain if the system has no grain service.
+    /// Returns [`NotLocal`] for a custom target or a stateless worker, and for a grain if the system has no grain service.
     pub fn watch<P: Protocol>(&mut self, target: &ActorRef<P>) -> Result<(), NotLocal> {
         let Some(target) = target.local() else {
             return self.watch_remote(target);

@@ -192,6 +192,7 @@ impl Locator {
     async fn end_of_name(&self, mut located: Located) -> StopReason {
         let mut delays = RETRY.delays();
         let mut last: Option<Incarnation> = None;
+        let mut has_warned = false;
         let mut reason = StopReason::AlreadyStopped;
         loop {
             match located {
@@ -206,6 +207,12 @@ impl Locator {
                 Ok(_) | Err(OperationError::NoSuchActor) => return reason,
                 // An older host tells only that the name exists, so it is polled.
                 Err(OperationError::Unsupported) => reason = StopReason::AlreadyStopped,
+                Err(_) if self.system.is_shutting_down() => return reason,
+                // The actor may be alive, so the watch continues.
+                Err(error) if !error.is_transient() && !has_warned => {
+                    has_warned = true;
+                    self.warn("watch", &error);
+                }
                 Err(_) => {}
             }
             time::sleep(delays.advance()).await;
