@@ -24,7 +24,7 @@ use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, reject_unknown_kind};
 use crate::grain::vtable::KindVTable;
 use crate::grain::{handoff, keep_alive, named};
-use crate::remote::{InboundGrain, LocalGrain, NAMED, NodeId, Remote, requested_stop};
+use crate::remote::{COMMAND, InboundGrain, LocalGrain, NAMED, NodeId, Remote, requested_stop};
 use crate::system::{ActorSystem, Phase};
 use crate::wire::KindId;
 use std::net::SocketAddr;
@@ -277,7 +277,10 @@ impl Service {
             return self.call_here(from, kind, key, call);
         };
         let is_own = from == self.coordinator().me;
-        if !self.permits_crossing(kind, key, &call) {
+        // A command has lost its origin, so a policy could not tell that it is from a client.
+        let has_policy = self.router.remote().is_some_and(Remote::has_call_policy);
+        let is_unchecked = call.method == COMMAND && !is_own && has_policy;
+        if is_unchecked || !self.permits_crossing(kind, key, &call) {
             let fault = SendFault::Unauthorized;
             reject_unknown_kind(self.router.system(), kind, key, fault, call);
             return None;
