@@ -10,6 +10,7 @@ use akt::prelude::*;
 use akt::remote::OperationError;
 use akt::testkit::TestKit;
 use akt::testkit::sim::{SimTask, Simulation};
+use futures_util::future::{join, join_all};
 use tokio::time::timeout;
 
 use self::actors::{Bump, Plain, Single, Virtual, register, register_actor, start_host};
@@ -282,6 +283,28 @@ fn client_without_permission_can_only_call_and_inspect() {
             pool.stop();
             pool.stopped().await;
         }
+    });
+}
+
+#[test]
+fn remote_drain_of_a_fan_out_pool_follows_the_earlier_calls() {
+    let mut sim = Simulation::new(seed(), 2, one_host);
+    sim.start_all();
+    let _pool = sim.run_on(HOST, |node| async move {
+        let pool = Router::<Plain>::pool(node.system())
+            .name("pool")
+            .size(2)
+            .routing(Routing::Broadcast);
+        pool.spawn_with(Plain::default).await.unwrap()
+    });
+    let host = sim.addr(HOST);
+    sim.run_on(1, move |node| async move {
+        let remote = node.remote().unwrap();
+        let pool = remote.lookup::<Plain>(host, "pool").await.unwrap();
+        let calls = (0..20).map(|_| pool.add(1).into_future());
+        let (replies, ()) = join(join_all(calls), async { pool.drain() }).await;
+        assert!(replies.iter().all(Result::is_ok), "{replies:?}");
+        pool.stopped().await;
     });
 }
 

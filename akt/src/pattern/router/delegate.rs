@@ -93,8 +93,16 @@ impl<A: Actor> Delegate for PoolDelegate<A> {
     }
 
     fn stop(&self, how: StopKind) {
-        if let Some(core) = self.0.upgrade() {
-            core.end(how);
+        let Some(core) = self.0.upgrade() else {
+            return;
+        };
+        let mailbox = core.supervisor.get().and_then(AnyRef::downcast::<Work>);
+        match mailbox.filter(|_| how == StopKind::Drain && core.tables.routing().copies()) {
+            // The sender's earlier calls may still be in this mailbox.
+            Some(mailbox) => {
+                let _ = mailbox.deliver_or_note(Work::Do(Box::new(move |_| core.end(how))));
+            }
+            None => core.end(how),
         }
     }
 }
