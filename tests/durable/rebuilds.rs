@@ -1,6 +1,7 @@
 //! Rebuilding transient fields after an abort replaces the work of the start hooks, and keeps the rest.
 
 use akt::actor::MessageContext;
+use akt_tests::support::Warnings;
 
 use crate::durable::fixtures::*;
 

@@ -71,7 +71,7 @@ impl ActorSystem {
         self.add_shutdown_hook(phase, hook)
     }
 
-    #[cfg(any(feature = "cluster", feature = "persistence"))]
+    #[cfg(any(feature = "remote", feature = "persistence"))]
     pub(crate) fn is_shutting_down(&self) -> bool {
         self.core.shutdown.has_begun()
     }
