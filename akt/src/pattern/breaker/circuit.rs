@@ -102,7 +102,7 @@ pub struct BreakerMetrics {
 /// A circuit breaker. Clones share one circuit.
 ///
 /// Use [`ask`](Self::ask) for actor calls and [`call`](Self::call) for other futures. Calls are
-/// counted on completion. A [canceled call](Self::call#cancellation) releases its probe slot. A panic
+/// counted on completion. A [canceled call](Self::call) releases its probe slot. A panic
 /// counts as a failure and propagates to the caller.
 ///
 /// ```
