@@ -2,12 +2,16 @@
 
 use std::time::Duration;
 
-use akt::saga::SagaError;
+use akt::http::Api;
+use akt::prelude::*;
+use akt::saga::{Saga, SagaCtx, SagaError};
 use akt::testkit::TestKit;
+use akt_tests::support::Wait;
 use serde_json::json;
 
+use crate::admin::http::eventually;
 use crate::http::client::{problem, reply};
-use crate::http::fixtures::{Review, Server};
+use crate::http::fixtures::{Approval, Review, Server, bare, member, runtime};
 
 #[test]
 fn saga_is_started_signaled_and_awaited() {
@@ -81,4 +85,42 @@ fn saga_times_out_in_virtual_time() {
             Err(SagaError::Failed("too late".into()))
         );
     });
+}
+
+#[message]
+struct Print(String);
+
+impl Saga for Print {
+    const NAME: &'static str = "Print";
+    type Output = ();
+    type Error = String;
+
+    async fn run(self, _: &mut SagaCtx) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+#[test]
+fn oversized_input_or_signal_is_refused_on_any_node() {
+    let runtime = runtime();
+    let host = member(bare().saga::<Print>(), None);
+    let host = runtime.wait(host.start()).unwrap();
+    let gateway = runtime.wait(member(bare(), Some(&host)).start()).unwrap();
+    let text = "x".repeat(900_000);
+    let signal = json!({ "is_granted": true, "notes": { &text: 1 } });
+    for node in [&host, &gateway] {
+        let api = Api::new(node.system()).saga::<Print>();
+        let api = api.signal::<Print, Approval>().public();
+        let server = Server::start(&runtime, node.system(), 0, api);
+        eventually(|| server.get("/Print/1/status"), |it| it.status == 200);
+        for (route, body) in [("start", &json!(text)), ("signals/approval", &signal)] {
+            for headers in [&[][..], &["Idempotency-Key: 1"]] {
+                let response =
+                    server.post_with(&format!("/Print/1/{route}"), headers, body.clone());
+                let refusal = problem(&response, 413, "too-large-to-store");
+                assert!(refusal["detail"].as_str().unwrap().contains("limit 262144"));
+            }
+        }
+        assert_eq!(reply(server.get("/Print/1/status")), "NotStarted");
+    }
 }

@@ -154,6 +154,14 @@ pub(super) fn encode_as(
     write(what, DURABLE_RECORD_BYTES, Purpose::Storage, encode)
 }
 
+/// Like [`encode_with`], for a value whose recipient checks its size.
+#[cfg(feature = "saga")]
+pub(crate) fn encode_any_size(
+    encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+) -> Result<Bytes, StoreError> {
+    write("value", usize::MAX, Purpose::Storage, encode)
+}
+
 /// Returns the stored form of a value in the named encoding.
 pub(crate) fn from_payload(payload: &[u8]) -> Bytes {
     [&[VERSION], payload].concat().into()

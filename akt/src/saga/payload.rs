@@ -24,7 +24,8 @@ impl Payload {
     pub(super) fn of(system: &ActorSystem, value: &impl Wire) -> Self {
         // The host compares payloads as bytes, so a retry must not reorder a map.
         let stored = system.enter(|| {
-            format::encode_with(&mut |out| {
+            // Only the text of an error is sent, so `into_stored` reports an oversized value.
+            format::encode_any_size(&mut |out| {
                 out.sorts_maps = true;
                 value.encode_named(None, out)
             })
