@@ -626,6 +626,63 @@ async fn schema_check_covers_stored_results() {
     extended.start().await.unwrap();
 }
 
+/// A release of `Count` that has another name, and knows only one of its fields.
+#[message]
+struct Skip {
+    next: u64,
+}
+
+impl Task for Skip {
+    type Owner = Tally;
+    const NAME: &'static str = "Skip";
+    const ALIASES: &'static [&'static str] = &["Count"];
+
+    async fn run(mut self, task: TaskContext<Self>) -> Finished<Self> {
+        for _ in 0..2 {
+            self.next += 1;
+            task.checkpoint(&self).await.unwrap();
+        }
+        std::future::pending().await
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn checkpoint_of_another_release_keeps_the_name_and_unknown_fields() {
+    let store = stopped_during(count(3, 100)).await;
+    let other = builder(store.clone()).grain::<Tally>().task::<Skip>();
+    let other = other.start().await.unwrap();
+    pass(120).await;
+    other.shutdown().await;
+
+    let host = Host::on(store).await;
+    pass(240).await;
+    assert_eq!(host.attempts(), ["3 from 2"]);
+    assert_eq!(host.totals().await, [3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn alias_cannot_name_another_task_type() {
+    let node = || builder(MemoryStore::new()).grain::<Tally>();
+    for node in [
+        node().task::<Count>().task::<Skip>(),
+        node().task::<Skip>().task::<Count>(),
+    ] {
+        let error = node.start().await.map(drop).unwrap_err().to_string();
+        assert!(error.contains("the same `NAME` or alias"), "{error}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn task_of_an_unknown_type_is_listed_as_failing() {
+    let store = stopped_during(count(3, 100)).await;
+    let other = builder(store).grain::<Tally>().accept_schema("Tally");
+    let other = other.start().await.unwrap();
+    let stored = other.stored::<Tally>().entity(&"a".to_owned()).unwrap();
+    let call = stored.calls().try_next().await.unwrap().unwrap();
+    assert!(call.is_failing());
+    assert!(call.error.unwrap().contains("`Count` is not registered"));
+}
+
 /// With `AKT_GOLDEN=write`, it writes the file first.
 #[tokio::test(start_paused = true)]
 async fn task_record_has_format_1() {

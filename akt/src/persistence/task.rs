@@ -79,6 +79,14 @@ impl StoredTask {
         self.attempt.wrapping_add(1)
     }
 
+    /// Describes the problem of a node that lacks the task's type.
+    pub(super) fn not_registered(&self) -> String {
+        format!(
+            "its type `{}` is not registered; add it with `NodeBuilder::task`, or list the name in `Task::ALIASES`",
+            self.kind
+        )
+    }
+
     pub(super) fn into_call(self) -> Result<StoredCall, StoreError> {
         let fields = (self.kind, self.key, self.attempt, self.node, self.input);
         let mut call = StoredCall::named(METHOD_NAME, &TASK_FIELDS, &fields)?;

@@ -161,7 +161,10 @@ async fn problems(state: &State) -> ApiResult<Vec<Value>> {
     }
     for backlog in backlogs(state).await?.iter() {
         if backlog.failing > 0 {
-            let text = format!("Reminders or sends that keep failing: {}", backlog.failing);
+            let text = format!(
+                "Reminders, sends or tasks that keep failing: {}",
+                backlog.failing
+            );
             rows.push(problem("calls", "failing", backlog.kind, &text));
         } else if backlog.age >= OVERDUE {
             let age = humantime::format_duration(Duration::from_secs(backlog.age.as_secs()));

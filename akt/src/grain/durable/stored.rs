@@ -77,6 +77,10 @@ impl<G: Grain> KindTypes for Types<G> {
         self.0.as_ref().map(|kind| kind.expiry).unwrap_or_default()
     }
 
+    fn is_hosted(&self) -> bool {
+        self.0.is_some()
+    }
+
     fn create(&self, key: &[u8]) -> Result<Box<dyn Instance>, DataError> {
         let kind = self.0.as_ref().ok_or(DataError::NotHosted(self.name()))?;
         let key = (kind.vtable.decode_key)(key)?;

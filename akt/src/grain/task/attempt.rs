@@ -8,24 +8,28 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::Outcome;
 use super::runner::{Kind, Runner};
+use crate::actor::meter::Measure;
 use crate::actor::{AskFault, StoreError};
 use crate::base::backoff::Backoff;
-use crate::base::limits::{TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_PROGRESS_TIMEOUT};
+use crate::base::limits::{
+    DURABLE_RECORD_BYTES, TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_PROGRESS_TIMEOUT,
+};
 use crate::base::panic::discard;
 use crate::base::time;
 use crate::grain::service::Service;
-use crate::persistence::format::{Envelope, payload};
+use crate::persistence::format::{self, Envelope, payload};
 use crate::persistence::journal::Journal;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::task::{Action, AttemptId, Report, StoredTask};
 use crate::system::ActorSystem;
-use crate::wire::KindId;
 use crate::wire::inspect::TEXT_BYTES;
+use crate::wire::{KindId, NamedError, NamedReader, UnknownFields};
 
 const RETRY: Backoff = Backoff::exponential(Duration::from_millis(50), Duration::from_secs(2));
 
@@ -39,6 +43,8 @@ pub(super) struct Attempt {
     /// Ends the attempt, because the grain has replied that it is outdated.
     pub(super) refused: Notify,
     pub(super) progress_error: Once,
+    /// The fields of the stored value that the task's type does not have.
+    pub(super) unknown: Mutex<Option<Box<UnknownFields>>>,
 }
 
 impl Attempt {
@@ -150,10 +156,47 @@ impl Attempt {
         input: Result<Bytes, StoreError>,
     ) -> BoxFuture<'_, Result<(), StoreError>> {
         Box::pin(async move {
-            let action = Action::Checkpoint(input?);
+            let action = Action::Checkpoint(self.add_unknown_fields(input?)?);
             self.commit(action).await;
             Ok(())
         })
+    }
+
+    pub(super) fn find_unknown_fields(
+        &self,
+        input: &[u8],
+        mut read: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
+    ) -> Result<(), String> {
+        let unknown = format::read(input, |value| UnknownFields::read(value, &mut read));
+        *self.unknown.lock() = unknown.map_err(|failure| failure.to_string())?;
+        Ok(())
+    }
+
+    fn add_unknown_fields(&self, input: Bytes) -> Result<Bytes, StoreError> {
+        // The task continues after a refused checkpoint, so that must not change the fields.
+        let Some(mut unknown) = self.unknown.lock().clone() else {
+            return Ok(input);
+        };
+        let mut merged = Vec::new();
+        let dropped = unknown.write(payload(&input).map_err(format::rejected)?, &mut merged);
+        if merged.len() > DURABLE_RECORD_BYTES {
+            return Err(StoreError::too_large(format!(
+                "checkpoint too large with the fields of another release ({} bytes, limit {DURABLE_RECORD_BYTES}); \
+                 list obsolete fields in `drop_fields`",
+                merged.len()
+            )));
+        }
+        if dropped.count > 0 {
+            tracing::warn!(
+                task = self.kind.name,
+                fields = ?dropped.names,
+                "dropping fields of a task that this release does not know, because the values that held them changed"
+            );
+            self.system()
+                .count(Measure::STATE_MISMATCH, "dropped", dropped.count);
+        }
+        *self.unknown.lock() = Some(unknown);
+        Ok(format::from_payload(&merged))
     }
 
     fn report(&self, action: Action) -> Bytes {

@@ -51,6 +51,10 @@ pub trait Task: Wire {
     /// Identifies the type in the store. It must be unique among the owner's task types.
     const NAME: &'static str;
 
+    /// Other names under which stored tasks of this type are run, such as the one before a rename. New
+    /// tasks are stored under [`NAME`](Self::NAME).
+    const ALIASES: &'static [&'static str] = &[];
+
     /// How many of these tasks one node runs at once. The others wait. Defaults to 64.
     const LIMIT: usize = TASK_LIMIT;
 
@@ -112,7 +116,8 @@ impl<T: Task> TaskContext<T> {
     /// Stores the value that later attempts run on, and waits for the commit.
     ///
     /// It retries while the grain or the store is unavailable. It never completes for a task that was
-    /// canceled, whose future is dropped instead.
+    /// canceled, whose future is dropped instead. Stored fields that `T` does not have are kept, as they
+    /// are in a grain's state.
     ///
     /// # Errors
     /// Fails if the value cannot be serialized, or exceeds 256 KiB.
@@ -199,16 +204,19 @@ impl GrainsBuilder {
             type_id: TypeId::of::<T>(),
             owner: owner.text,
             name: T::NAME,
+            aliases: T::ALIASES,
             grace_period: T::GRACE_PERIOD,
             running: Semaphore::new(T::LIMIT.min(Semaphore::MAX_PERMITS)),
             waiting: Kind::queue(),
             run: run::<T>,
         };
-        TaskType::of::<T>().register(self.system(), owner.text, T::NAME);
+        for name in kind.names() {
+            TaskType::of::<T>().register(self.system(), owner.text, name);
+        }
         if !Runner::of(self.system()).register(kind) {
             self.invalid = Some(GrainsError::InvalidKind {
                 name: owner.text,
-                reason: "two of its task types have the same `NAME`",
+                reason: "two of its task types have the same `NAME` or alias",
             });
         }
         self
@@ -221,6 +229,7 @@ type Outcome = Result<StoredCall, String>;
 fn run<T: Task>(attempt: Arc<Attempt>, input: Bytes) -> BoxFuture<'static, Outcome> {
     Box::pin(async move {
         let task: T = format::decode(&input)?;
+        attempt.find_unknown_fields(&input, T::check_named)?;
         let key = KeyBytes::decode(&attempt.entity.key).map_err(|error| error.to_string())?;
         let owner = attempt.system().grain::<T::Owner>(key);
         let finished = task.run(TaskContext { attempt, owner }).await;

@@ -2,6 +2,7 @@
 
 use std::any::TypeId;
 use std::future::{pending, ready};
+use std::iter::once;
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Once};
@@ -37,6 +38,7 @@ pub(super) struct Kind {
     pub(super) type_id: TypeId,
     pub(super) owner: &'static str,
     pub(super) name: &'static str,
+    pub(super) aliases: &'static [&'static str],
     pub(super) grace_period: Duration,
     pub(super) running: Semaphore,
     pub(super) waiting: Arc<Semaphore>,
@@ -44,6 +46,10 @@ pub(super) struct Kind {
 }
 
 impl Kind {
+    pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
+        once(self.name).chain(self.aliases.iter().copied())
+    }
+
     pub(super) fn queue() -> Arc<Semaphore> {
         Arc::new(Semaphore::new(TASK_QUEUE))
     }
@@ -187,9 +193,9 @@ impl Runner {
         system.extension_or(Self::default)
     }
 
-    /// Returns `false` if another type has the name.
+    /// Returns `false` if another type has one of its names.
     pub(super) fn register(&self, kind: Kind) -> bool {
-        if let Some(known) = self.kind(kind.owner, kind.name) {
+        if let Some(known) = kind.names().find_map(|name| self.kind(kind.owner, name)) {
             return known.type_id == kind.type_id;
         }
         self.kinds.write().push(Arc::new(kind));
@@ -208,7 +214,7 @@ impl Runner {
         let kinds = self.kinds.read();
         let found = kinds
             .iter()
-            .find(|kind| kind.owner == owner && kind.name == name);
+            .find(|kind| kind.owner == owner && kind.names().any(|own| own == name));
         found.cloned()
     }
 
@@ -256,7 +262,7 @@ impl Runner {
             tracing::error!(
                 kind = job.location.owner,
                 task = job.kind,
-                "no host runs a stored task; register its type with `NodeBuilder::task`"
+                "no host runs a stored task; register its type with `NodeBuilder::task`, or list its name in `Task::ALIASES`"
             );
         }
     }
@@ -344,6 +350,7 @@ impl Runner {
             recheck: Notify::new(),
             refused: Notify::new(),
             progress_error: Once::new(),
+            unknown: Mutex::default(),
         });
         let work = Arc::clone(self).run(job.clone(), Arc::clone(&attempt), place);
         let spawned = Spawned {

@@ -109,7 +109,12 @@ impl StoredKind {
         waiting.sent = call.sent.map(time);
         waiting.failures = call.failures;
         if call.method == task::METHOD {
-            waiting.task = Some(StoredTask::from_call(&call)?.to_string());
+            let task = StoredTask::from_call(&call)?;
+            waiting.task = Some(task.to_string());
+            // Only the hosts of a kind register its task types.
+            if self.types.is_hosted() && !self.task_types().contains_key(task.kind.as_str()) {
+                return Err(task.not_registered());
+            }
             return Ok(());
         }
         waiting.repeat = match &call.repeat {

@@ -108,6 +108,8 @@ pub(crate) trait KindTypes: Send + Sync {
 
     fn expiry(&self) -> Expiry;
 
+    fn is_hosted(&self) -> bool;
+
     /// Runs the kind's factory.
     fn create(&self, key: &[u8]) -> Result<Box<dyn Instance>, DataError>;
 

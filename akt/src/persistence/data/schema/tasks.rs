@@ -52,7 +52,7 @@ impl TaskType {
 }
 
 impl StoredKind {
-    pub(super) fn task_types(&self) -> TaskTypes {
+    pub(crate) fn task_types(&self) -> TaskTypes {
         let registered = self.system.extension_or(Registered::default);
         let kinds = registered.0.lock();
         kinds.get(self.types.name()).cloned().unwrap_or_default()
@@ -120,10 +120,7 @@ impl StoredKind {
         }
         let stored = StoredTask::from_call(&call).ok()?;
         let Some(task_type) = types.get(stored.kind.as_str()) else {
-            return Some(format!(
-                "its type `{}` is not registered; add it with `NodeBuilder::task`",
-                stored.kind
-            ));
+            return Some(stored.not_registered());
         };
         let mut decode = task_type.read;
         Some(check.compare(&stored.input, &mut decode)?.to_string())
