@@ -258,7 +258,11 @@ impl Probe {
 
     /// Streams the squares of the numbers up to `until`.
     #[handler(http(get))]
-    pub fn squares(&mut self, until: u8, last_event_id: u64) -> Result<Streaming<u32>, String> {
+    pub fn squares(
+        &mut self,
+        until: u8,
+        #[rename_from = "after"] last_event_id: u64,
+    ) -> Result<Streaming<u32>, String> {
         let (sender, stream) = Streaming::channel(256);
         for number in (1..=u32::from(until)).skip(last_event_id as usize) {
             sender

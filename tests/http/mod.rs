@@ -12,6 +12,7 @@ mod fixtures;
 mod logs;
 mod memory;
 pub mod nginx;
+mod releases;
 mod requests;
 mod responses;
 mod sagas;

@@ -13,6 +13,7 @@ use super::cors::Origins;
 use super::operation::{EVENTS, Kind, Operation};
 use super::route::{self, Access, Authenticate};
 use super::socket::{self, View};
+use super::versions::Versions;
 use super::{HttpHandlers, Problem, client, events, grain, openapi};
 use crate::actor::{CallInfo, Caller, WireProtocol};
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
@@ -73,7 +74,8 @@ impl Api {
         }
     }
 
-    /// Serves each `#[handler(http)]` of a grain kind at `/{kind}/{key}/{handler}`.
+    /// Serves each `#[handler(http)]` of a grain kind at `/{kind}/{key}/{handler}`. A handler's wire
+    /// `name` and its aliases reach it too, but a policy always sees its name in Rust.
     ///
     /// A `GET` or `HEAD` ignores unknown query parameters. A missing list is empty, unless it is an `Option` or has
     /// a `#[default]`. A single JSON array of the right type, as in `?tags=[]`, is the whole list. The body of a
@@ -84,6 +86,9 @@ impl Api {
             let operation = grain::operation::<G>(&mut self, &method);
             self.add::<G::Key>(G::Protocol::name().text, method.method.name, operation);
             let kind = self.grain_kind::<G>();
+            for alias in &method.aliases {
+                kind.aliases.insert(alias, method.method.name);
+            }
             if method.is_watchable {
                 kind.views
                     .insert(method.method.name.into(), View::new(&method));
@@ -245,6 +250,8 @@ impl Api {
             .kinds
             .entry(kind)
             .or_insert_with(|| Kind::new::<K>(kind));
+        let versions = Versions::of_operation(&self.shapes, &operation);
+        routes.versions.insert(name.into(), versions);
         let earlier = routes.operations.insert(name.into(), operation);
         assert!(
             earlier.is_none(),

@@ -110,7 +110,7 @@ impl Origins {
         } else {
             return None;
         }
-        let exposed = HeaderValue::from_static("Retry-After, WWW-Authenticate");
+        let exposed = HeaderValue::from_static("Retry-After, WWW-Authenticate, Akt-Fingerprint");
         headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
         Some(headers)
     }

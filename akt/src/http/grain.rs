@@ -29,6 +29,7 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
     let mut timeouts = G::Protocol::TIMEOUTS.iter();
     let timeout = timeouts.find(|(name, _)| *name == method.name);
     let is_durable = G::DURABILITY.is_some();
+    let arguments = arguments(api, handler);
     Operation {
         docs: handler.docs,
         verbs: if handler.is_get {
@@ -36,8 +37,8 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
         } else {
             Verbs::Post
         },
-        input: Input::Arguments(arguments(api, handler)),
-        output: output(api, handler),
+        output: output(api, handler, &arguments),
+        input: Input::Arguments(arguments),
         error: handler.error.map(|error| api.shape(error)),
         keys: if is_durable && !handler.is_stream {
             KeyUse::Stored
@@ -55,20 +56,22 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
 }
 
 fn arguments(api: &mut Api, handler: &HttpMethod) -> Fields {
-    let fields = handler.arguments.iter().map(|argument| Field {
+    let fields = handler.arguments.iter().map(|argument| {
+        let mut field = Field::new(argument.names, api.shape(argument.ty));
         // A request that does not resume a stream gets 0.
-        has_default: argument.has_default || (handler.is_stream && argument.name == LAST_EVENT_ID),
-        ..Field::new(argument.name, api.shape(argument.ty))
+        field.has_default =
+            argument.has_default || (handler.is_stream && field.name == LAST_EVENT_ID);
+        field
     });
     Fields(fields.collect())
 }
 
-fn output(api: &mut Api, handler: &HttpMethod) -> Output {
+fn output(api: &mut Api, handler: &HttpMethod, arguments: &Fields) -> Output {
     let shape = api.shape(handler.output);
     if !handler.is_stream {
         return Output::Value(shape);
     }
-    let mut arguments = handler.arguments.iter();
+    let mut arguments = arguments.0.iter();
     Output::Stream {
         item: shape,
         is_resumable: arguments.any(|argument| argument.name == LAST_EVENT_ID),

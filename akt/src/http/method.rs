@@ -81,6 +81,8 @@ pub(super) type ReadReply = fn(&[u8]) -> Result<Answer, Problem>;
 #[derive(Debug)]
 pub struct HttpMethod {
     pub(super) method: &'static Method,
+    /// The other names of its route.
+    pub(super) aliases: Vec<&'static str>,
     pub(super) docs: &'static str,
     pub(super) is_get: bool,
     pub(super) is_watchable: bool,
@@ -94,7 +96,8 @@ pub struct HttpMethod {
 
 #[derive(Debug)]
 pub(super) struct Argument {
-    pub(super) name: &'static str,
+    /// The current name, then the former ones: `to|dest`.
+    pub(super) names: &'static str,
     pub(super) ty: WireType,
     pub(super) has_default: bool,
 }
@@ -145,6 +148,7 @@ impl HttpMethod {
     ) -> Self {
         Self {
             method,
+            aliases: Vec::new(),
             docs,
             is_get,
             is_watchable: false,
@@ -163,12 +167,19 @@ impl HttpMethod {
         self
     }
 
+    /// Adds the handler's wire name or one of its aliases.
+    #[must_use]
+    pub fn alias(mut self, name: &'static str) -> Self {
+        self.aliases.push(name);
+        self
+    }
+
     /// Adds the next argument.
     #[must_use]
     pub fn argument<A: Schema>(mut self, has_default: bool) -> Self {
-        let name = self.method.arguments.name(self.arguments.len());
+        let names = self.method.arguments.names_at(self.arguments.len());
         self.arguments.push(Argument {
-            name: name.unwrap_or_default(),
+            names: names.unwrap_or_default(),
             ty: WireType::of::<A>(),
             has_default,
         });

@@ -50,6 +50,7 @@ mod saga;
 mod serve;
 mod socket;
 mod unique_fields;
+mod versions;
 
 pub use api::Api;
 pub use method::HttpHandlers;

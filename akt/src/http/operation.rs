@@ -9,8 +9,9 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::problem::Problem;
+use super::problem::{Class, Problem};
 use super::socket::{Broadcast, Locate, View};
+use super::versions::Versions;
 use crate::actor::MessageContext;
 use crate::base::ordered::OrderedMap;
 use crate::grain::EarlyRefusal;
@@ -38,6 +39,10 @@ pub(super) struct Kind {
     /// Checks a key, and returns the one spelling that a policy sees.
     pub(super) canonical_key: fn(&str) -> Option<String>,
     pub(super) operations: OrderedMap<Arc<str>, Operation>,
+    /// The handlers' names in Rust, by their wire names and aliases.
+    pub(super) aliases: OrderedMap<&'static str, &'static str>,
+    /// By the method of each operation and broadcast.
+    pub(super) versions: OrderedMap<Arc<str>, Versions>,
     /// The operations that a socket can also watch.
     pub(super) views: OrderedMap<Arc<str>, View>,
     /// By method, which is `broadcasts/{name}`. Only a socket serves them.
@@ -67,10 +72,29 @@ impl Kind {
             key,
             canonical_key,
             operations: OrderedMap::new(),
+            aliases: OrderedMap::new(),
+            versions: OrderedMap::new(),
             views: OrderedMap::new(),
             broadcasts: OrderedMap::new(),
             locate: None,
             authorize_events: None,
+        }
+    }
+
+    /// Returns the method that a request names, in the one spelling that a policy sees. An alias never
+    /// hides another route.
+    pub(super) fn method<'a>(&self, name: &'a str) -> Option<&'a str> {
+        if self.operations.contains_key(name) || self.broadcasts.contains_key(name) {
+            return Some(name);
+        }
+        self.aliases.get(name).copied()
+    }
+
+    /// Refuses a client that has another version of one of the method's messages.
+    pub(super) fn check_versions(&self, method: &str, theirs: &str) -> Result<(), Problem> {
+        match self.versions.get(method) {
+            Some(ours) if !ours.accepts(theirs) => Err(Class::OUTDATED.into()),
+            _ => Ok(()),
         }
     }
 }

@@ -45,7 +45,7 @@ impl<'a> RoutePath<'a> {
         let first = Self::split_at(kind, rest, rest.find('/')?)?;
         // A proxy may decode the `%2F` in a compound key. No other key can span segments, so that a
         // mistyped route does not call another grain.
-        if first.key.is_ok() || kind.operations.contains_key(&*first.operation) {
+        if first.key.is_ok() || kind.method(&first.operation).is_some() {
             return Some(first);
         }
         Self::split_at(kind, rest, rest.rfind('/')?)

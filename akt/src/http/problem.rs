@@ -46,6 +46,7 @@ classes! {
     KEY_REUSED CONFLICT "key-reused" "The idempotency key was first used with other arguments"
     TAKEN CONFLICT "taken" "A unique value is taken, and the handler's changes were discarded"
     WRONG_STATE CONFLICT "wrong-state" "The target's state does not allow the call"
+    OUTDATED CONFLICT "outdated" "The client was generated for another version of a message"
     TOO_LARGE PAYLOAD_TOO_LARGE "too-large" "The request is too large"
     NOT_JSON UNSUPPORTED_MEDIA_TYPE "not-json" "The content type must be application/json"
     UNSUPPORTED_ENCODING UNSUPPORTED_MEDIA_TYPE "unsupported-encoding" "The body must be sent without a Content-Encoding"

@@ -27,13 +27,21 @@ pub(super) fn values_of<'a>(parameters: &'a [(String, String)], name: &str) -> V
     own.map(|(_, text)| text.as_str()).collect()
 }
 
+/// Returns the values under the current and former names of an argument.
+fn values_for<'a>(parameters: &'a [(String, String)], argument: &Field) -> Vec<&'a str> {
+    let own = parameters
+        .iter()
+        .filter(|(name, _)| argument.names.contains(name));
+    own.map(|(_, text)| text.as_str()).collect()
+}
+
 /// Reads the arguments of a `GET`, and returns them as a JSON object.
 pub(super) fn parse(shapes: &Shapes, arguments: &Fields, uri: &Uri) -> Result<String, Problem> {
     let parameters = parameters(uri)?;
     let mut given = Vec::new();
     for argument in &arguments.0 {
         let name = argument.name.as_str();
-        let texts = values_of(&parameters, name);
+        let texts = values_for(&parameters, argument);
         let shape = shapes.resolve(parameter_shape(shapes, &argument.shape));
         let value = match (shape, texts.as_slice()) {
             // Generated clients send nothing for an empty list.
@@ -83,11 +91,13 @@ pub(super) fn check_unused(arguments: &Fields, uri: &Uri, body: Json<'_>) -> Res
     let parameters = parameters(uri)?;
     for argument in &arguments.0 {
         let name = argument.name.as_str();
-        let texts = values_of(&parameters, name);
+        let texts = values_for(&parameters, argument);
         if texts.is_empty() {
             continue;
         }
-        let value = body.object().and_then(|body| body.get(name));
+        let value = body
+            .object()
+            .and_then(|body| body.values_of(argument).next());
         if !value.is_some_and(|value| all_equal(&texts, value)) {
             let reason = "a POST takes its arguments in the JSON body, not in the query";
             return Err(Problem::invalid(name, reason));

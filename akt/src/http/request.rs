@@ -12,7 +12,7 @@ use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::{HTTP_IDEMPOTENCY_KEY_BYTES, HTTP_JSON_DEPTH};
 use crate::persistence::key_alias::HTTP_KEY_PREFIX;
-use crate::wire::json::{Json, Object};
+use crate::wire::json::{Fields, Json, Object};
 
 pub(super) const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
 pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";
@@ -94,12 +94,22 @@ pub(super) fn outside_strings(json: &[u8]) -> impl Iterator<Item = u8> {
     })
 }
 
+/// Returns [`LAST_EVENT_ID`], or the former name under which the request has that argument.
+pub(super) fn resume_argument<'a>(arguments: &'a Fields, given: &Object<'_>) -> &'a str {
+    let argument = arguments.0.iter().find(|own| own.name == LAST_EVENT_ID);
+    let name = argument.and_then(|own| own.names.iter().find(|name| given.get(name).is_some()));
+    name.unwrap_or(LAST_EVENT_ID)
+}
+
 /// Returns the ID after which a stream resumes. The header wins over the argument, because a browser
 /// that reconnects repeats the first URL.
-pub(super) fn resume_point(headers: &HeaderMap, arguments: &Object<'_>) -> Result<u64, Problem> {
+pub(super) fn resume_point(
+    headers: &HeaderMap,
+    argument: Option<Json<'_>>,
+) -> Result<u64, Problem> {
     let (field, id) = match (
         headers.get(LAST_EVENT_ID_HEADER),
-        arguments.get(LAST_EVENT_ID).map(Json::shallow),
+        argument.map(Json::shallow),
     ) {
         (Some(id), _) => (
             LAST_EVENT_ID_HEADER,
@@ -112,10 +122,10 @@ pub(super) fn resume_point(headers: &HeaderMap, arguments: &Object<'_>) -> Resul
     id.ok_or_else(|| Problem::invalid(field, "expected the ID of an event"))
 }
 
-/// Returns the JSON of the arguments, with `id` as their [`LAST_EVENT_ID`].
-pub(super) fn with_resume_point(arguments: Object<'_>, id: u64) -> String {
+/// Returns the JSON of the arguments, with `id` as the value of `name`.
+pub(super) fn with_resume_point(arguments: Object<'_>, name: &str, id: u64) -> String {
     let id = u32::try_from(id).map_or_else(|_| format!("\"{id}\""), |id| id.to_string());
-    let arguments = arguments.with(LAST_EVENT_ID, Json::new(&id));
+    let arguments = arguments.with(name, Json::new(&id));
     arguments.to_string()
 }
 

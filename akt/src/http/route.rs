@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::{NestedPath, Request};
 use axum::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::request::Parts;
-use axum::http::{HeaderValue, Method, StatusCode};
+use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use futures_util::future::BoxFuture;
@@ -17,10 +17,13 @@ use super::capacity::{self, Budget, Upload};
 use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
 use super::path::RoutePath;
 use super::problem::{Class, Problem};
+use super::versions::VERSIONS_PARAMETER;
 use super::{Api, client, events, query, request, socket};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
 use crate::wire::json::{Json, Shape};
+
+static FINGERPRINT: HeaderName = HeaderName::from_static("akt-fingerprint");
 
 type FromRequest<T> = Box<dyn Fn(&Parts) -> T + Send + Sync>;
 
@@ -41,6 +44,8 @@ pub(super) struct Service {
     pub(super) api: Api,
     access: Access,
     document: Value,
+    /// Lets a generated client notice that the API has changed.
+    pub(super) fingerprint: HeaderValue,
     pub(super) budget: Arc<Budget>,
 }
 
@@ -53,6 +58,7 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
     let budget = Budget::of(&api.system);
     let origins = api.origins.clone();
     let service = Arc::new(Service {
+        fingerprint: client::fingerprint(&api).into(),
         api,
         access,
         document,
@@ -67,7 +73,11 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
         let service = Arc::clone(&service);
         let handler = move |request: Request| async move {
             let response = service.call(kind, request).await;
-            response.unwrap_or_else(Problem::into_response)
+            let mut response = response.unwrap_or_else(Problem::into_response);
+            response
+                .headers_mut()
+                .insert(&FINGERPRINT, service.fingerprint.clone());
+            response
         };
         router = router.route(&path, any(handler));
     }
@@ -148,7 +158,8 @@ impl Service {
     ) -> Result<Target<'a>, Problem> {
         let path =
             RoutePath::parse(kind, &parts.uri, self.api.has_query_keys).ok_or(Class::NOT_FOUND)?;
-        let found = kind.operations.get_key_value(&*path.operation);
+        let method = kind.method(&path.operation).ok_or(Class::NOT_FOUND)?;
+        let found = kind.operations.get_key_value(method);
         let (name, operation) = found.ok_or(Class::NOT_FOUND)?;
         match (&parts.method, operation.verbs) {
             (&Method::GET | &Method::HEAD, Verbs::Get | Verbs::Both)
@@ -197,6 +208,9 @@ impl Service {
             result => result?,
         };
         let target = self.authorize(kind, &parts, caller)?;
+        for versions in query::values_of(&query::parameters(&parts.uri)?, VERSIONS_PARAMETER) {
+            kind.check_versions(target.method, versions)?;
+        }
         if self.is_overloaded(&target, &parts) {
             return Err(Class::OVERLOADED.into());
         }
@@ -264,8 +278,9 @@ impl Service {
                 if operation.output.is_resumable()
                     && let Some(given) = given.object()
                 {
-                    last_event_id = request::resume_point(&parts.headers, &given)?;
-                    let resumed = request::with_resume_point(given, last_event_id);
+                    let name = request::resume_argument(arguments, &given);
+                    last_event_id = request::resume_point(&parts.headers, given.get(name))?;
+                    let resumed = request::with_resume_point(given, name, last_event_id);
                     shapes.parse_arguments(arguments, Json::new(&resumed))?
                 } else {
                     shapes.parse_arguments(arguments, given)?

@@ -161,6 +161,17 @@ pub(crate) struct Outline {
     pub(crate) annotations: Vec<Annotation>,
     /// The HTTP statuses of the variants that declare one.
     pub(crate) statuses: BTreeMap<&'static str, u16>,
+    pub(crate) renamed: Vec<Renamed>,
+}
+
+/// A field or variant that has `#[rename_from]`.
+#[derive(Debug)]
+#[allow(dead_code, reason = "only the HTTP API reads them")]
+pub(crate) struct Renamed {
+    /// The variant that contains the field, or else empty.
+    pub(crate) parent: &'static str,
+    /// The current name, then the former ones: `title|item`.
+    pub(crate) names: &'static str,
 }
 
 #[derive(Debug)]
@@ -300,6 +311,14 @@ impl SchemaWriter {
     pub fn annotate_status(&mut self, variant: &'static str, status: u16) {
         if let Some(outline) = &mut self.outline {
             outline.statuses.insert(variant, status);
+        }
+    }
+
+    /// Records the former names of a field or variant.
+    #[doc(hidden)]
+    pub fn annotate_names(&mut self, parent: &'static str, names: &'static str) {
+        if let Some(outline) = &mut self.outline {
+            outline.renamed.push(Renamed { parent, names });
         }
     }
 

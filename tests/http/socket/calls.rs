@@ -193,3 +193,31 @@ async fn canceled_calls_count_until_they_end() {
     }
     assert_error(&page.ask(wait).await, "overloaded");
 }
+
+#[tokio::test(start_paused = true)]
+async fn page_of_another_release_is_told_and_can_call_an_alias() {
+    let mut client = String::new();
+    let site = Site::with(|api| {
+        client = api.typescript();
+        api.authorize(authenticate, |call| call.method() != "unseal")
+    })
+    .await;
+    let mut page = site.upgrade(&[]).await.unwrap();
+    let ready = page.ask(with(hello("ada"), "fingerprint", "0")).await;
+    assert_eq!(ready, json!({ "type": "ready", "outdated": true }));
+    let opened = page.ask(call(1, "Vault ada unseal", json!({}))).await;
+    assert_eq!(opened["value"], 1);
+
+    // This page has version 2 of every message.
+    let lists = client.split(r#""versions":""#).skip(1);
+    let lists: Vec<_> = lists.filter_map(|rest| rest.split('"').next()).collect();
+    let versions = lists.join("-").replace(".1", ".2");
+    let shouts = subscribe(2, "Board a broadcasts/shout", json!({}));
+    let start = call(3, "Review a start", json!({ "pages": 1 }));
+    for request in [shouts, start] {
+        assert_error(
+            &page.ask(with(request, "versions", &versions)).await,
+            "outdated",
+        );
+    }
+}

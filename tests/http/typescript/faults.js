@@ -34,14 +34,14 @@ function setup(t, options = {}, settings = {}) {
       await new Promise(setImmediate);
     }
   };
-  const accept = async () => {
+  const accept = async (ready = {}) => {
     await advance(5000);
     const socket = sockets.at(-1);
     socket.readyState = 1;
     socket.onopen();
     await advance(1);
     socket.hello = socket.sent.shift();
-    socket.reply({ type: "ready" });
+    socket.reply({ type: "ready", ...ready });
     return socket;
   };
   const schema = { hasWebSocket: true, messages: [], kinds: [{ name: "Room", property: "Room", routes }], ...settings };
@@ -244,3 +244,53 @@ test("a slow download gets more time on the next connection", async (t) => {
   await advance(30_000);
   assert.equal(second.readyState, 1);
 });
+
+const withRoute = (changes) => ({ fingerprint: "1", kinds: [{ name: "Room", property: "Room", routes: [{ ...route("view", "view", "always"), ...changes }] }] });
+
+test("a page learns once over HTTP that it is outdated", async (t) => {
+  const onOutdated = t.mock.fn();
+  let headers;
+  const fetch = async (url) => {
+    assert.equal(url, "http://127.0.0.1/api/Room/a/view?akt-versions=a.2");
+    return new Response("1", { headers });
+  };
+  const { room } = setup(t, { fetch, websocket: false, onOutdated }, withRoute({ versions: "a.2" }));
+  for (const [fingerprint, count] of [[undefined, 0], ["1", 0], ["2", 1], ["3", 1]]) {
+    headers = fingerprint && { "akt-fingerprint": fingerprint };
+    assert.equal(await room.view(), 1n);
+    assert.equal(onOutdated.mock.callCount(), count);
+  }
+});
+
+test("a page learns from its socket that it is outdated", async (t) => {
+  const onOutdated = t.mock.fn();
+  const { room, accept } = setup(t, { onOutdated }, withRoute({ versions: "a.2" }));
+  room.view.watch({}, () => {});
+  const socket = await accept();
+  assert.deepEqual([socket.hello.fingerprint, socket.sent[0].versions, onOutdated.mock.callCount()], ["1", "a.2", 0]);
+  socket.onclose({ code: 1001 });
+  await accept({ outdated: true });
+  assert.equal(onOutdated.mock.callCount(), 1);
+});
+
+// The page reads the field `a`, for which it has this shape.
+for (const [change, shape, reply, expected] of [
+  ["an added field", "number", { a: 1, b: 2 }, 1],
+  ["a missing option", { option: "number" }, {}, null],
+  ["a missing field", "number", {}, "unreadable-reply"],
+  ["a missing field that is not read", { fields: [{ name: "b", shape: "number" }] }, { a: {} }, {}],
+  ["a renamed field", "number", { b: 1 }, "unreadable-reply"],
+  ["a renamed option", { option: "number" }, { b: 1 }, "unreadable-reply"],
+  ["an unknown variant", { variants: [{ name: "A" }] }, { a: { B: 1 } }, { B: 1 }],
+  ["a narrower integer", "bigint", { a: 1 }, 1n],
+  ["a wider integer", "number", { a: "1" }, 1],
+  ["an integer that would be rounded", "number", { a: "9007199254740993" }, "unreadable-reply"],
+  ["a list for bytes", "bytes", { a: [1000] }, "unreadable-reply"],
+  ["bytes for a list", { list: "number" }, { a: "AQ==" }, "unreadable-reply"],
+]) {
+  test(`a reply with ${change} is read as written or refused`, async (t) => {
+    const options = { fetch: async () => Response.json(reply), websocket: false };
+    const { room } = setup(t, options, withRoute({ output: { fields: [{ name: "a", shape }] } }));
+    assert.deepEqual(await codeOf(room.view().then((value) => value.a)), expected);
+  });
+}

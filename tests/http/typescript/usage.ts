@@ -135,7 +135,7 @@ async function lostReply() {
 // This also fails the test if a closed client keeps the process running.
 setTimeout(() => process.exit(2), 30_000).unref();
 for (const websocket of [true, false]) {
-  const api = connect({ url, websocket, token: async () => "ada" });
+  const api = connect({ url, websocket, token: async () => "ada", onOutdated: () => process.exit(3) });
   const key = `a/../${websocket} ?+%`;
   await values(api);
   await calls(api, key);

@@ -45,6 +45,7 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let is_get = options.is_some_and(|options| options.get.is_some());
     let watch = options.and_then(|options| options.watch.as_ref());
     let watchable = watch.map(|_| quote!(.watchable()));
+    let aliases = handler.wire.name.iter().chain(&handler.wire.aliases);
 
     let (ok, err) = block.reply_sides(&handler.reply);
     let (constructor, ok) = match streamed(handler) {
@@ -68,7 +69,7 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
         #conditions
         {
             #(let _: #checks;)*
-            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #arguments
+            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #(.alias(#aliases))* #arguments
         }
     }
 }

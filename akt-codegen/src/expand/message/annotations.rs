@@ -1,10 +1,11 @@
-//! Adds what an OpenAPI document needs to a message's description: doc comments, defaults and statuses.
+//! Adds what the HTTP API needs to a message's description: doc comments, defaults, statuses and former names.
 //! None is part of the fingerprint.
 
 use proc_macro2::TokenStream;
 use quote::quote;
+use syn::LitStr;
 
-use crate::model::message::{Field, Message, Shape};
+use crate::model::message::{Field, Message, Shape, names};
 
 /// Generates a statement for each item that has an annotation. An item is named by its variant and
 /// its field, which are empty where they do not apply.
@@ -15,6 +16,7 @@ pub(super) fn annotations(model: &Message) -> TokenStream {
         Shape::Enum(variants) => {
             for variant in variants {
                 statements.extend(annotation(&variant.name, "", &variant.docs, false));
+                statements.extend(renamed("", &variant.name, &variant.earlier));
                 statements.extend(of_fields(&variant.name, &variant.fields));
                 if let Some(status) = variant.status {
                     let name = &variant.name;
@@ -30,9 +32,17 @@ pub(super) fn annotations(model: &Message) -> TokenStream {
 }
 
 fn of_fields(variant: &str, fields: &[Field]) -> TokenStream {
-    let of_field =
-        |field: &Field| annotation(variant, &field.name, &field.docs, field.default.is_some());
+    let of_field = |field: &Field| {
+        let mut statements = annotation(variant, &field.name, &field.docs, field.default.is_some());
+        statements.extend(renamed(variant, &field.name, &field.earlier));
+        statements
+    };
     fields.iter().map(of_field).collect()
+}
+
+fn renamed(parent: &str, name: &str, earlier: &[LitStr]) -> Option<TokenStream> {
+    let names = names(name, earlier);
+    (!earlier.is_empty()).then(|| quote!(__schema.annotate_names(#parent, #names);))
 }
 
 fn annotation(variant: &str, field: &str, docs: &str, has_default: bool) -> TokenStream {

@@ -183,6 +183,7 @@ impl ::akt::__private::Schema for Transfer {
                         );
                 },
             );
+        __schema.annotate_names("", "amount|sum|value");
         __schema.annotate("", "by", "", true);
         __schema.annotate("", "at", "", true);
     }
@@ -445,7 +446,9 @@ impl ::akt::__private::Schema for Kind {
                         );
                 },
             );
+        __schema.annotate_names("", "Paper|Book");
         __schema.annotate("Food", "cold", "", true);
+        __schema.annotate_names("Food", "lasts|days");
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {

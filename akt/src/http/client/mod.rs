@@ -68,6 +68,11 @@ impl Api {
     }
 }
 
+/// Returns a hash of the routes and types that a client has.
+pub(super) fn fingerprint(api: &Api) -> u64 {
+    table::fingerprint(api, &routes::kinds(api))
+}
+
 fn javascript(api: &Api) -> String {
     format!(
         "{HEADER}\n{}\nexport const schema = {};\n\

@@ -3,6 +3,7 @@
 use super::names::{Scope, pascal_case};
 use crate::http::Api;
 use crate::http::operation::{Kind, Operation, Output};
+use crate::http::versions::Versions;
 use crate::wire::json::Shape;
 
 /// The members of `BaseClient` in the runtime.
@@ -21,6 +22,7 @@ pub(super) struct Route<'a> {
     /// Its name in JavaScript.
     pub(super) property: String,
     pub(super) docs: &'a str,
+    pub(super) versions: Option<&'a Versions>,
     pub(super) mode: Mode<'a>,
 }
 
@@ -61,6 +63,7 @@ fn routes(kind: &Kind) -> Vec<Route<'_>> {
             method,
             property: scope.reserve(&property(method)),
             docs: operation.docs,
+            versions: kind.versions.get(method),
             mode,
         });
     }
@@ -69,6 +72,7 @@ fn routes(kind: &Kind) -> Vec<Route<'_>> {
             method,
             property: scope.reserve(&property(method)),
             docs: "Receives the values that the grain broadcasts from now on.",
+            versions: kind.versions.get(method),
             mode: Mode::Broadcast(&broadcast.item),
         });
     }

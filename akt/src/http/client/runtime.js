@@ -73,7 +73,26 @@ function encodeScalar(shape, value) {
         return btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join(""));
     return value;
 }
+function unreadable(reason) {
+    throw new AktError(problemOf("unreadable-reply", 0, `${reason}; the server has other types than this client`));
+}
+function addMissingFields(fields, value) {
+    for (const { name, shape } of fields) {
+        if (Object.hasOwn(value, name))
+            continue;
+        const mayBeRenamed = Object.keys(value).some((key) => !fields.some((field) => field.name === key));
+        if (typeof shape === "object" && "option" in shape && !mayBeRenamed)
+            value[name] = null;
+        else
+            Object.defineProperty(value, name, { configurable: true, get: () => unreadable(`the reply has no field "${name}"`) });
+    }
+}
 function decodeScalar(shape, value) {
+    const isWide = shape === "number" && typeof value === "string" && /^-?\d+$/.test(value);
+    if (isWide && !Number.isSafeInteger(Number(value)))
+        unreadable("an integer exceeds 53 bits");
+    if (shape === "bytes" && typeof value !== "string")
+        unreadable("expected bytes");
     if (shape === "bigint")
         return BigInt(value);
     if (shape === "number")
@@ -92,6 +111,8 @@ function convert(schema, direction, shape, value) {
         return direction === "encode" ? encodeScalar(shape, value) : decodeScalar(shape, value);
     if ("option" in shape)
         return inner(shape.option, value);
+    if (direction === "decode" && "list" in shape && !Array.isArray(value))
+        unreadable("expected a list");
     if (typeof value !== "object")
         return value;
     if ("list" in shape)
@@ -107,7 +128,10 @@ function convert(schema, direction, shape, value) {
     }
     const members = "fields" in shape ? shape.fields : shape.variants;
     const shapeOf = (name) => members.find((member) => member.name === name)?.shape;
-    return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(shapeOf(name), item)]));
+    const converted = Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(shapeOf(name), item)]));
+    if (direction === "decode" && "fields" in shape)
+        addMissingFields(shape.fields, converted);
+    return converted;
 }
 async function readProblem(response) {
     const body = await response.text();
@@ -195,6 +219,9 @@ function sendHttp(options, url, route, request, receive) {
             return;
         attempt.isSent = true;
         const response = await (options.fetch ?? fetch)(url, { method: route.verb, headers, body, signal: controller.signal });
+        const fingerprint = response.headers.get("akt-fingerprint");
+        if (request.type && fingerprint && fingerprint !== options.fingerprint)
+            notify(options.onOutdated);
         if (!response.ok)
             return deliver({ type: "error", problem: await readProblem(response) });
         if (request.type === "subscribe" && response.body) {
@@ -278,7 +305,7 @@ class Socket {
         this.heartbeat = setTimeout(check, this.pingInterval);
         socket.onopen = () => {
             authorization(this.options)
-                .then((credentials) => socket.send(JSON.stringify({ type: "hello", authorization: credentials })))
+                .then((credentials) => socket.send(JSON.stringify({ type: "hello", authorization: credentials, fingerprint: this.options.fingerprint })))
                 .catch((error) => {
                 console.error(error);
                 drop();
@@ -295,7 +322,10 @@ class Socket {
     dispatch(message) {
         if (message.type === "ready") {
             this.attempts.forEach((attempt) => this.write(attempt));
-            return this.setReady(true);
+            this.setReady(true);
+            if (message.outdated)
+                notify(this.options.onOutdated);
+            return;
         }
         const attempt = this.attempts.get(message.id);
         if (isLast(message))
@@ -354,7 +384,12 @@ class Session {
     constructor(schema, options) {
         const page = globalThis.location;
         this.schema = schema;
-        this.options = { ...options, url: new URL(options.url, page?.href).href.replace(/\/+$/, "") };
+        const url = new URL(options.url, page?.href).href.replace(/\/+$/, "");
+        const onOutdated = () => {
+            delete this.options.onOutdated;
+            options.onOutdated?.();
+        };
+        this.options = { ...options, url, fingerprint: schema.fingerprint, onOutdated };
         const hasSocket = schema.hasWebSocket && options.websocket !== false && typeof WebSocket !== "undefined";
         this.socket = hasSocket ? new Socket(this.options) : undefined;
     }
@@ -482,7 +517,7 @@ class Session {
     }
     request(type, kind, key, route, input) {
         const json = convert(this.schema, "encode", route.input, input === undefined ? {} : input);
-        return { type, kind: kind.name, key, method: route.method, input: JSON.parse(JSON.stringify(json)) };
+        return { type, kind: kind.name, key, method: route.method, versions: route.versions || undefined, input: JSON.parse(JSON.stringify(json)) };
     }
     sender(route, request) {
         const key = encodeURIComponent(request.key);
@@ -501,7 +536,8 @@ class Session {
         }
         const method = route.method.split("/").map(encodeURIComponent).join("/");
         const path = isInQuery ? `-/-/${method}?akt-key=${key}` : `${key}/${method}`;
-        const url = `${this.options.url}/${encodeURIComponent(request.kind)}/${path}`;
+        const versions = request.versions ? `${isInQuery ? "&" : "?"}akt-versions=${request.versions}` : "";
+        const url = `${this.options.url}/${encodeURIComponent(request.kind)}/${path}${versions}`;
         return (receive) => {
             const start = route.verb === "GET" ? request.input.last_event_id : undefined;
             return sendHttp(this.options, url, route, { ...request, last_event_id: request.last_event_id ?? start }, receive);

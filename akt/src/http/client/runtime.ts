@@ -9,6 +9,8 @@ export interface Options {
   token?: string | (() => string | undefined | Promise<string | undefined>);
   /** Called when the WebSocket connects, and when it disconnects or cannot connect. */
   onConnection?: (isConnected: boolean) => void;
+  /** Called once, when a server turns out to have other routes or types than this client was generated for. */
+  onOutdated?: () => void;
   /** If `false`, the client uses HTTP even if the API has a WebSocket. */
   websocket?: boolean;
   /** Replaces `fetch`, for example to add headers. */
@@ -112,6 +114,8 @@ export interface Route {
   repeat: "always" | "with-key" | "never";
   /** How long the server waits for the handler, in milliseconds. */
   timeout: number;
+  /** The versions of its messages, which the server compares with its own. */
+  versions: string;
   input: Shape;
   output: Shape;
   error: Shape | null;
@@ -128,10 +132,16 @@ export interface Kind {
 /** @internal */
 export interface Schema {
   title: string;
+  fingerprint: string;
   hasWebSocket: boolean;
   hasQueryKeys: boolean;
   messages: Shape[];
   kinds: Kind[];
+}
+
+/** What both transports need. */
+interface TransportOptions extends Options {
+  fingerprint: string;
 }
 
 /** A request in the WebSocket's format, without its ID. */
@@ -141,6 +151,7 @@ interface Outgoing {
   key: string;
   method: string;
   input: unknown;
+  versions: string | undefined;
   idempotency_key?: string | undefined;
   last_event_id?: string | undefined;
 }
@@ -235,7 +246,24 @@ function encodeScalar(shape: string, value: unknown): unknown {
   return value;
 }
 
+function unreadable(reason: string): never {
+  throw new AktError(problemOf("unreadable-reply", 0, `${reason}; the server has other types than this client`));
+}
+
+/** A missing field throws only when it is read, because the page may not use it. */
+function addMissingFields(fields: Member[], value: Record<string, unknown>): void {
+  for (const { name, shape } of fields) {
+    if (Object.hasOwn(value, name)) continue;
+    const mayBeRenamed = Object.keys(value).some((key) => !fields.some((field) => field.name === key));
+    if (typeof shape === "object" && "option" in shape && !mayBeRenamed) value[name] = null;
+    else Object.defineProperty(value, name, { configurable: true, get: () => unreadable(`the reply has no field "${name}"`) });
+  }
+}
+
 function decodeScalar(shape: string, value: unknown): unknown {
+  const isWide = shape === "number" && typeof value === "string" && /^-?\d+$/.test(value);
+  if (isWide && !Number.isSafeInteger(Number(value))) unreadable("an integer exceeds 53 bits");
+  if (shape === "bytes" && typeof value !== "string") unreadable("expected bytes");
   if (shape === "bigint") return BigInt(value as string);
   // The keys of maps and non-finite numbers arrive as strings.
   if (shape === "number") return Number(value);
@@ -250,6 +278,7 @@ function convert(schema: Schema, direction: "encode" | "decode", shape: Shape | 
   if (typeof shape === "number") return inner(schema.messages[shape], value);
   if (typeof shape === "string") return direction === "encode" ? encodeScalar(shape, value) : decodeScalar(shape, value);
   if ("option" in shape) return inner(shape.option, value);
+  if (direction === "decode" && "list" in shape && !Array.isArray(value)) unreadable("expected a list");
   if (typeof value !== "object") return value;
   if ("list" in shape) return (value as unknown[]).map((item) => inner(shape.list, item));
   if ("tuple" in shape) return (value as unknown[]).map((item, index) => inner(shape.tuple[index], item));
@@ -261,7 +290,9 @@ function convert(schema: Schema, direction: "encode" | "decode", shape: Shape | 
   }
   const members = "fields" in shape ? shape.fields : shape.variants;
   const shapeOf = (name: string): Shape | undefined => members.find((member) => member.name === name)?.shape;
-  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(shapeOf(name), item)]));
+  const converted = Object.fromEntries(Object.entries(value).map(([name, item]) => [name, inner(shapeOf(name), item)]));
+  if (direction === "decode" && "fields" in shape) addMissingFields(shape.fields, converted);
+  return converted;
 }
 
 async function readProblem(response: Response): Promise<Problem> {
@@ -315,7 +346,7 @@ function isLast(message: Incoming): boolean {
   return ["result", "pending", "end", "error"].includes(message.type);
 }
 
-function sendHttp(options: Options, url: string, route: Pick<Route, "verb" | "timeout">, request: Partial<Outgoing>, receive: Receive): Attempt {
+function sendHttp(options: TransportOptions, url: string, route: Pick<Route, "verb" | "timeout">, request: Partial<Outgoing>, receive: Receive): Attempt {
   const body = route.verb === "POST" ? JSON.stringify(request.input) : null;
   const controller = new AbortController();
   let silence: Timer | undefined;
@@ -346,6 +377,9 @@ function sendHttp(options: Options, url: string, route: Pick<Route, "verb" | "ti
     if (controller.signal.aborted) return;
     attempt.isSent = true;
     const response = await (options.fetch ?? fetch)(url, { method: route.verb, headers, body, signal: controller.signal });
+    const fingerprint = response.headers.get("akt-fingerprint");
+    // `post` has no type, and may reach another API.
+    if (request.type && fingerprint && fingerprint !== options.fingerprint) notify(options.onOutdated);
     if (!response.ok) return deliver({ type: "error", problem: await readProblem(response) });
     if (request.type === "subscribe" && response.body) {
       deliver({ type: "subscribed" });
@@ -366,7 +400,7 @@ interface SocketAttempt extends Attempt {
 
 /** A WebSocket that connects, or reconnects, whenever it has a request. */
 class Socket {
-  private readonly options: Options;
+  private readonly options: TransportOptions;
   private readonly attempts = new Map<number, SocketAttempt>();
   private socket: WebSocket | undefined;
   private lastId = 0;
@@ -377,7 +411,7 @@ class Socket {
   private heartbeat: Timer | undefined;
   private reconnect: Timer | undefined;
 
-  constructor(options: Options) {
+  constructor(options: TransportOptions) {
     this.options = options;
   }
 
@@ -437,7 +471,7 @@ class Socket {
     this.heartbeat = setTimeout(check, this.pingInterval);
     socket.onopen = () => {
       authorization(this.options)
-        .then((credentials) => socket.send(JSON.stringify({ type: "hello", authorization: credentials })))
+        .then((credentials) => socket.send(JSON.stringify({ type: "hello", authorization: credentials, fingerprint: this.options.fingerprint })))
         .catch((error: unknown) => {
           console.error(error);
           drop();
@@ -452,10 +486,12 @@ class Socket {
     socket.onerror = () => drop();
   }
 
-  private dispatch(message: { type: "ready" } | (Incoming & { id: number })): void {
+  private dispatch(message: { type: "ready"; outdated?: boolean } | (Incoming & { id: number })): void {
     if (message.type === "ready") {
       this.attempts.forEach((attempt) => this.write(attempt));
-      return this.setReady(true);
+      this.setReady(true);
+      if (message.outdated) notify(this.options.onOutdated);
+      return;
     }
     const attempt = this.attempts.get(message.id);
     if (isLast(message)) this.attempts.delete(message.id);
@@ -515,7 +551,7 @@ class Retrier {
 /** Implements calls and subscriptions over either transport. */
 class Session {
   private readonly schema: Schema;
-  private readonly options: Options;
+  private readonly options: TransportOptions;
   private readonly socket: Socket | undefined;
   /** Each function stops a pending call or a subscription. */
   private readonly pending = new Set<(reason: unknown) => void>();
@@ -524,7 +560,12 @@ class Session {
   constructor(schema: Schema, options: Options) {
     const page = (globalThis as { location?: { href: string } }).location;
     this.schema = schema;
-    this.options = { ...options, url: new URL(options.url, page?.href).href.replace(/\/+$/, "") };
+    const url = new URL(options.url, page?.href).href.replace(/\/+$/, "");
+    const onOutdated = (): void => {
+      delete this.options.onOutdated;
+      options.onOutdated?.();
+    };
+    this.options = { ...options, url, fingerprint: schema.fingerprint, onOutdated };
     const hasSocket = schema.hasWebSocket && options.websocket !== false && typeof WebSocket !== "undefined";
     this.socket = hasSocket ? new Socket(this.options) : undefined;
   }
@@ -645,7 +686,7 @@ class Session {
   private request(type: Outgoing["type"], kind: Kind, key: string, route: Route, input: unknown): Outgoing {
     const json = convert(this.schema, "encode", route.input, input === undefined ? {} : input);
     // Retries must send the same arguments, even if the caller changes its objects.
-    return { type, kind: kind.name, key, method: route.method, input: JSON.parse(JSON.stringify(json)) };
+    return { type, kind: kind.name, key, method: route.method, versions: route.versions || undefined, input: JSON.parse(JSON.stringify(json)) };
   }
 
   /** Chooses the transport for all attempts at a request. */
@@ -666,7 +707,8 @@ class Session {
     }
     const method = route.method.split("/").map(encodeURIComponent).join("/");
     const path = isInQuery ? `-/-/${method}?akt-key=${key}` : `${key}/${method}`;
-    const url = `${this.options.url}/${encodeURIComponent(request.kind)}/${path}`;
+    const versions = request.versions ? `${isInQuery ? "&" : "?"}akt-versions=${request.versions}` : "";
+    const url = `${this.options.url}/${encodeURIComponent(request.kind)}/${path}${versions}`;
     return (receive) => {
       // This is the only argument that a `GET` route has.
       const start = route.verb === "GET" ? (request.input as Partial<Outgoing>).last_event_id : undefined;

@@ -7,21 +7,36 @@ use crate::base::ordered::OrderedMap;
 use crate::http::Api;
 use crate::http::operation::{Input, KeyUse};
 use crate::wire::json::{Body, Fields, Shape, Variant};
+use crate::wire::stable_id;
 
 pub(super) fn schema(api: &Api, kinds: &[ClientKind<'_>]) -> Value {
-    let mut table = Table {
-        api,
-        positions: OrderedMap::new(),
-        messages: Vec::new(),
-    };
+    let fingerprint = fingerprint(api, kinds);
+    let mut table = Table::new(api);
     let kinds: Vec<_> = kinds.iter().map(|kind| table.kind(kind)).collect();
     json!({
         "title": api.title,
+        "fingerprint": fingerprint.to_string(),
         "hasWebSocket": api.has_websocket,
         "hasQueryKeys": api.has_query_keys,
         "messages": table.messages,
         "kinds": kinds,
     })
+}
+
+/// Leaves out doc comments and settings, because a change to them does not outdate a client.
+pub(super) fn fingerprint(api: &Api, kinds: &[ClientKind<'_>]) -> u64 {
+    let mut table = Table::new(api);
+    let mut parts = Vec::new();
+    for kind in kinds {
+        parts.push(json!([kind.name, table.shape(kind.key)]));
+        for route in &kind.routes {
+            let route = table.route(route);
+            let typed = ["method", "mode", "versions", "input", "output", "error"];
+            parts.extend(typed.iter().filter_map(|name| route.get(name).cloned()));
+        }
+    }
+    parts.append(&mut table.messages);
+    stable_id(&Value::from(parts).to_string())
 }
 
 /// Returns whether an attempt that may have run can be repeated.
@@ -46,7 +61,15 @@ struct Table<'a> {
     messages: Vec<Value>,
 }
 
-impl Table<'_> {
+impl<'a> Table<'a> {
+    fn new(api: &'a Api) -> Self {
+        Self {
+            api,
+            positions: OrderedMap::new(),
+            messages: Vec::new(),
+        }
+    }
+
     fn kind(&mut self, kind: &ClientKind<'_>) -> Value {
         let routes: Vec<_> = kind.routes.iter().map(|route| self.route(route)).collect();
         json!({ "name": kind.name, "property": kind.property, "key": self.shape(kind.key), "routes": routes })
@@ -87,6 +110,7 @@ impl Table<'_> {
             "verb": verb,
             "repeat": repeat(route.mode),
             "timeout": u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
+            "versions": route.versions.map(ToString::to_string),
             "input": input,
             "output": self.shape(output),
             "error": error,

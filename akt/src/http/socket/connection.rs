@@ -15,7 +15,7 @@ use hyper::upgrade::OnUpgrade;
 use super::dispatch;
 use super::exchanges::{Exchange, Exchanges, Outgoing};
 use super::identity::Identity;
-use super::protocol::{Close, Command, Header, Id, PONG, READY, Reply};
+use super::protocol::{Close, Command, Header, Id, PONG, READY, READY_BUT_OUTDATED, Reply};
 use super::transport::Transport;
 use crate::base::limits::HTTP_KEEP_ALIVE;
 use crate::base::time;
@@ -81,7 +81,11 @@ async fn greet(
         return Err(Close::NO_HELLO);
     }
     let identity = Identity::new(service, request, hello.authorization).await?;
-    transport.text(READY).await?;
+    let ready = match hello.fingerprint {
+        Some(theirs) if service.fingerprint != theirs => READY_BUT_OUTDATED,
+        _ => READY,
+    };
+    transport.text(ready).await?;
     Ok(identity)
 }
 

@@ -116,16 +116,17 @@ impl<'a> Request<'a> {
         let kind = string(&fields, "kind")?;
         let kind = service.api.kinds.get(&*kind).ok_or(Class::NOT_FOUND)?;
         let method = string(&fields, "method")?;
-        if !kind.operations.contains_key(&*method) && !kind.broadcasts.contains_key(&*method) {
-            return Err(Class::NOT_FOUND.into());
-        }
+        let method = kind.method(&method).ok_or(Class::NOT_FOUND)?;
         let key = string(&fields, "key")?;
         // A policy never sees an empty key from the other routes either.
         let key = (kind.canonical_key)(&key).filter(|key| !key.is_empty());
         let key = key.ok_or_else(Problem::invalid_key)?;
-        let call = CallInfo::new(caller.clone(), kind.name, key, &*method);
+        let call = CallInfo::new(caller.clone(), kind.name, key, method);
         if !service.allows(&call) {
             return Err(Class::FORBIDDEN.into());
+        }
+        if let Some(versions) = fields.get("versions").and_then(Json::string) {
+            kind.check_versions(method, &versions)?;
         }
         let service = Arc::clone(service);
         let route = Arc::new(Route { service, call });

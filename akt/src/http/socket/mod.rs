@@ -24,6 +24,7 @@ pub(super) use self::upgrade::route;
 pub(super) use self::view::View;
 use super::Api;
 use super::problem::Problem;
+use super::versions::Versions;
 use crate::actor::{CallInfo, TypedRef};
 use crate::grain::live::{self, Target};
 use crate::grain::{Grain, GrainExt};
@@ -51,7 +52,9 @@ impl Api {
     pub fn broadcasts<G: Grain, T: live::Broadcast>(mut self) -> Self {
         let broadcast = Broadcast::new::<T>(self.shape(WireType::of::<T>()));
         let method = live::broadcast_method(T::NAME);
+        let versions = Versions::of(&self.shapes, vec![&broadcast.item]);
         let kind = self.grain_kind::<G>();
+        kind.versions.insert(method.as_str().into(), versions);
         let earlier = kind.broadcasts.insert(method.as_str().into(), broadcast);
         assert!(
             earlier.is_none(),

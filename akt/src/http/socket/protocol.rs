@@ -7,6 +7,7 @@ use serde::Deserialize;
 use crate::http::problem::Problem;
 
 pub(super) const READY: &str = r#"{"type":"ready"}"#;
+pub(super) const READY_BUT_OUTDATED: &str = r#"{"type":"ready","outdated":true}"#;
 pub(super) const PONG: &str = r#"{"type":"pong"}"#;
 /// An upper bound for the size of a reply without its body.
 const ENVELOPE_BYTES: usize = 96;
@@ -22,6 +23,8 @@ pub(super) struct Header {
     pub(super) command: Command,
     pub(super) id: Option<Id>,
     pub(super) authorization: Option<String>,
+    /// Of the API that the client was generated for.
+    pub(super) fingerprint: Option<String>,
 }
 
 impl Header {

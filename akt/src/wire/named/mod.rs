@@ -175,10 +175,10 @@ impl Arguments {
 }
 
 impl Arguments {
-    /// Returns the current name of the argument at `index`.
+    /// Returns the current and former names of the argument at `index`.
     #[cfg(feature = "http")]
-    pub(crate) fn name(&self, index: usize) -> Option<&'static str> {
-        self.names.get(index).copied().map(names::present)
+    pub(crate) fn names_at(&self, index: usize) -> Option<&'static str> {
+        self.names.get(index).copied()
     }
 }
 

@@ -7,7 +7,7 @@
 use xxhash_rust::const_xxh3::xxh3_64;
 
 /// Separates the names of one field or variant.
-const OR: char = '|';
+pub(super) const OR: char = '|';
 
 /// Follows the names of a field that is marked `#[redact]`.
 pub(super) const REDACTED: &str = "|akt.redacted.";

@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value;
 
-use super::shape::{Body, Field, Fields, Integer, Shape, Shapes, Variant};
+use super::shape::{Body, Field, Fields, Integer, Names, Shape, Shapes, Variant};
 use super::text::{Entry, Items, Json, Object};
 use super::{END_OF_TIME, Form, HEX, SAFE_INTEGER, SOME, UTF8, unhex};
 use crate::wire::named::value::write_count;
@@ -299,11 +299,11 @@ impl<'a> Parser<'a> {
         let given = bare.or_else(|| only_entry(value)).ok_or_else(unknown)?;
         let variant = variants
             .iter()
-            .find(|variant| given.name == variant.name)
+            .find(|variant| variant.names.contains(&given.name))
             .filter(|variant| form == Form::Operator || variant.fields.0.is_empty() == is_bare)
             .ok_or_else(unknown)?;
         self.head(Tag::Variant, version);
-        self.name(&variant.name);
+        self.name(&variant.names);
         self.fields(&variant.fields, given.value)
             .map_err(|error| error.in_field(form, &variant.name))
     }
@@ -333,17 +333,21 @@ impl<'a> Parser<'a> {
     fn named_fields(&mut self, fields: &Fields, given: &Object<'_>) -> Parsed {
         let form = self.form;
         // The reader would skip an unknown field, but here it is most likely a typo.
-        let is_known = |name: &str| fields.0.iter().any(|field| field.name == name);
+        let is_known = |name: &str| fields.0.iter().any(|field| field.names.contains(name));
         if let Some(unknown) = given.entries.iter().find(|entry| !is_known(&entry.name)) {
             return Err(unknown_field(form, &unknown.name, fields));
         }
         // The type's own reader supplies the defaults.
         let is_written = |field: &&Field| {
-            (form == Form::Http && !field.has_default) || given.get(&field.name).is_some()
+            (form == Form::Http && !field.has_default) || given.values_of(field).next().is_some()
         };
         write_count(fields.0.iter().filter(is_written).count(), &mut self.out);
         for field in fields.0.iter().filter(is_written) {
-            let written = match given.get(&field.name) {
+            let mut values = given.values_of(field);
+            let written = match values.next() {
+                Some(_) if values.next().is_some() => {
+                    Err(InputError::new("the field is given under two of its names"))
+                }
                 Some(value) => self.field(field, value),
                 None if field.is_optional() => self.field(field, Json::NULL),
                 None => Err(InputError::new("the field is missing")),
@@ -354,7 +358,7 @@ impl<'a> Parser<'a> {
     }
 
     fn field(&mut self, field: &Field, value: Json<'_>) -> Parsed {
-        self.name(&field.name);
+        self.name(&field.names);
         let place = self.out.len();
         write_count(0, &mut self.out);
         let start = self.out.len();
@@ -375,10 +379,11 @@ impl<'a> Parser<'a> {
         self.out.extend(version.to_le_bytes());
     }
 
-    fn name(&mut self, name: &str) {
-        let length = u16::try_from(name.len()).unwrap_or(u16::MAX);
+    /// Includes the former names, because a node of an earlier release may read these bytes.
+    fn name(&mut self, Names(names): &Names) {
+        let length = u16::try_from(names.len()).unwrap_or(u16::MAX);
         self.out.extend(length.to_le_bytes());
-        self.out.extend(name.as_bytes());
+        self.out.extend(names.as_bytes());
     }
 
     fn sized(&mut self, tag: Tag, bytes: &[u8]) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Form;
+use crate::wire::named::names::{OR, present};
 use crate::wire::schema::{Member, Outline, WireType};
 use crate::wire::schema_std::{RESULT, RESULTS};
 
@@ -85,7 +86,7 @@ impl Integer {
 pub(crate) struct Message {
     pub(crate) name: String,
     pub(crate) docs: &'static str,
-    pub(super) version: u32,
+    pub(crate) version: u32,
     pub(crate) body: Body,
 }
 
@@ -98,10 +99,25 @@ pub(crate) enum Body {
 #[derive(Debug)]
 pub(crate) struct Variant {
     pub(crate) name: String,
+    pub(super) names: Names,
     pub(crate) docs: &'static str,
     /// The HTTP status if this is a handler's error.
     pub(crate) status: Option<u16>,
     pub(crate) fields: Fields,
+}
+
+/// The current and former names of a field or variant, as they are encoded: `title|item`.
+#[derive(Debug)]
+pub(crate) struct Names(pub(super) String);
+
+impl Names {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
+        self.0.split(OR)
+    }
+
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        self.iter().any(|own| own == name)
+    }
 }
 
 /// The fields of a struct or variant, or the arguments of a handler.
@@ -130,15 +146,17 @@ pub(super) fn is_tuple<'a>(names: impl ExactSizeIterator<Item = &'a str>) -> boo
 #[derive(Debug)]
 pub(crate) struct Field {
     pub(crate) name: String,
+    pub(crate) names: Names,
     pub(crate) docs: &'static str,
     pub(crate) shape: Shape,
     pub(crate) has_default: bool,
 }
 
 impl Field {
-    pub(crate) fn new(name: &str, shape: Shape) -> Self {
+    pub(crate) fn new(names: &str, shape: Shape) -> Self {
         Self {
-            name: name.to_owned(),
+            name: present(names).to_owned(),
+            names: Names(names.to_owned()),
             docs: "",
             shape,
             has_default: false,
@@ -258,6 +276,7 @@ impl Shapes {
             match member {
                 Member::Variant(name) => variants.push(Variant {
                     name: name.clone(),
+                    names: Names(names_of(outline, "", name).to_owned()),
                     docs: docs_of(outline, name, ""),
                     status: outline.statuses.get(name.as_str()).copied(),
                     fields: Fields::default(),
@@ -272,7 +291,7 @@ impl Shapes {
                     fields.0.push(Field {
                         docs: own.map_or("", |own| own.docs),
                         has_default: own.is_some_and(|own| own.has_default),
-                        ..Field::new(name, self.add(*ty)?)
+                        ..Field::new(names_of(outline, variant, name), self.add(*ty)?)
                     });
                 }
             }
@@ -288,6 +307,7 @@ impl Shapes {
         let variants = RESULTS.iter().zip(sides).map(|(name, ty)| {
             Ok(Variant {
                 name: (*name).to_owned(),
+                names: Names((*name).to_owned()),
                 docs: "",
                 status: None,
                 fields: Fields(vec![Field::new("0", self.add(*ty)?)]),
@@ -352,6 +372,12 @@ impl Shapes {
     pub(crate) fn is_object_key(&self, shape: &Shape) -> bool {
         self.is_string(shape) || matches!(self.resolve(shape), Shape::Integer(_))
     }
+}
+
+fn names_of<'a>(outline: &Outline, parent: &str, name: &'a str) -> &'a str {
+    let mut renamed = outline.renamed.iter();
+    let own = renamed.find(|own| own.parent == parent && present(own.names) == name);
+    own.map_or(name, |own| own.names)
 }
 
 fn docs_of(outline: &Outline, variant: &str, field: &str) -> &'static str {

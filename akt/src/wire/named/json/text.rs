@@ -10,6 +10,8 @@ use std::sync::LazyLock;
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Map, Value};
 
+use super::shape::Field;
+
 /// `false` if the application enables the `preserve_order` feature of `serde_json`.
 static SORTS_FIELDS: LazyLock<bool> = LazyLock::new(|| {
     let map = Map::from_iter(["b", "a"].map(|name| (name.to_owned(), Value::Null)));
@@ -126,6 +128,11 @@ impl<'a> Object<'a> {
     pub(crate) fn get(&self, name: &str) -> Option<Json<'a>> {
         let entry = self.entries.iter().find(|entry| entry.name == name)?;
         Some(entry.value)
+    }
+
+    /// Returns the values under the current and former names of a field.
+    pub(crate) fn values_of(&self, field: &Field) -> impl Iterator<Item = Json<'a>> {
+        field.names.iter().filter_map(|name| self.get(name))
     }
 
     /// Adds or replaces a field.

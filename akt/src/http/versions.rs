@@ -1,0 +1,95 @@
+//! The versions of a route's messages.
+//!
+//! A new `version` can change what a value means without changing its JSON. So a generated client
+//! sends the versions that it was generated for, such as `9f3c01aa.1-07be44d2.3`: for each message, the hash
+//! of its wire name and its version. Clients keep this text, so its format must never change.
+
+use std::fmt;
+
+use super::operation::{Input, Operation};
+use crate::base::ordered::OrderedSet;
+use crate::wire::json::{Body, Fields, Shape, Shapes};
+use crate::wire::stable_id;
+
+/// A query parameter, because an application's CORS middleware could refuse a new header.
+pub(super) const VERSIONS_PARAMETER: &str = "akt-versions";
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Version {
+    message: u64,
+    number: u32,
+}
+
+impl Version {
+    fn parse(text: &str) -> Option<Self> {
+        let (message, number) = text.split_once('.')?;
+        Some(Self {
+            message: u64::from_str_radix(message, 16).ok()?,
+            number: number.parse().ok()?,
+        })
+    }
+}
+
+pub(super) struct Versions(OrderedSet<Version>);
+
+impl Versions {
+    pub(super) fn of_operation(shapes: &Shapes, operation: &Operation) -> Self {
+        let mut roots = vec![operation.output.shape()];
+        roots.extend(&operation.error);
+        match &operation.input {
+            Input::Arguments(arguments) => roots.extend(shapes_of(arguments)),
+            #[cfg(feature = "saga")]
+            Input::Value(shape) => roots.push(shape),
+        }
+        Self::of(shapes, roots)
+    }
+
+    /// Finds the messages at any depth.
+    pub(super) fn of<'a>(shapes: &'a Shapes, mut pending: Vec<&'a Shape>) -> Self {
+        let mut seen = OrderedSet::new();
+        let mut versions = OrderedSet::new();
+        while let Some(shape) = pending.pop() {
+            match shape {
+                Shape::Option(inner) | Shape::List(inner, _) => pending.push(inner),
+                Shape::Tuple(parts) => pending.extend(parts),
+                Shape::Map(key, item) => pending.extend([&**key, &**item]),
+                Shape::Message(index) if seen.insert(*index) => {
+                    let message = shapes.message(*index);
+                    versions.insert(Version {
+                        message: stable_id(&message.name) >> 32,
+                        number: message.version,
+                    });
+                    match &message.body {
+                        Body::Struct(fields) => pending.extend(shapes_of(fields)),
+                        Body::Enum(variants) => {
+                            pending.extend(variants.iter().flat_map(|it| shapes_of(&it.fields)));
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+        Self(versions)
+    }
+
+    /// Ignores a message that only one side has, which belongs to an added or removed field.
+    pub(super) fn accepts(&self, theirs: &str) -> bool {
+        theirs.split('-').filter_map(Version::parse).all(|theirs| {
+            self.0.contains(&theirs) || self.0.iter().all(|ours| ours.message != theirs.message)
+        })
+    }
+}
+
+impl fmt::Display for Versions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (index, Version { message, number }) in self.0.iter().enumerate() {
+            let separator = if index == 0 { "" } else { "-" };
+            write!(f, "{separator}{message:08x}.{number}")?;
+        }
+        Ok(())
+    }
+}
+
+fn shapes_of(fields: &Fields) -> impl Iterator<Item = &Shape> {
+    fields.0.iter().map(|field| &field.shape)
+}
