@@ -102,7 +102,8 @@ fn spec(akt: &TokenStream, index: &Index) -> TokenStream {
     let Index { ty, is_unique, .. } = index;
     let name = index.ident.unraw().to_string();
     let version = Literal::u64_unsuffixed(index.version);
-    quote!(#akt::IndexSpec::new::<#ty>(#name, #is_unique, #version))
+    let from_plain = index.is_from_plain.then(|| quote!(.with_plain_entries()));
+    quote!(#akt::IndexSpec::new::<#ty>(#name, #is_unique, #version) #from_plain)
 }
 
 fn specs(akt: &TokenStream, indexes: &[Index]) -> TokenStream {

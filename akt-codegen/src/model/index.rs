@@ -11,5 +11,6 @@ pub(crate) struct Index {
     pub(crate) ty: Type,
     pub(crate) is_option: bool,
     pub(crate) is_unique: bool,
+    pub(crate) is_from_plain: bool,
     pub(crate) version: u64,
 }

@@ -17,12 +17,13 @@ use crate::syntax::peeled;
 
 const INDEX: Spec = Spec {
     attribute: "`#[index]`",
-    known: &["unique", "version"],
+    known: &["unique", "from_plain", "version"],
     foreign: &[],
 };
 
 struct Declared {
     is_unique: bool,
+    is_from_plain: bool,
     version: Option<u64>,
     conditions: TokenStream,
 }
@@ -36,6 +37,7 @@ impl Declared {
             ty: inner.unwrap_or(ty).clone(),
             is_option: inner.is_some(),
             is_unique: self.is_unique,
+            is_from_plain: self.is_from_plain,
             version: self.version.unwrap_or(default_version),
         }
     }
@@ -144,8 +146,16 @@ fn declared(attributes: &[Attribute], diagnostics: &mut Diagnostics) -> Option<D
     };
     let mut options = Options::parse(arguments, &INDEX, diagnostics);
     let version = options.number("version", 1..=u64::MAX, "version = 2", diagnostics);
+    let is_unique = options.flag("unique", diagnostics);
+    let from_plain = options.marked("from_plain", diagnostics);
+    if let Some(option) = from_plain.as_ref().filter(|_| !is_unique) {
+        let text = "`from_plain` requires `unique`";
+        let help = "write `#[index(unique, from_plain)]`";
+        diagnostics.report(&Code::INVALID_INDEX, option, text, help);
+    }
     Some(Declared {
-        is_unique: options.flag("unique", diagnostics),
+        is_unique,
+        is_from_plain: from_plain.is_some(),
         version,
         conditions: ForwardedAttrs::from(attributes).conditions,
     })

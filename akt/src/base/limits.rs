@@ -891,6 +891,22 @@ pub const IDEMPOTENCY_REPLY_BYTES: usize = 16 << 10;
 #[cfg(feature = "persistence")]
 pub(crate) const RETIRED_KEY_TTL: Duration = Duration::from_hours(72);
 
+/// How long after a change of the hosts activations look up their index entries.
+#[cfg(feature = "persistence")]
+pub(crate) const INDEX_CHECK_PERIOD: Duration = Duration::from_hours(1);
+
+/// Maximum rate of those lookups, per node and index.
+#[cfg(feature = "persistence")]
+pub(crate) const INDEX_CHECKS_PER_SECOND: u32 = 100;
+
+/// The memory in which a schema check looks for duplicates. It holds about a million short keys.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const INDEX_CHECK_BYTES: usize = 128 << 20;
+
+/// How many grains with a problem a check or verification of an index names.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const INDEX_PROBLEMS: usize = 16;
+
 /// How many rows that a transaction has only read are checked at once.
 #[cfg(feature = "persistence")]
 pub(crate) const TRANSACTION_READ_CHECKS: usize = 16;

@@ -47,6 +47,8 @@ struct Extras {
     generations: Vec<Bytes>,
     /// The indexes whose entries may differ from the loaded values.
     unsent_indexes: Vec<&'static str>,
+    /// The indexes whose entries other code may have computed from the same stored fields.
+    outdated_indexes: Vec<&'static str>,
 }
 
 impl Carried {
@@ -55,6 +57,18 @@ impl Carried {
             .get_or_insert_default()
             .unsent_indexes
             .push(name);
+    }
+
+    pub(super) fn add_outdated_index(&mut self, name: &'static str) {
+        let extras = self.extras.get_or_insert_default();
+        extras.outdated_indexes.push(name);
+    }
+
+    pub(super) fn take_outdated_indexes(&mut self) -> Vec<&'static str> {
+        let extras = self.extras.as_mut();
+        extras
+            .map(|it| take(&mut it.outdated_indexes))
+            .unwrap_or_default()
     }
 
     pub(super) fn take_unsent_indexes(&mut self) -> Vec<&'static str> {

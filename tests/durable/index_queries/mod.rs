@@ -1,8 +1,10 @@
 //! Querying, building and dropping indexes.
 
 mod builds;
+mod changes;
 mod cluster;
 mod reads;
+mod uniqueness;
 mod values;
 
 use akt::grain::GrainSpec;

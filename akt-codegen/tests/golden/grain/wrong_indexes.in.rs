@@ -4,3 +4,5 @@ pub struct Unnamed(#[index] u64);
 pub struct Cached { #[index] #[transient] rank: u64 }
 #[grain(key = u64, durable)]
 pub struct Assigned { #[index = "unique"] rank: u64 }
+#[grain(key = u64, durable)]
+pub struct Shared { #[index(from_plain)] rank: u64 }

@@ -229,7 +229,7 @@ impl<'a> Build<'a> {
         let fill = IndexFill {
             index: self.index.id.clone(),
             build: self.stored.build,
-            is_unique: self.index.spec.is_unique,
+            is_unique: self.index.spec.is_built_unique,
             values,
             expected_cursor: self.stored.cursor.clone(),
             cursor,

@@ -13,7 +13,7 @@ use crate::base::time;
 use crate::grain::handoff::Coordinator;
 use crate::grain::kind::Registration;
 use crate::persistence::data::StoredKind;
-use crate::persistence::index::{IndexSpec, build_request, maintain_optional};
+use crate::persistence::index::{EntryChecks, IndexSpec, build_request, maintain_optional};
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::{IndexId, IndexRow, IndexState, StoredIndex};
 use crate::remote::Remote;
@@ -33,6 +33,7 @@ pub(in crate::grain) struct HostedIndex {
     /// A query or a claim has found the index incomplete.
     pub(super) wanted: Arc<Notify>,
     pub(super) completed: Notify,
+    pub(super) entry_checks: Arc<EntryChecks>,
     system: ActorSystem,
     has_call_hook: bool,
     is_created: OnceCell<bool>,
@@ -55,6 +56,7 @@ impl HostedIndex {
                     kind: StoredKind::new(system, Arc::clone(&types)),
                     spec,
                     wanted: build_request(system, id.clone()),
+                    entry_checks: EntryChecks::of(system, id.clone()),
                     id,
                     builder: system.random(),
                     completed: Notify::new(),

@@ -131,6 +131,8 @@ pub(in crate::grain) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         if !index.spec.is_optional {
             let passes = verify::run(Arc::clone(service), Arc::clone(index));
             tasks.push(task::spawn_on(runtime, passes));
+            let early = verify::run_after_mismatch(Arc::clone(service), Arc::clone(index));
+            tasks.push(task::spawn_on(runtime, early));
         }
     }
     if service.hosts.values().any(|host| host.is_durable()) {

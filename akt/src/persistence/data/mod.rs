@@ -13,6 +13,8 @@ mod entries;
 mod expire;
 #[cfg(feature = "json")]
 mod headers;
+mod index_check;
+pub(crate) mod index_comparison;
 mod index_updates;
 mod index_value;
 #[cfg(feature = "json")]

@@ -1,6 +1,7 @@
 //! The indexes that `#[index]` declares, and their values.
 
 mod claims;
+mod entry_checks;
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -11,6 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 pub(super) use self::claims::{has_claims, submit_claim, submit_claims};
+pub(crate) use self::entry_checks::EntryChecks;
 use super::format::rejected;
 use super::journal::bounded;
 use super::store::{
@@ -67,6 +69,8 @@ impl<G, V> fmt::Debug for Index<G, V> {
 pub struct IndexSpec {
     pub(crate) name: &'static str,
     pub(crate) is_unique: bool,
+    /// The index is named and built as a unique one. Otherwise, only claims enforce `is_unique`.
+    pub(crate) is_built_unique: bool,
     /// The kind also works on a store without indexes.
     pub(crate) is_optional: bool,
     version: u64,
@@ -80,10 +84,18 @@ impl IndexSpec {
         Self {
             name,
             is_unique,
+            is_built_unique: is_unique,
             is_optional: false,
             version,
             format: V::ordered_format,
         }
+    }
+
+    /// Makes a unique index use the entries of the plain index with the same definition.
+    #[must_use]
+    pub const fn with_plain_entries(mut self) -> Self {
+        self.is_built_unique = false;
+        self
     }
 
     #[cfg(feature = "saga")]
@@ -94,7 +106,11 @@ impl IndexSpec {
 
     /// Includes all that the entries depend on, so that a change to any of it makes a new index.
     pub(crate) fn stored_name(&self) -> Arc<str> {
-        let mode = if self.is_unique { "unique" } else { "shared" };
+        let mode = if self.is_built_unique {
+            "unique"
+        } else {
+            "shared"
+        };
         format!("{}:{}:{mode}:{}", self.name, self.version, (self.format)()).into()
     }
 

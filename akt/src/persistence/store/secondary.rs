@@ -94,6 +94,7 @@ pub enum IndexChange {
     /// exists and is [complete](IndexState::Complete), because the holder may have no entry.
     ///
     /// It may also conflict if an earlier write of the batch claims the value, even one that fails.
+    /// One index can receive both claims and [`Set`](Self::Set).
     Claim(Bytes),
 }
 

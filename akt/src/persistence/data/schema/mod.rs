@@ -128,6 +128,9 @@ impl StoredKind {
                 problem = self.value_problem(&check, extent).await?;
             }
         }
+        if problem.is_none() {
+            problem = self.index_problem(extent).await?;
+        }
         let Some(problem) = problem else {
             return Ok(());
         };

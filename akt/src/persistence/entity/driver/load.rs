@@ -209,6 +209,8 @@ async fn load_fields(
     }
     if may_differ {
         Box::pin(codec.resend_indexed_values(store, fields)).await?;
+    } else if entity.options.has_indexes() && stored.snapshot.state.is_some() {
+        Box::pin(codec.find_outdated_entries(store, fields)).await;
     }
     Ok(EventNumber::new(snapshot_event))
 }

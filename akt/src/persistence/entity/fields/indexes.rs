@@ -11,7 +11,9 @@ use crate::actor::{StoreError, StoredState};
 use crate::persistence::entity::proto::{Changes, Draft, EventNumber, Submission};
 use crate::persistence::format;
 use crate::persistence::format::rejected;
-use crate::persistence::index::{has_entry, index_store, maintains_optional};
+use crate::persistence::index::{
+    EntryChecks, IndexSpec, has_entry, index_store, maintains_optional,
+};
 use crate::persistence::store::{Activation, IndexChange, IndexId, Store};
 
 /// By the name of the index. One whose value is unknown is missing.
@@ -53,12 +55,7 @@ impl FieldCodec<'_> {
         for index in self.env.options.indexes() {
             let needs_resend = match index.value(fields) {
                 Ok(Some(value)) => {
-                    let id = IndexId::new(&*self.env.id.kind, index.stored_name());
-                    let is_listed =
-                        has_entry(index_store(store)?, id, &self.env.id.key, value).await?;
-                    if is_listed == Some(false) {
-                        tracing::warn!(entity = ?self.env.path(), index = index.name, "the loaded value is not in the index until the next write; is its default random or clock-based?");
-                    }
+                    let is_listed = self.check_entry(store, index, value).await?;
                     // An incomplete index refuses claims, and its build may be waiting for this write.
                     !is_listed.unwrap_or(index.is_unique)
                 }
@@ -71,6 +68,51 @@ impl FieldCodec<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Makes the next write correct the entries that earlier code has computed differently.
+    pub(crate) async fn find_outdated_entries(
+        &self,
+        store: &dyn Store,
+        fields: &mut dyn StoredState,
+    ) {
+        for index in self.env.options.indexes() {
+            if index.is_optional
+                || !EntryChecks::of(&self.env.system, self.index_id(index)).try_acquire()
+            {
+                continue;
+            }
+            let is_outdated = match index.value(fields) {
+                // A failed lookup need not fail the activation, since verification covers all grains.
+                Ok(Some(value)) => self.check_entry(store, index, value).await == Ok(Some(false)),
+                // An entry cannot be looked up without its value.
+                Ok(None) => true,
+                Err(_) => false,
+            };
+            if is_outdated {
+                self.carried.lock().add_outdated_index(index.name);
+            }
+        }
+    }
+
+    /// Like [`has_entry`], and reports a missing entry.
+    async fn check_entry(
+        &self,
+        store: &dyn Store,
+        index: &IndexSpec,
+        value: Bytes,
+    ) -> Result<Option<bool>, StoreError> {
+        let id = self.index_id(index);
+        let is_listed = has_entry(index_store(store)?, id.clone(), &self.env.id.key, value).await?;
+        if is_listed == Some(false) {
+            tracing::warn!(entity = ?self.env.path(), index = index.name, "the loaded value is not in the index until the next write; has its code changed, or is its default random or clock-based?");
+            EntryChecks::of(&self.env.system, id).report_mismatch();
+        }
+        Ok(is_listed)
+    }
+
+    fn index_id(&self, index: &IndexSpec) -> IndexId {
+        IndexId::new(&*self.env.id.kind, index.stored_name())
     }
 
     /// Returns the values that the indexes have, before a step changes the fields.
@@ -104,10 +146,16 @@ impl FieldCodec<'_> {
         let fields = (!is_deleted).then_some(fields);
         let before = &draft.baseline.indexed;
         let unsent = self.carried.lock().take_unsent_indexes();
+        let outdated = self.carried.lock().take_outdated_indexes();
         for index in self.env.options.indexes() {
             let value = fields.map_or(Ok(None), |fields| index.compute(fields))?;
             // This comes first, so that adding an index does not block a grain whose value is too long.
             if before.get(index.name) == Some(&value) && !unsent.contains(&index.name) {
+                if outdated.contains(&index.name) {
+                    // The grain already has the value, so refusing a claim would only block its writes.
+                    let change = value.map_or(IndexChange::Remove, IndexChange::Set);
+                    changes.change_index(index.name, change);
+                }
                 continue;
             }
             let change = index.change_to(index.check_length(value)?);
