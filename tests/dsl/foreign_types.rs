@@ -137,6 +137,35 @@ fn zoned_keeps_its_instant_if_the_offset_has_changed() {
 }
 
 #[test]
+fn zone_that_the_system_lacks_is_bundled() {
+    const IS_CHILD: &str = "AKT_TEST_FEW_ZONES";
+    if std::env::var_os(IS_CHILD).is_some() {
+        assert!(jiff::tz::TimeZone::get("Asia/Calcutta").is_err());
+        for time in ["05:30+05:30", "05:00+05:00"] {
+            let text = format!("1970-01-01T{time}[Asia/Calcutta]");
+            let zoned = from_text::<Zoned>(&text, Encoding::Named).unwrap();
+            assert_eq!(
+                zoned.to_string(),
+                "1970-01-01T05:30:00+05:30[Asia/Calcutta]"
+            );
+        }
+        akt::cron::Cron::parse("0 9 * * *", "Asia/Calcutta").unwrap();
+        akt::cron::Cron::parse("0 9 * * *", "Asia/Nowhere").unwrap_err();
+        return;
+    }
+    // jiff reads `TZDIR` once per process, and ignores an empty folder.
+    let zones = tempfile::tempdir().unwrap();
+    std::fs::write(zones.path().join("Other"), "TZif").unwrap();
+    let child = std::process::Command::new(std::env::current_exe().unwrap())
+        .arg("zone_that_the_system_lacks_is_bundled")
+        .env(IS_CHILD, "1")
+        .env("TZDIR", zones.path())
+        .output()
+        .unwrap();
+    assert!(child.status.success(), "{child:?}");
+}
+
+#[test]
 fn json_value_needs_no_codec_attribute() {
     #[message(name = "Document")]
     struct Before(#[message(codec = json)] Value);

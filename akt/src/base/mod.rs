@@ -21,6 +21,8 @@ pub(crate) mod text;
 pub(crate) mod time;
 pub(crate) mod wheel;
 pub(crate) mod window;
+#[cfg(any(feature = "cron", feature = "jiff"))]
+pub(crate) mod zones;
 
 /// Returns `true` if this thread is running a node of a simulated cluster.
 #[cfg(feature = "cluster")]

@@ -61,7 +61,7 @@ pub struct Cron {
 impl Cron {
     /// Parses an expression for the IANA time zone `zone`, such as `UTC` or `Europe/Berlin`.
     ///
-    /// Uses the system's time zone database, or a bundled one if there is none. Logs a warning if
+    /// Uses the system's time zone database, or a bundled one if that lacks the zone. Logs a warning if
     /// the expression has both a `?` and a numeric weekday, which suggests that it is for Quartz.
     ///
     /// # Errors
@@ -133,7 +133,8 @@ impl Cron {
                 expression: expression.to_owned(),
                 reason: error.to_string().trim_end_matches('.').to_owned(),
             })?;
-        let known = TimeZone::get(zone).map_err(|_| ScheduleError::Zone(zone.to_owned()))?;
+        let known = crate::base::zones::with_database(|zones| zones.get(zone))
+            .map_err(|_| ScheduleError::Zone(zone.to_owned()))?;
         Ok(Self {
             expression: expression.to_owned(),
             is_quartz,

@@ -143,10 +143,12 @@ impl TextForm for rust_decimal::Decimal {
 /// Keeps the instant if the zone's rules have changed, so that a stored value stays readable.
 #[cfg(feature = "jiff")]
 fn parse_zoned(text: &str) -> Result<jiff::Zoned, jiff::Error> {
-    // The strict parser comes first, because it restores an offset that was rounded to minutes.
-    text.parse().or_else(|_| {
-        jiff::fmt::temporal::DateTimeParser::new()
-            .offset_conflict(jiff::tz::OffsetConflict::AlwaysOffset)
-            .parse_zoned(text)
+    let strict = jiff::fmt::temporal::DateTimeParser::new();
+    let lenient = jiff::fmt::temporal::DateTimeParser::new()
+        .offset_conflict(jiff::tz::OffsetConflict::AlwaysOffset);
+    crate::base::zones::with_database(|zones| {
+        // The strict parser comes first, because it restores an offset that was rounded to minutes.
+        let parsed = strict.parse_zoned_with(zones, text);
+        parsed.or_else(|_| lenient.parse_zoned_with(zones, text))
     })
 }
