@@ -95,9 +95,14 @@ pub(in crate::grain) async fn build_before_start(
 }
 
 /// Waits until all indexes exist. A store refuses all claims before then.
+///
+/// No grain is served meanwhile, so an index that waits for a lock is left to its [`Maintainer`].
 pub(in crate::grain) async fn created(service: &Service) -> Result<(), StoreError> {
     for index in &service.indexes {
         while let Err(error) = index.create().await {
+            if error.is_locked() {
+                break;
+            }
             if !error.is_transient() {
                 return Err(error);
             }
@@ -159,12 +164,16 @@ struct Maintainer {
 
 impl Maintainer {
     async fn run(mut self) {
-        if self.index.verified().await.is_err() || self.index.create().await != Ok(true) {
+        if self.index.verified().await.is_err() {
             return;
         }
         let mut delays = ERROR_BACKOFF.delays();
         loop {
-            let result = Box::pin(self.check()).await;
+            let result = match self.index.create().await {
+                Ok(true) => Box::pin(self.check()).await,
+                Ok(false) => return,
+                Err(error) => Err(error),
+            };
             if let Err(error) = result {
                 // An outage is reported elsewhere.
                 if !error.is_transient() {
