@@ -18,7 +18,7 @@ use crate::durable::postgres::{connect, database};
 
 const EMAIL: &str = "a@example.com";
 
-fn by_email() -> IndexId {
+pub fn by_email() -> IndexId {
     IndexId::new("User", "email")
 }
 
@@ -26,11 +26,11 @@ fn sqlite_url(path: &Path) -> String {
     format!("sqlite:{}", path.display())
 }
 
-async fn open(url: &str) -> Arc<dyn Store> {
+pub async fn open(url: &str) -> Arc<dyn Store> {
     StoreSource::from(url).open().await.unwrap()
 }
 
-async fn complete_index(store: &dyn Store) {
+pub async fn complete_index(store: &dyn Store) {
     let indexes = store.secondary_indexes().unwrap();
     indexes.begin_build(by_email(), 1).await.unwrap();
     assert!(
@@ -41,16 +41,16 @@ async fn complete_index(store: &dyn Store) {
     );
 }
 
-async fn claim(store: &dyn Store, key: &'static str) -> WriteOutcome {
+pub async fn claim(store: &dyn Store, key: &'static str) -> WriteOutcome {
     commit(store, key, IndexChange::Claim(EMAIL.into())).await
 }
 
-async fn commit(store: &dyn Store, key: &'static str, change: IndexChange) -> WriteOutcome {
+pub async fn commit(store: &dyn Store, key: &'static str, change: IndexChange) -> WriteOutcome {
     let write = new_write(store, key, change).await;
     store.commit(vec![write]).await.unwrap()[0]
 }
 
-async fn new_write(store: &dyn Store, key: &'static str, change: IndexChange) -> Write {
+pub async fn new_write(store: &dyn Store, key: &'static str, change: IndexChange) -> Write {
     let id = EntityId::new("User", key);
     let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
     let mut write = Write::new(id, row.epoch, row.sequence);
@@ -65,7 +65,7 @@ async fn new_write(store: &dyn Store, key: &'static str, change: IndexChange) ->
     write
 }
 
-async fn find(store: &dyn Store) -> ScannedIndex {
+pub async fn find(store: &dyn Store) -> ScannedIndex {
     let scan = IndexScan::new(by_email(), ValueRange::Equal(EMAIL.into()), 9);
     store
         .secondary_indexes()
@@ -75,12 +75,12 @@ async fn find(store: &dyn Store) -> ScannedIndex {
         .unwrap()
 }
 
-async fn write_sample(store: &dyn Store) {
+pub async fn write_sample(store: &dyn Store) {
     complete_index(store).await;
     assert_eq!(claim(store, "a").await, WriteOutcome::Committed);
 }
 
-async fn check_sample(store: &dyn Store) {
+pub async fn check_sample(store: &dyn Store) {
     let found = find(store).await;
     assert_eq!(found.state, Complete);
     assert_eq!(found.rows[0].key, "a");
@@ -88,7 +88,7 @@ async fn check_sample(store: &dyn Store) {
     assert_eq!(claim(store, "b").await, WriteOutcome::Conflict);
 }
 
-async fn execute(url: &str, sql: &str) {
+pub async fn execute(url: &str, sql: &str) {
     match url.strip_prefix("sqlite:") {
         Some(path) => rusqlite::Connection::open(path)
             .unwrap()

@@ -35,6 +35,7 @@ mod postgres;
 mod postgres_budget;
 #[cfg(unix)]
 mod postgres_failover;
+mod postgres_maintenance;
 #[cfg(unix)]
 mod postgres_pooler;
 #[cfg(unix)]

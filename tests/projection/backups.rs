@@ -92,6 +92,26 @@ async fn named_tables_are_restored_on_postgres() {
     check_named_tables(&first, &postgres("backup_via").await).await;
 }
 
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn signed_years_are_copied_to_postgres() {
+    const SELECT: &str = "SELECT day::text, \"a Note\" FROM items";
+    let (_folder, source) = sqlite();
+    let target = postgres("backup_dates").await;
+    fill(&source, sales().tables(["items"]))
+        .await
+        .shutdown()
+        .await;
+    execute(
+        &source,
+        "UPDATE items SET day = '+20301-01-31', \"a Note\" = '+1-2'",
+    );
+    backup::copy(&source, &target, |_| {}).await.unwrap();
+    let (node, _) = start(&*target, sales().tables(["items"])).await;
+    let rows = node.projections().query(SELECT, ()).await.unwrap();
+    assert_eq!(rows, [["20301-01-31", "+1-2"].map(Value::from)]);
+}
+
 async fn check_triggers(source: &str, target: &str, setup: &[&'static str]) {
     let logging = || {
         let projection = Projection::sql("p", accounts(), |event, sql| {

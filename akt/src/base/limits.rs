@@ -964,6 +964,18 @@ pub const POSTGRES_POOL_SIZE: usize = 4;
 /// Default time after which an unused connection to PostgreSQL is closed.
 pub const POSTGRES_IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// How long maintenance may queue for a PostgreSQL lock, and thereby block other statements.
+#[cfg(feature = "postgres")]
+pub(crate) const POSTGRES_LOCK_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// How often maintenance checks whether the short transactions that hold its locks have ended.
+#[cfg(feature = "postgres")]
+pub(crate) const POSTGRES_LOCK_POLL: Duration = Duration::from_millis(20);
+
+/// How long maintenance waits before it reports its blocker. By default, autovacuum yields after 1 s.
+#[cfg(feature = "postgres")]
+pub(crate) const POSTGRES_MAINTENANCE_WAIT: Duration = Duration::from_secs(2);
+
 /// Maximum number of entities in one transaction.
 pub const STORE_BATCH: usize = 1024;
 

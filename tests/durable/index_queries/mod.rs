@@ -3,6 +3,7 @@
 mod builds;
 mod changes;
 mod cluster;
+mod postgres;
 mod reads;
 mod uniqueness;
 mod values;

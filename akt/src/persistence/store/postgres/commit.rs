@@ -7,12 +7,14 @@ use std::time::Duration;
 
 use tokio_postgres::types::ToSql;
 
+use super::objects::{self, INSTANCE};
 use super::pool::Pool;
 use super::slices::LockedSlices;
 use crate::actor::StoreError;
 use crate::base::ordered::{CompactSort, OrderedMap, OrderedSet};
 use crate::base::time;
 use crate::persistence::batch;
+use crate::persistence::journal::unavailable;
 use crate::persistence::store::{EntityId, Write, WriteOutcome, int};
 
 /// `IS TRUE` makes the planner use a hashed subplan instead of a join.
@@ -27,6 +29,7 @@ struct Statement<'a> {
     is_batch: bool,
     /// Whether the statement uses the tables of [secondary indexes](super::secondary).
     checks_indexes: bool,
+    /// The first is the expected [`INSTANCE`].
     parameters: Vec<Box<dyn ToSql + Send + Sync + 'a>>,
 }
 
@@ -140,25 +143,39 @@ async fn execute(
     let tables = &pool.database.index_tables;
     let has_updates = writes.iter().any(|write| !write.indexes.is_empty());
     let mut checks_indexes = tables.are_known() || (has_updates && tables.find(pool).await?);
+    let mut is_rechecked = false;
     loop {
         match run_statement(pool, writes, groups, slice_timeout, checks_indexes).await {
+            Ok(Some(outcomes)) => return Ok(outcomes),
+            Ok(None) if is_rechecked => {
+                return Err(unavailable("the database was replaced during a write"));
+            }
+            Ok(None) => {
+                Box::pin(objects::recheck(pool)).await?;
+                is_rechecked = true;
+            }
             // If any index is left, the trigger makes it stale.
-            Err(error) if checks_indexes && tables.forget_after(&error) => checks_indexes = false,
-            result => return result,
+            Err(error) if checks_indexes && tables.forget_after(pool, &error).await? => {
+                checks_indexes = false
+            }
+            Err(error) => return Err(error),
         }
     }
 }
 
+/// Writes nothing and returns `None` if the database's [objects] need another check.
 async fn run_statement(
     pool: &Pool,
     writes: &[Write],
     groups: &[Group],
     slice_timeout: Option<Duration>,
     checks_indexes: bool,
-) -> Result<Vec<WriteOutcome>, StoreError> {
+) -> Result<Option<Vec<WriteOutcome>>, StoreError> {
+    let instance = pool.database.objects.instance();
     let mut statement = Statement {
         is_batch: writes.len() > 1,
         checks_indexes,
+        parameters: vec![Box::new(instance)],
         ..Statement::default()
     };
     statement.update_entities(writes, groups);
@@ -180,20 +197,24 @@ async fn run_statement(
     if checks_indexes && writes.iter().flat_map(index_values).next().is_some() {
         statement.write_index_values(writes);
     }
-    statement.text += " SELECT ARRAY (SELECT i FROM accepted)";
+    statement.text += " SELECT ARRAY (SELECT i FROM accepted), ";
+    statement.text += INSTANCE;
     let parameters: Vec<_> = statement
         .parameters
         .iter()
         .map(|value| &**value as _)
         .collect();
     let rows = pool.query(&statement.text, &parameters).await?;
+    if rows.first().map(|row| row.get(1)) != Some(instance) {
+        return Ok(None);
+    }
     let mut accepted: Vec<i32> = rows.first().map(|row| row.get(0)).unwrap_or_default();
     accepted.compact_sort();
     let outcome = |(index, _)| match accepted.binary_search(&index) {
         Ok(_) => WriteOutcome::Committed,
         Err(_) => WriteOutcome::Conflict,
     };
-    Ok(indexed(writes).map(outcome).collect())
+    Ok(Some(indexed(writes).map(outcome).collect()))
 }
 
 fn indexed(writes: &[Write]) -> impl Iterator<Item = (i32, &Write)> {
@@ -251,7 +272,10 @@ impl<'a> Statement<'a> {
 
     /// Returns what a write needs apart from its epoch and sequence. The server evaluates this before it locks a row.
     fn preconditions(&mut self, writes: &'a [Write], groups: &[Group]) -> String {
-        let mut condition = self.has_required_records(writes);
+        let mut condition = format!(
+            "{INSTANCE} = $1::bigint AND {}",
+            self.has_required_records(writes)
+        );
         if self.checks_indexes {
             condition +=
                 " AND (SELECT set_config('akt.checks_indexes', 'on', true)) IS NOT NULL AND ";

@@ -2,17 +2,10 @@
 
 use bytes::Bytes;
 
-use super::migrate::Index;
 use super::{PostgresStore, activation, entity, polls, record};
 use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::persistence::store::{
     DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, StoreFuture, int,
-};
-
-/// Serves [`IndexedStore::due_in_order`]. The name orders the rows that have no ordinal.
-pub(super) const ORDER: Index = Index {
-    name: "akt_records_order",
-    definition: "akt_records (kind, key, due, ordinal NULLS FIRST, name) WHERE due IS NOT NULL",
 };
 
 impl IndexedStore for PostgresStore {

@@ -1,15 +1,17 @@
 //! Creates and upgrades the tables of a PostgreSQL database, while other nodes use them.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use tokio_postgres::types::{ToSql, Type};
 
 use super::error::{classify, is_full};
+use super::maintenance::Conflicts;
+use super::owners;
 use super::pool::{Database, Pool};
 use super::settings::PoolMode;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;
+use crate::base::limits::{POSTGRES_LOCK_TIMEOUT, POSTGRES_MAINTENANCE_WAIT};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
@@ -45,7 +47,8 @@ pub(super) async fn migrate(
     let started = time::now();
     while let Some(next) = schema.next(current)? {
         let (Migration::Version(script) | Migration::Revision(script)) = next;
-        let result = run(pool, schema.meta, script).await;
+        let tables = altered_tables(script);
+        let result = alter(pool, schema.meta, Conflicts::Users(&tables), script).await;
         // Each script is one transaction. If another node ran it first, it failed here and changed
         // nothing, so only the numbers tell whether the schema advanced.
         let before = std::mem::replace(&mut current, installed(pool, schema.meta).await?);
@@ -81,21 +84,38 @@ async fn ensure_key(pool: &Pool, meta: &str, key: &str) -> Result<(), StoreError
         return Ok(());
     }
     let script = format!(
-        "SET LOCAL lock_timeout = '250ms';
-        DO $$ BEGIN IF EXISTS ({lacks_key}) THEN ALTER TABLE {meta} ADD PRIMARY KEY ({key}); END IF; END $$"
+        "DO $$ BEGIN IF EXISTS ({lacks_key}) THEN ALTER TABLE {meta} ADD PRIMARY KEY ({key}); END IF; END $$"
     );
-    if let Err(error) = run(pool, meta, &script).await {
+    if let Err(error) = alter(pool, meta, Conflicts::Users(&[meta]), &script).await {
         tracing::warn!(%error, table = meta, "failed to add a primary key; the next node that starts tries again");
     }
     Ok(())
 }
 
-async fn run(pool: &Pool, meta: &str, script: &str) -> Result<(), StoreError> {
-    pool.script(&format!(
+fn altered_tables(script: &str) -> Vec<&str> {
+    let statements = script.split("ALTER TABLE ").skip(1);
+    let mut tables: Vec<_> = statements
+        .filter_map(|rest| rest.split_whitespace().next())
+        .collect();
+    tables.dedup();
+    tables
+}
+
+/// Runs DDL as one transaction, on one node at a time.
+pub(super) async fn alter(
+    pool: &Pool,
+    meta: &str,
+    conflicts: Conflicts<'_>,
+    script: &str,
+) -> Result<(), StoreError> {
+    let script = format!(
         "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; SET LOCAL enable_seqscan = on;
-         SELECT pg_advisory_xact_lock(hashtext('{meta}')); {script}"
-    ))
-    .await
+         SET LOCAL client_min_messages = warning; SELECT pg_advisory_xact_lock(hashtext('{meta}'));
+         SET LOCAL lock_timeout = {}; {script}; {}",
+        POSTGRES_LOCK_TIMEOUT.as_millis(),
+        owners::transfer_new()
+    );
+    Box::pin(conflicts.run(pool, || pool.script(&script))).await
 }
 
 async fn installed(pool: &Pool, meta: &str) -> Result<Installed, StoreError> {
@@ -116,25 +136,88 @@ async fn installed(pool: &Pool, meta: &str) -> Result<Installed, StoreError> {
 
 /// An index that only speeds up queries, so that it can be built while they run.
 #[derive(Clone, Copy)]
-pub(super) struct Index {
-    pub(super) name: &'static str,
-    /// The part of `CREATE INDEX` after `ON`. It begins with the name of the table.
-    pub(super) definition: &'static str,
+struct Index {
+    name: &'static str,
+    table: &'static str,
+    /// The part of `CREATE INDEX` after the table.
+    definition: &'static str,
 }
 
-/// Builds `index` unless it exists. On a large table, the build continues in the background.
-pub(super) async fn ensure_index(pool: &Pool, index: Index) -> Result<(), StoreError> {
-    if !pool.query(IS_VALID, &[&index.name]).await?.is_empty() {
-        return Ok(());
+/// The scripts create all but the first, which are built here only if a restore has left them out.
+const INDEXES: [Index; 6] = [
+    // Serves `due_in_order`. The name orders the rows that have no ordinal.
+    Index {
+        name: "akt_records_order",
+        table: "akt_records",
+        definition: "(kind, key, due, ordinal NULLS FIRST, name) WHERE due IS NOT NULL",
+    },
+    Index {
+        name: "akt_records_due",
+        table: "akt_records",
+        definition: "(kind, key, name) WHERE due IS NOT NULL",
+    },
+    Index {
+        name: "akt_records_wake",
+        table: "akt_records",
+        definition: "(kind, wake) WHERE wake IS NOT NULL",
+    },
+    Index {
+        name: POSITIONS,
+        table: "akt_events",
+        definition: "(slice, kind, position)",
+    },
+    Index {
+        name: "akt_events_expired",
+        table: "akt_events",
+        definition: "(slice, kind, position) WHERE is_expired",
+    },
+    Index {
+        name: "akt_index_values_order",
+        table: "akt_index_values",
+        definition: "((~index_id), value, key) WHERE value IS NOT NULL",
+    },
+];
+
+/// The only one that is unique.
+const POSITIONS: &str = "akt_events_slice_kind_position_key";
+
+/// Builds the missing indexes. On a large table, the builds continue in the background.
+pub(super) async fn ensure_indexes(pool: &Pool) -> Result<(), StoreError> {
+    let is_missing =
+        format!("SELECT WHERE to_regclass($2::text) IS NOT NULL AND NOT EXISTS ({IS_VALID})");
+    let mut missing = Vec::new();
+    for index in INDEXES {
+        let rows = pool
+            .query(&is_missing, &[&index.name, &index.table])
+            .await?;
+        missing.extend(rows.first().map(|_| index));
     }
-    let database = Arc::clone(&pool.database);
-    let build = task::spawn(async move {
-        if let Err(error) = startup::retry(is_full, || build_index(&database, index)).await {
+    if !missing.is_empty() {
+        time::within(
+            INDEX_WAIT,
+            task::spawn(build_indexes(pool.clone(), missing)),
+        )
+        .await;
+    }
+    Ok(())
+}
+
+async fn build_indexes(pool: Pool, indexes: Vec<Index>) {
+    for index in indexes {
+        let mut build = Box::pin(startup::retry(is_full, || {
+            build_index(&pool.database, index)
+        }));
+        let result = loop {
+            if let Some(result) = time::within(POSTGRES_MAINTENANCE_WAIT, &mut build).await {
+                break result;
+            }
+            // A waiting build delays no reads or writes, so this is only for the warning.
+            drop(Conflicts::Build(index.name).wait(&pool).await);
+        };
+        if let Err(error) = result {
             tracing::warn!(%error, index = index.name, "failed to build an index; the next node that starts tries again");
         }
-    });
-    time::within(INDEX_WAIT, build).await;
-    Ok(())
+    }
 }
 
 const IS_VALID: &str =
@@ -148,6 +231,9 @@ async fn build_index(database: &Database, index: Index) -> Result<(), StoreError
     let schema = &database.namespace.quoted;
     let name = format!("{schema}.{}", index.name);
     let parameters: [(&(dyn ToSql + Sync), _); _] = [(&name, Type::TEXT)];
+    // Two builds on one table would deadlock, so all share the lock that released versions take.
+    let lock_name = format!("{schema}.akt_records_order");
+    let lock_key: [(&(dyn ToSql + Sync), _); _] = [(&lock_name, Type::TEXT)];
 
     // A concurrent build cannot be in a transaction, and behind a pooler a lock lasts only for one.
     // So a second connection holds the lock.
@@ -157,7 +243,7 @@ async fn build_index(database: &Database, index: Index) -> Result<(), StoreError
         let begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = 0";
         client.batch_execute(begin).await?;
         // Waiting for the lock would deadlock, because the build waits for all older snapshots.
-        let is_locked = !client.query_typed(IS_LOCKED, &parameters).await?.is_empty();
+        let is_locked = !client.query_typed(IS_LOCKED, &lock_key).await?.is_empty();
         let is_needed = is_locked && client.query_typed(IS_VALID, &parameters).await?.is_empty();
         // The last query keeps its snapshot until another statement replaces it.
         client
@@ -177,8 +263,14 @@ async fn build_index(database: &Database, index: Index) -> Result<(), StoreError
         // An interrupted build leaves an invalid index.
         let drop = format!("DROP INDEX CONCURRENTLY IF EXISTS {name}");
         client.batch_execute(&drop).await?;
-        let Index { name, definition } = index;
-        let create = format!("CREATE INDEX CONCURRENTLY {name} ON {schema}.{definition}");
+        let Index {
+            name,
+            table,
+            definition,
+        } = index;
+        let unique = if name == POSITIONS { "UNIQUE" } else { "" };
+        let create =
+            format!("CREATE {unique} INDEX CONCURRENTLY {name} ON {schema}.{table} {definition}");
         client.batch_execute(&create).await?;
         holder.client.batch_execute("ROLLBACK").await
     };

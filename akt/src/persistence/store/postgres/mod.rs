@@ -8,6 +8,7 @@ mod certificate;
 mod commit;
 mod connection;
 mod connector;
+mod dates;
 pub(in crate::persistence) mod dump;
 mod entries;
 mod environment;
@@ -17,9 +18,12 @@ mod inspect;
 #[cfg(feature = "encryption")]
 pub(in crate::persistence) mod keys;
 mod liveness;
+mod maintenance;
 mod migrate;
 mod namespace;
+mod objects;
 mod outputs;
+mod owners;
 mod parameters;
 mod password;
 mod polls;
@@ -44,7 +48,7 @@ use tokio_postgres::Row;
 
 use self::connection::Profile;
 use self::error::{explain_system_columns, is_not_ready};
-use self::migrate::{Revisions, ensure_index, migrate};
+use self::migrate::{Revisions, ensure_indexes, migrate};
 use self::password::Password;
 use self::pool::{Database, Pool};
 use self::slices::LockedSlices;
@@ -57,7 +61,8 @@ use super::{
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::base::ordered::{CompactSort, OrderedMap};
-use crate::persistence::journal::unavailable;
+use crate::dispatch::task;
+use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::{epochs, startup};
 
 const SCHEMA: Schema = Schema {
@@ -122,7 +127,7 @@ impl PostgresStore {
     ///
     /// # Errors
     /// Fails if the URL is invalid, the server cannot be reached or lacks the system columns `ctid`
-    /// and `xmax`, or the tables are newer.
+    /// and `xmax`, or the tables are newer or incomplete.
     /// It waits up to 30 s for a server that reports that it is full or starting.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
         Box::pin(Self::open(url, None)).await
@@ -155,11 +160,28 @@ impl PostgresStore {
 
     /// Describes the conditions of the server that need an operator.
     pub(in crate::persistence) fn warnings(&self) -> Vec<String> {
-        let starvation = self.writers.database.budget.starvation.current();
+        let database = &self.writers.database;
+        let starvation = database.budget.starvation.current();
         starvation
             .into_iter()
             .chain(self.vacuum.warning.current())
+            .chain(database.objects.warning.current())
+            .chain(database.blocked_jobs.warnings())
             .collect()
+    }
+
+    /// Starts the periodic checks, which only writes make necessary.
+    fn note_commit(&self) {
+        if !self.vacuum.note_commit(&self.readers) {
+            return;
+        }
+        let pool = self.readers.clone();
+        // No statement fails if a trigger is dropped or disabled.
+        task::spawn(async move {
+            if let Err(error) = bounded(Box::pin(secondary::invalidate_if_damaged(&pool))).await {
+                tracing::debug!(%error, "failed to check the triggers of indexes");
+            }
+        });
     }
 
     async fn try_open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
@@ -178,7 +200,7 @@ impl PostgresStore {
         Ok(store)
     }
 
-    /// Brings the schema up to date, and reads the store's ID.
+    /// Brings the schema up to date, checks it, and reads the store's ID.
     async fn prepare(&mut self) -> Result<(), StoreError> {
         // Some servers that speak PostgreSQL's protocol lack these columns. Without this check, a node
         // would start, and fail at its first reminder.
@@ -187,8 +209,9 @@ impl PostgresStore {
         let rows = self.writers.query(SELECT_ID, &[]).await;
         let rows = rows.map_err(explain_system_columns)?;
         self.id = rows.first().map_or(0, |row| number(row, 0));
+        Box::pin(objects::check_at_start(&self.writers)).await?;
         if self.revisions == Revisions::Complete {
-            ensure_index(&self.writers, indexed::ORDER).await?;
+            ensure_indexes(&self.writers).await?;
         }
         self.writers
             .database
@@ -332,7 +355,7 @@ impl Store for PostgresStore {
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
         Box::pin(async move {
-            self.vacuum.note_commit(&self.readers);
+            self.note_commit();
             commit::commit(&self.writers, &self.locked_slices, &writes, &[]).await
         })
     }
@@ -342,7 +365,7 @@ impl Store for PostgresStore {
         transactions: Vec<Vec<Write>>,
     ) -> StoreFuture<'_, Vec<WriteOutcome>> {
         Box::pin(async move {
-            self.vacuum.note_commit(&self.readers);
+            self.note_commit();
             commit::commit_transactions(&self.writers, &self.locked_slices, transactions).await
         })
     }

@@ -13,6 +13,7 @@ use super::dump::{copy_in, failed};
 use super::error::classify;
 use super::projections::untyped;
 use super::transaction::Transaction;
+use super::{dates, owners};
 use crate::persistence::backup::BackupError;
 use crate::persistence::backup::outputs::{self, OutputTable, table_names};
 use crate::persistence::backup::tables::{Batch, Item, Row};
@@ -179,7 +180,10 @@ pub(super) async fn write(
     let finish = prepare(client, manifests).await.map_err(failed)?;
     loop {
         match items.recv().await {
-            Some(Item::Output(table, rows)) => {
+            Some(Item::Output(table, mut rows)) => {
+                convert_dates(client, &table, &mut rows)
+                    .await
+                    .map_err(failed)?;
                 let copy = format!("COPY {} FROM STDIN", table.target());
                 copy_in(client, &copy, text_rows(&rows))
                     .await
@@ -191,6 +195,33 @@ pub(super) async fn write(
     }
     client.batch_execute(&finish).await.map_err(failed)?;
     Ok(true)
+}
+
+/// Rows from SQLite have their dates in ISO 8601.
+async fn convert_dates(
+    client: &Client,
+    table: &OutputTable,
+    rows: &mut [Row],
+) -> Result<(), Error> {
+    let convert = |value: &Value| dates::convert(value.as_str()?);
+    if rows.iter().flatten().all(|value| convert(value).is_none()) {
+        return Ok(());
+    }
+    let select = format!(
+        "SELECT {} FROM {}",
+        table.column_list(),
+        quote_table(&table.name)
+    );
+    let prepared = client.prepare(&select).await?;
+    for (value, column) in rows
+        .iter_mut()
+        .flat_map(|row| row.iter_mut().zip(prepared.columns()))
+    {
+        if let Some(date) = convert(value).filter(|_| dates::has_date(column.type_())) {
+            *value = Value::Text(date);
+        }
+    }
+    Ok(())
 }
 
 async fn has_rows(client: &Client, table: &str) -> Result<bool, Error> {
@@ -206,6 +237,7 @@ async fn prepare(client: &Client, manifests: &[Manifest]) -> Result<String, Erro
         .is_empty()
     {
         client.batch_execute(manifest::CREATE).await?;
+        client.batch_execute(&owners::transfer_new()).await?;
     }
     for manifest in manifests {
         if !all_exist(client, &manifest.tables).await? {

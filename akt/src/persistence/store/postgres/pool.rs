@@ -12,7 +12,9 @@ use super::budget::{Budget, Lease};
 use super::connection::{Connection, Profile};
 use super::connector::Connector;
 use super::error::{caused_by, classify, is_full};
+use super::maintenance::BlockedJobs;
 use super::namespace::Namespace;
+use super::objects::ObjectCheck;
 use super::password::Password;
 use super::polls::Polls;
 use super::secondary::IndexTables;
@@ -74,6 +76,8 @@ pub(super) struct Database {
     pub(super) budget: Budget,
     pub(super) polls: Polls,
     pub(super) index_tables: IndexTables,
+    pub(super) objects: ObjectCheck,
+    pub(super) blocked_jobs: BlockedJobs,
 }
 
 /// One job's access to the connections. Its limit keeps the job from occupying all of them.
@@ -146,6 +150,8 @@ impl Database {
             compression: lz4.is_ok_and(|rows| !rows.is_empty()).then_some(USE_LZ4),
             polls: Polls::new(),
             index_tables: IndexTables::default(),
+            objects: ObjectCheck::default(),
+            blocked_jobs: BlockedJobs::default(),
         });
         if let Some(timeout) = database.pool_settings().idle_timeout {
             task::spawn(close_idle_connections(Arc::downgrade(&database), timeout));
@@ -294,11 +300,11 @@ impl Pool {
         let connection = held(&in_use.lease);
         let script = format!("{}; {sql}\n; COMMIT", connection.begin(""));
         // After an error, the transaction ends with the connection.
-        connection
-            .client
-            .batch_execute(&script)
-            .await
-            .map_err(classify)?;
+        let result = connection.client.batch_execute(&script).await;
+        result.map_err(|error| match error.code() {
+            Some(&SqlState::LOCK_NOT_AVAILABLE) => caused_by(StoreError::locked(), error),
+            _ => classify(error),
+        })?;
         in_use.release();
         Ok(())
     }
@@ -309,7 +315,21 @@ impl Pool {
         sql: &str,
         parameters: &[&(dyn ToSql + Sync)],
     ) -> Result<Vec<Row>, StoreError> {
-        self.query_map(sql, parameters, |row| row).await
+        self.run(sql, parameters, STATEMENT_TIMEOUT, |row| row)
+            .await
+    }
+
+    pub(super) async fn has_rows(&self, sql: &str) -> Result<bool, StoreError> {
+        Ok(!self.query(sql, &[]).await?.is_empty())
+    }
+
+    /// Like [`query`](Self::query), but fails at the first lock timeout.
+    pub(super) async fn query_once(
+        &self,
+        sql: &str,
+        parameters: &[&(dyn ToSql + Sync)],
+    ) -> Result<Vec<Row>, StoreError> {
+        self.run(sql, parameters, Duration::ZERO, |row| row).await
     }
 
     /// Like [`query`](Self::query), but converts each row while the server sends the next ones.
@@ -319,8 +339,19 @@ impl Pool {
         parameters: &[&(dyn ToSql + Sync)],
         convert: impl Fn(Row) -> T,
     ) -> Result<Vec<T>, StoreError> {
+        self.run(sql, parameters, STATEMENT_TIMEOUT, convert).await
+    }
+
+    /// Outside a batch, repeats a statement that fails to get a lock, for up to `retry_time`.
+    async fn run<T>(
+        &self,
+        sql: &str,
+        parameters: &[&(dyn ToSql + Sync)],
+        retry_time: Duration,
+        convert: impl Fn(Row) -> T,
+    ) -> Result<Vec<T>, StoreError> {
         let in_use = self.acquire().await?;
-        let deadline = in_use.lease.since + STATEMENT_TIMEOUT;
+        let deadline = in_use.lease.since + retry_time;
         let connection = held(&in_use.lease);
         let result = loop {
             let mut is_sent = false;

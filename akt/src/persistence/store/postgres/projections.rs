@@ -15,14 +15,15 @@ use tokio_postgres::{Error, Row};
 
 use super::error::{caused_by, classify, describe};
 use super::transaction::Transaction;
-use super::{PostgresStore, bytes, number, polls, range_columns};
+use super::{PostgresStore, bytes, dates, number, owners, polls, range_columns};
 use crate::actor::StoreError;
 use crate::persistence::format::rejected;
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::projections::{SELECT_HISTORIES, TIMELINE_CHANGED};
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
-    ProjectionWrite, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int, positions,
+    ProjectionWrite, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int, manifest,
+    positions,
 };
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
@@ -96,6 +97,10 @@ impl ProjectionStore for PostgresStore {
                 if outcome != SaveOutcome::Committed {
                     transaction.rollback().await?;
                     return Ok(Some(outcome));
+                }
+                if write.statements.iter().any(|it| it.sql == manifest::CREATE) {
+                    let transfer = owners::transfer_new();
+                    transaction.client().batch_execute(&transfer).await?;
                 }
                 match transaction.commit().await {
                     Ok(()) => Ok(Some(outcome)),
@@ -301,10 +306,10 @@ async fn execute(
 }
 
 /// Returns `true` if a value's encoding depends on its parameter's type: the text format of `BYTEA`
-/// treats a backslash as an escape.
+/// treats a backslash as an escape, and some [dates] are converted.
 fn needs_types(statement: &Statement) -> bool {
     let mut texts = statement.parameters.iter().filter_map(Value::as_str);
-    texts.any(|text| text.contains('\\'))
+    texts.any(|text| text.contains('\\') || dates::convert(text).is_some())
 }
 
 /// The statements are prepared anew each time, because a rebuild may have changed their tables.
@@ -414,12 +419,15 @@ pub(super) fn values(row: &Row) -> Result<Vec<Value>, StoreError> {
 
 /// Values are sent as text, which the server parses as whichever type it expects.
 impl ToSql for Value {
-    fn to_sql(&self, _: &Type, out: &mut BytesMut) -> Result<IsNull, BoxError> {
+    fn to_sql(&self, ty: &Type, out: &mut BytesMut) -> Result<IsNull, BoxError> {
         use std::fmt::Write;
         match self {
             Self::Null => return Ok(IsNull::Yes),
             Self::Integer(number) => write!(out, "{number}")?,
             Self::Real(number) => write!(out, "{number}")?,
+            Self::Text(text) if dates::has_date(ty) => {
+                out.put_slice(dates::convert(text).as_ref().unwrap_or(text).as_bytes());
+            }
             Self::Text(text) => out.put_slice(text.as_bytes()),
             Self::Bytes(bytes) => out.put_slice(bytes),
         }

@@ -4,15 +4,24 @@ use tokio_postgres::{Client, Error};
 
 use super::connection::Profile;
 use super::error::classify;
+use super::maintenance::Conflicts;
 use super::pool::Database;
 use super::projections::{untyped, values};
 use super::{PostgresStore, SCHEMA};
 use crate::actor::StoreError;
+use crate::base::limits::STORE_RETRY;
+use crate::base::time;
 use crate::persistence::rename::{Ending, KindRename, Session};
 use crate::persistence::store::{Statement, StoreFuture, Value};
 
-const LOCK: &str = "
-    LOCK akt_entities, akt_slices, akt_events, akt_records, akt_projections, akt_offsets IN EXCLUSIVE MODE";
+const TABLES: &[&str] = &[
+    "akt_entities",
+    "akt_slices",
+    "akt_events",
+    "akt_records",
+    "akt_projections",
+    "akt_offsets",
+];
 
 /// Nothing is written before the commit.
 fn failed(error: Error) -> StoreError {
@@ -41,6 +50,12 @@ pub(in crate::persistence) async fn run(
     Box::pin(PostgresStore::connect(url)).await?;
     let database = Box::pin(Database::open(url, None, SCHEMA.meta)).await?;
     let pool = database.pool(1, Profile::Server);
+    while let Err(error) = Box::pin(Conflicts::Writers(TABLES).wait(&pool)).await {
+        if !error.is_locked() {
+            return Err(error);
+        }
+        time::sleep(STORE_RETRY).await;
+    }
     let mut connection = pool.acquire().await?;
     let transaction = connection.begin("READ WRITE").await.map_err(failed)?;
     let client = transaction.client();
@@ -48,7 +63,8 @@ pub(in crate::persistence) async fn run(
         .batch_execute(super::dump::NO_TIMEOUTS)
         .await
         .map_err(failed)?;
-    client.batch_execute(LOCK).await.map_err(failed)?;
+    let lock = format!("LOCK {} IN EXCLUSIVE MODE", TABLES.join(", "));
+    client.batch_execute(&lock).await.map_err(failed)?;
     let moved = rename.apply(&Exclusive(client)).await?;
     if ending == Ending::Commit {
         transaction.commit().await.map_err(classify)?;

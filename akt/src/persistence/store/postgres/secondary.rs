@@ -14,10 +14,12 @@ use bytes::Bytes;
 use tokio_postgres::Row;
 use tokio_postgres::types::ToSql;
 
-use super::error::invalid;
+use super::maintenance::Conflicts;
+use super::migrate::alter;
+use super::objects::explain;
 use super::pool::Pool;
-use super::{PostgresStore, bytes, number};
-use crate::actor::{StoreError, StoreErrorKind};
+use super::{PostgresStore, SCHEMA, bytes, number};
+use crate::actor::StoreError;
 use crate::persistence::store::{
     FillOutcome, IndexFill, IndexId, IndexRow, IndexScan, IndexState, ScannedIndex,
     SecondaryIndexStore, StoreFuture, StoredIndex, int,
@@ -50,52 +52,113 @@ impl IndexTables {
     }
 
     /// Returns `true` if `error` reports a missing table, function or privilege, as after a restore.
-    pub(super) fn forget_after(&self, error: &StoreError) -> bool {
+    pub(super) async fn forget_after(
+        &self,
+        pool: &Pool,
+        error: &StoreError,
+    ) -> Result<bool, StoreError> {
         let is_missing = matches!(error.sqlstate(), Some("42P01" | "42883" | "42501"));
         if is_missing {
+            // Commits rely on the triggers from now on.
+            let checked = Box::pin(invalidate_if_damaged(pool)).await;
+            checked.map_err(StoreError::unwritten)?;
             self.0.store(false, Ordering::Relaxed);
         }
-        is_missing
+        Ok(is_missing)
     }
 }
 
+/// Has a row for each table, function and trigger of `secondary.sql`, which tells whether it is in place.
+const OBJECTS: &str = "(
+    SELECT to_regclass(unnest(ARRAY['akt_indexes', 'akt_index_values'])) IS NOT NULL
+    UNION ALL SELECT EXISTS (SELECT FROM pg_proc WHERE proname = wanted AND pg_function_is_visible(oid))
+    FROM unnest('{akt_claim_values, akt_begin_build, akt_fill_index, akt_drop_index}'::name[]) wanted
+    UNION ALL SELECT EXISTS (
+        SELECT FROM pg_trigger WHERE (tgrelid, tgname) = (to_regclass('akt_entities'), wanted) AND tgenabled IN ('O', 'A')
+    ) FROM unnest('{akt_entity_updated, akt_entity_imported, akt_entity_removed}'::name[]) wanted
+) objects (is_present)";
+
+/// Beginning a build and deleting an index wait for all writers.
+const WRITERS: Conflicts<'static> = Conflicts::Writers(&["akt_indexes"]);
+
+/// Returns `true` if the database has only some of the objects of indexes.
+pub(super) async fn is_damaged(pool: &Pool) -> Result<bool, StoreError> {
+    let select =
+        format!("SELECT FROM {OBJECTS} HAVING bool_or(is_present) AND NOT every(is_present)");
+    pool.has_rows(&select).await
+}
+
+/// Makes all indexes stale if they may have missed writes. The next build repairs the objects.
+pub(super) async fn invalidate_if_damaged(pool: &Pool) -> Result<(), StoreError> {
+    const HAS_TABLE: &str = "SELECT WHERE to_regclass('akt_indexes') IS NOT NULL";
+    const UPDATE: &str =
+        "UPDATE akt_indexes SET state = 'stale' WHERE state <> 'stale' RETURNING id";
+    if is_damaged(pool).await? && pool.has_rows(HAS_TABLE).await? {
+        let updated = pool.has_rows(UPDATE).await;
+        if updated
+            .map_err(|error| explain(error, "invalidate indexes that lack a function or trigger"))?
+        {
+            tracing::warn!(
+                "a table, function or trigger of indexes is missing or disabled; all indexes will be rebuilt"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Creates or repairs the objects of indexes, unless all are in place.
+pub(super) async fn install(pool: &Pool) -> Result<(), StoreError> {
+    let is_complete = format!("SELECT FROM {OBJECTS} HAVING every(is_present)");
+    if pool.has_rows(&is_complete).await? {
+        return Ok(());
+    }
+    let conflicts = if is_damaged(pool).await? {
+        Conflicts::Users(&["akt_entities", "akt_indexes", "akt_index_values"])
+    } else {
+        Conflicts::Writers(&["akt_entities"])
+    };
+    // Another node may have been first. The lock keeps commits from deadlocking with the script.
+    let script = format!(
+        "DO $install$ BEGIN IF NOT EXISTS ({is_complete}) THEN
+            LOCK akt_entities IN SHARE ROW EXCLUSIVE MODE;
+            {}
+        END IF; END $install$",
+        include_str!("secondary.sql")
+    );
+    let installed = alter(pool, SCHEMA.meta, conflicts, &script).await;
+    installed.map_err(|error| {
+        explain(
+            error,
+            "create the tables, functions and triggers of indexes",
+        )
+    })
+}
+
 impl PostgresStore {
-    /// Returns no rows if the tables are missing.
+    /// Returns no rows if the tables are missing. A statement that takes locks names its `conflicts`.
     async fn query_indexes(
         &self,
+        conflicts: Option<Conflicts<'_>>,
         sql: &str,
         parameters: &[&(dyn ToSql + Sync)],
     ) -> Result<Vec<Row>, StoreError> {
-        let tables = &self.readers.database.index_tables;
-        if !tables.find(&self.readers).await? {
+        let pool = &self.readers;
+        let tables = &pool.database.index_tables;
+        if !tables.find(pool).await? {
             return Ok(Vec::new());
         }
-        match self.readers.query(sql, parameters).await {
-            Err(error) if tables.forget_after(&error) => Ok(Vec::new()),
+        let result = match conflicts {
+            Some(conflicts) => {
+                conflicts
+                    .run(pool, || pool.query_once(sql, parameters))
+                    .await
+            }
+            None => pool.query(sql, parameters).await,
+        };
+        match result {
+            Err(error) if tables.forget_after(pool, &error).await? => Ok(Vec::new()),
             result => result,
         }
-    }
-
-    async fn create_index_tables(&self) -> Result<(), StoreError> {
-        let created = self.readers.script(include_str!("secondary.sql")).await;
-        // The script also fails if another node has run it first.
-        if self
-            .readers
-            .database
-            .index_tables
-            .find(&self.readers)
-            .await?
-        {
-            return Ok(());
-        }
-        created.map_err(|error| match error.kind() {
-            StoreErrorKind::Config => invalid(format!(
-                "cannot create or use `akt_indexes` and `akt_index_values`: {}; start one node as the owner \
-                 of akt's tables, or grant this role access to these two",
-                error.detail()
-            )),
-            _ => error,
-        })
     }
 }
 
@@ -127,7 +190,7 @@ impl SecondaryIndexStore for PostgresStore {
         const SELECT: &str =
             "SELECT name, state, build, progress FROM akt_indexes WHERE kind = $1 ORDER BY name";
         Box::pin(async move {
-            let rows = self.query_indexes(SELECT, &[&kind]).await?;
+            let rows = self.query_indexes(None, SELECT, &[&kind]).await?;
             let read = |row: &Row| StoredIndex {
                 name: row.get::<_, &str>(0).into(),
                 state: IndexState::from_column(row.get(1)),
@@ -158,7 +221,7 @@ impl SecondaryIndexStore for PostgresStore {
                 &&*bounds.end.key,
                 &int(scan.limit),
             ];
-            let rows = self.query_indexes(&select, &parameters).await?;
+            let rows = self.query_indexes(None, &select, &parameters).await?;
             let state = rows.first().map(|row| IndexState::from_column(row.get(0)));
             Ok(ScannedIndex {
                 state: state.unwrap_or_default(),
@@ -172,10 +235,13 @@ impl SecondaryIndexStore for PostgresStore {
         Box::pin(async move {
             let parameters: [&(dyn ToSql + Sync); _] =
                 [&&*index.kind, &&*index.name, &build.cast_signed()];
-            if self.query_indexes(BEGIN, &parameters).await?.is_empty() {
-                self.create_index_tables().await?;
-                self.readers.query(BEGIN, &parameters).await?;
-            }
+            let pool = &self.readers;
+            install(pool).await?;
+            pool.database.index_tables.find(pool).await?;
+            let begun = WRITERS
+                .run(pool, || pool.query_once(BEGIN, &parameters))
+                .await;
+            begun.map_err(|error| explain(error, "use `akt_indexes` and `akt_index_values`"))?;
             Ok(())
         })
     }
@@ -200,7 +266,10 @@ impl SecondaryIndexStore for PostgresStore {
                 &sequences,
                 &values,
             ];
-            let rows = self.query_indexes(FILL, &parameters).await?;
+            let conflicts = Conflicts::Rows(&fill.index, &keys);
+            let rows = self
+                .query_indexes(Some(conflicts), FILL, &parameters)
+                .await?;
             Ok(rows.first().and_then(fill_outcomes))
         })
     }
@@ -215,8 +284,13 @@ impl SecondaryIndexStore for PostgresStore {
         Box::pin(async move {
             let kind = &*index.kind;
             let name = &*index.name;
+            let conflicts = Conflicts::Rows(&index, &[]);
             let rows = self
-                .query_indexes(FINISH, &[&kind, &name, &build.cast_signed(), &&*cursor])
+                .query_indexes(
+                    Some(conflicts),
+                    FINISH,
+                    &[&kind, &name, &build.cast_signed(), &&*cursor],
+                )
                 .await?;
             Ok(!rows.is_empty())
         })
@@ -228,7 +302,7 @@ impl SecondaryIndexStore for PostgresStore {
             let kind = &*index.kind;
             let name = &*index.name;
             let rows = self
-                .query_indexes(DROP, &[&kind, &name, &int(limit)])
+                .query_indexes(Some(WRITERS), DROP, &[&kind, &name, &int(limit)])
                 .await?;
             Ok(rows.first().is_none_or(|row| row.get(0)))
         })

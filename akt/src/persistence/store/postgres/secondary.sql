@@ -1,10 +1,7 @@
--- Autovacuum gives way only after `deadlock_timeout`. Waiting for this lock blocks no reads or writes.
-SET LOCAL lock_timeout = '2s';
-LOCK akt_entities IN SHARE UPDATE EXCLUSIVE MODE;
--- A statement that waits for an exclusive lock blocks all later ones, so it gives up quickly.
-SET LOCAL lock_timeout = '250ms';
+-- This script also repairs a database that has only some of these objects.
+DROP FUNCTION IF EXISTS akt_entity_changed, akt_claim_values, akt_begin_build, akt_fill_index, akt_drop_index CASCADE;
 
-CREATE TABLE akt_indexes (
+CREATE TABLE IF NOT EXISTS akt_indexes (
     kind TEXT COLLATE "C" NOT NULL,
     name TEXT COLLATE "C" NOT NULL,
     id BIGINT NOT NULL DEFAULT hashtextextended(gen_random_uuid()::text, 0),
@@ -15,7 +12,7 @@ CREATE TABLE akt_indexes (
 );
 
 -- A row without a value keeps a build from storing an older one.
-CREATE TABLE akt_index_values (
+CREATE TABLE IF NOT EXISTS akt_index_values (
     index_id BIGINT NOT NULL,
     key BYTEA NOT NULL,
     sequence BIGINT NOT NULL,
@@ -23,8 +20,12 @@ CREATE TABLE akt_index_values (
     PRIMARY KEY (index_id, key)
 );
 
+-- Without the triggers, the indexes may have missed deletions, whose values no build would remove.
+UPDATE akt_indexes SET state = 'stale';
+TRUNCATE akt_index_values;
+
 -- Searches by value name `~index_id`, so that the planner never uses the primary key for them.
-CREATE INDEX akt_index_values_order ON akt_index_values ((~index_id), value, key) WHERE value IS NOT NULL;
+CREATE INDEX IF NOT EXISTS akt_index_values_order ON akt_index_values ((~index_id), value, key) WHERE value IS NOT NULL;
 
 -- Locks unique values, and returns the key that has each. Unlike its caller, it sees the commits that it waited for.
 -- The timeout applies to each step of halving a batch, and all steps must end before its other writes expire.

@@ -38,14 +38,16 @@ pub(super) struct VacuumCheck {
 }
 
 impl VacuumCheck {
-    /// Starts a check in the background, if one is due.
-    pub(super) fn note_commit(self: &Arc<Self>, pool: &Pool) {
+    /// Starts a check in the background and returns `true`, if one is due.
+    pub(super) fn note_commit(self: &Arc<Self>, pool: &Pool) -> bool {
         let now = time::now();
         let mut next = self.next.lock();
-        if now >= *next.get_or_insert(now + CHECK_INTERVAL) {
+        let is_due = now >= *next.get_or_insert(now + CHECK_INTERVAL);
+        if is_due {
             *next = Some(now + CHECK_INTERVAL);
             task::spawn(Arc::clone(self).run(pool.clone()));
         }
+        is_due
     }
 
     async fn run(self: Arc<Self>, pool: Pool) {
