@@ -63,5 +63,6 @@ mod tasks;
 mod transaction_chains;
 mod transaction_keys;
 mod transactions;
+mod type_changes;
 mod unknown_fields;
 mod unreadable;

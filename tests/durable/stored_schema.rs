@@ -199,17 +199,45 @@ async fn check_without_a_node_writes_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn golden_file_loads() {
-    let path = std::path::Path::new("compat/stored-schema-1.bin");
-    let store = claimed().await;
-    if std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write") && !path.exists() {
-        let row = store.activate(vec![record()]).await.unwrap().remove(0);
-        std::fs::write(path, row.snapshot.state.unwrap()).unwrap();
+    for version in [1, 2] {
+        let path = format!("compat/stored-schema-{version}.bin");
+        let store = claimed().await;
+        let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
+        if may_write && !std::fs::exists(&path).unwrap() {
+            let row = store.activate(vec![record()]).await.unwrap().remove(0);
+            std::fs::write(&path, row.snapshot.state.unwrap()).unwrap();
+        }
+        overwrite(&store, record(), Some(std::fs::read(path).unwrap())).await;
+        assert_refused::<Careless>(&store, "rename_from").await;
+        // A check would refuse this value, so the start shows that the schema is recognized.
+        let grain = EntityId::new("Name", 2_u32.to_be_bytes().to_vec());
+        overwrite(&store, grain, Some(vec![1, 0])).await;
+        let commits = store.commits();
+        deploy::<First>(&store).await.unwrap();
+        assert_eq!(store.commits() - commits, u64::from(version == 1));
     }
-    overwrite(&store, record(), Some(std::fs::read(path).unwrap())).await;
-    let commits = store.commits();
-    deploy::<First>(&store).await.unwrap();
-    assert_eq!(store.commits(), commits);
-    assert_refused::<Careless>(&store, "rename_from").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn rename_from_stays_until_no_value_has_the_old_name() {
+    let store = claimed().await;
+    let node = deploy::<Careful>(&store).await.unwrap();
+    assert_refused::<Careless>(&store, "`user` is stored").await;
+    node.grain::<Careful>(2).claim().await.unwrap();
+    let grain = EntityId::new("Name", 1_u32.to_be_bytes().to_vec());
+    overwrite(&store, grain, None).await;
+    deploy::<Careless>(&store).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn undeclared_rename_without_values_is_refused_only_beside_a_running_node() {
+    let store = MemoryStore::new();
+    let node = deploy::<First>(&store).await.unwrap();
+    assert_refused::<Careless>(&store, "the last release writes `user`").await;
+    deploy::<Careful>(&store.backup()).await.unwrap();
+    deploy::<Dropping>(&store.backup()).await.unwrap();
+    node.shutdown().await;
+    deploy::<Careless>(&store).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

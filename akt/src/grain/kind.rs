@@ -79,6 +79,8 @@ pub(crate) struct Registration {
     /// Returns the records that an operator's deletion of a state must also write.
     #[cfg(feature = "persistence")]
     pub(crate) deletion_records: Option<DeletionRecords>,
+    #[cfg(feature = "persistence")]
+    pub(crate) embedded: Option<crate::persistence::data::schema::Embedded>,
 }
 
 #[cfg(feature = "persistence")]
@@ -249,6 +251,8 @@ impl<G: Grain> GrainKind<G> {
             expiry: crate::persistence::data::Expiry::default(),
             #[cfg(feature = "persistence")]
             deletion_records: None,
+            #[cfg(feature = "persistence")]
+            embedded: None,
         };
         Self {
             erased,

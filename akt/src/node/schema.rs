@@ -48,13 +48,17 @@ impl NodeBuilder {
     /// This joins no cluster, activates no grain and records no schema, so other nodes can keep running.
     ///
     /// A starting node checks less. It skips kinds without a recorded schema, and the last 64 schemas that have run.
-    /// It reads for 2 s, up to half of that for tasks, but at least 16 grains and 256 waiting calls per changed
+    /// It reads for 2 s, up to half of that for calls, but at least 16 grains and 256 waiting calls per changed
     /// kind. Of a collection, it reads the first and last 256 entries, up to 1 MiB each. After 5 s, or with
     /// `Grains::builder`, the check continues after the start, and a mismatch makes the node stop hosting grains.
     ///
-    /// Both checks call the factory, and ignore damaged values and replayable snapshots. For an unchanged or
-    /// unrecorded schema, this method reports a value with an unknown and a missing field as a rename. A task's
-    /// result is not checked for renames, and one with a reference only needs its handler to exist.
+    /// Both checks call the factory, and replay running sagas without taking a step. For an unchanged or unrecorded
+    /// schema, this method reports a value with an unknown and a missing field as a rename.
+    ///
+    /// Both ignore damaged values, replayable snapshots, and values with a reference that only a running node
+    /// resolves. They also let these fail to decode, which is reported when they are used: suspended sagas,
+    /// reminders and sends that are being postponed, replies that are older than `idempotency_ttl`, the replies of
+    /// transactions, unread signals that are not in `Saga::SIGNALS`, and events that a snapshot covers.
     ///
     /// # Errors
     /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails.

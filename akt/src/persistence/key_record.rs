@@ -154,8 +154,12 @@ impl Retention {
 
     /// Returns `true` if an entity that has handled `count` keyed calls still knows `key`.
     pub(super) fn keeps(self, key: &KeyRecord, count: u64, now: u64) -> bool {
-        let is_young = |time: u64| now < time.saturating_add(self.ttl);
-        count.saturating_sub(key.number) <= self.window || key.time.is_some_and(is_young)
+        count.saturating_sub(key.number) <= self.window || self.is_young(key, now)
+    }
+
+    pub(super) fn is_young(self, key: &KeyRecord, now: u64) -> bool {
+        key.time
+            .is_some_and(|time| now < time.saturating_add(self.ttl))
     }
 }
 

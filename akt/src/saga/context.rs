@@ -11,7 +11,7 @@ use bytes::Bytes;
 use super::child::{Child, Request};
 use super::function::{HostChannel, NextStep};
 use super::journal::{Ending, Entry, Journal, Patch, patch_label};
-use super::obstacle::{Difference, InvalidStep, Obstacle};
+use super::obstacle::{Difference, InvalidStep, Obstacle, Remedy};
 use super::replay::Kind;
 use super::signal::{Buffered, wait_label};
 use super::status::result_of;
@@ -25,6 +25,7 @@ use crate::grain::{Calls, Grain, GrainExt, TransactionError};
 use crate::persistence::format;
 use crate::persistence::journal::millis;
 use crate::system::ActorSystem;
+use crate::wire::differences::{Differences, observe};
 use crate::wire::{Schema, Wire, stable_id};
 
 /// The length at which the description of a transaction is cut off.
@@ -222,7 +223,13 @@ impl SagaCtx {
                     return Err(failure);
                 }
                 let response = format::payload(&recorded.result).unwrap_or_default();
-                encoded.read(response, self.compares_arguments)
+                let (result, differences) =
+                    observe(|| encoded.read(response, self.compares_arguments));
+                let is_decoded = matches!(result, Ok(_) | Err(TransactionError::Handler { .. }));
+                if is_decoded && let Some(obstacle) = self.misread(&differences) {
+                    return self.stop(Err(obstacle)).await;
+                }
+                result
             }
             None => encoded.read_empty(),
         };
@@ -233,7 +240,7 @@ impl SagaCtx {
                 let place = format!("step {}", self.position);
                 Obstacle::mismatch(&place, &label, "one with other arguments")
             }
-            Err(error) => Obstacle::in_code(self.undecodable(describe(error))),
+            Err(error) => self.undecodable(&describe(error)),
         };
         self.stop(Err(obstacle)).await
     }
@@ -362,9 +369,14 @@ impl SagaCtx {
     ) -> Result<S::Output, SagaError<S::Error>> {
         let step = Step::child(S::NAME, &child.id, Request::Join);
         let ending: Ending = self.take(step).await;
-        match result_of::<S>(ending.into()) {
-            Err(SagaError::Ask(fault)) => self.or_stop(Err(self.undecodable(fault))).await,
-            result => result,
+        let (result, differences) = observe(|| result_of::<S>(ending.into()));
+        let obstacle = match &result {
+            Err(SagaError::Ask(fault)) => Some(self.undecodable(&fault.to_string())),
+            _ => self.misread(&differences),
+        };
+        match obstacle {
+            Some(obstacle) => self.stop(Err(obstacle)).await,
+            None => result,
         }
     }
 
@@ -490,13 +502,35 @@ impl SagaCtx {
         if let Some(failure) = entry.failure {
             return Err(failure);
         }
-        let value = format::decode(&entry.result).map_err(|reason| self.undecodable(reason));
-        Ok(self.or_stop(value).await)
+        let (value, differences) = observe(|| format::decode(&entry.result));
+        let obstacle = match value {
+            Ok(value) => match self.misread(&differences) {
+                None => return Ok(value),
+                Some(obstacle) => obstacle,
+            },
+            Err(reason) => self.undecodable(&reason),
+        };
+        self.stop(Err(obstacle)).await
     }
 
-    fn undecodable(&self, reason: impl fmt::Display) -> String {
+    fn undecodable(&self, reason: &str) -> Obstacle {
         let number = self.position;
-        format!("the result of step {number} cannot be decoded: {reason}")
+        let reason = format!("the result of step {number} cannot be decoded: {reason}");
+        Obstacle::in_value(reason, Remedy::MatchingCode)
+    }
+
+    /// Returns an obstacle if a field of the last step's result seems to have been renamed. The types of
+    /// results are known only here, so a starting node may not have noticed.
+    fn misread(&self, differences: &Differences) -> Option<Obstacle> {
+        let fields = differences.replaced().pop()?;
+        let number = self.position;
+        if self.entries.get(number - 1)?.ignores_fields {
+            return None;
+        }
+        let reason =
+            format!("the result of step {number}: {fields}; the saga continues under such code");
+        let obstacle = Obstacle::in_value(reason, Remedy::MatchingCode);
+        Some(obstacle.acceptable(Difference::Step(number - 1)))
     }
 
     /// Returns the recorded outcome of `step`, and never completes if there is none.
@@ -543,7 +577,11 @@ impl SagaCtx {
         if self.next.is_some() || entry.failure.is_some() || !call.is_recorded_as(entry) {
             return None;
         }
-        let result = format::decode(&entry.result).ok()?;
+        let (result, differences) = observe(|| format::decode(&entry.result));
+        if !differences.replaced().is_empty() {
+            return None;
+        }
+        let result = result.ok()?;
         self.position += 1;
         self.now = entry.time;
         Some(result)

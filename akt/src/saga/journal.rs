@@ -144,7 +144,7 @@ pub struct Entry {
     /// Set if the function was given a failure. `result` is then empty, or [names an index](Self::set_taken_index).
     pub(super) failure: Option<StepFailure>,
     pub(super) patch: Option<Patch>,
-    /// An operator has accepted the unknown fields of the signal that is the result.
+    /// An operator has accepted the unknown fields of the result, which may be a signal.
     #[default]
     pub(super) ignores_fields: bool,
 }

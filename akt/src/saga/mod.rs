@@ -31,6 +31,7 @@ mod precompiled;
 mod registry;
 mod replay;
 mod report;
+mod schema;
 mod signal;
 mod signal_pages;
 mod status;

@@ -12,6 +12,8 @@ pub(super) struct Obstacle {
     /// Set if an operator can accept the difference instead.
     pub(super) difference: Option<Difference>,
     pub(super) invalid_step: Option<Box<InvalidStep>>,
+    /// A recorded value does not fit its type, as opposed to a step that the code does not take.
+    pub(super) is_in_value: bool,
 }
 
 /// The next step cannot be attempted. It has had no effect, so the saga can still compensate.
@@ -33,7 +35,7 @@ pub(super) enum Remedy {
 /// The place where the code and the journal differ.
 #[derive(Clone, Copy)]
 pub(super) enum Difference {
-    /// The arguments or the signal of the recorded step at this index.
+    /// The arguments, the result or the signal of the recorded step at this index.
     Step(usize),
     /// Those of the current step.
     Pending,
@@ -63,6 +65,14 @@ impl Obstacle {
             remedy,
             difference: None,
             invalid_step: None,
+            is_in_value: false,
+        }
+    }
+
+    pub(super) fn in_value(reason: String, remedy: Remedy) -> Self {
+        Self {
+            is_in_value: true,
+            ..Self::new(reason, remedy)
         }
     }
 
@@ -93,7 +103,7 @@ impl Obstacle {
             DecodeFailure::Corrupt(_) => Remedy::MatchingCode,
             DecodeFailure::NewerRelease(_) => Remedy::NewerCode,
         };
-        Self::new(format!("{what} cannot be decoded: {failure}"), remedy)
+        Self::in_value(format!("{what} cannot be decoded: {failure}"), remedy)
     }
 
     pub(super) fn unknown_fields(what: &str, names: &BTreeSet<String>, place: Difference) -> Self {
@@ -101,6 +111,6 @@ impl Obstacle {
             "{what} has fields that this code does not know, {names:?}; the saga continues under \
              code that has them or names them in `drop_fields`"
         );
-        Self::new(reason, Remedy::NewerCode).acceptable(place)
+        Self::in_value(reason, Remedy::NewerCode).acceptable(place)
     }
 }

@@ -26,6 +26,7 @@ pub struct SignalType {
     pub(super) wire_type: fn() -> WireType,
     /// Checks a value in the named encoding, and encodes it as the type does.
     pub(super) reencode: fn(&ActorSystem, &[u8]) -> Result<Payload, NamedError>,
+    pub(super) check: fn(&Buffered) -> Result<(), Obstacle>,
 }
 
 impl SignalType {
@@ -35,6 +36,7 @@ impl SignalType {
         Self {
             name: T::NAME,
             wire_type: WireType::of::<T>,
+            check: Buffered::check::<T>,
             reencode: |system, encoded| {
                 let signal = system.enter(|| T::decode_stored(encoded))?;
                 Ok(Payload::of(system, &signal))

@@ -278,5 +278,8 @@ pub(super) fn take_by<C: MessageCodec<T>, T>(input: &mut NamedReader<'_>) -> Res
         }
         written::<C, T>(value).ok()
     });
-    value.map_err(|error| error.in_address_if(C::IS_ADDRESS))
+    if C::IS_ADDRESS && value.is_err() {
+        super::differences::note_unresolved_reference();
+    }
+    value
 }

@@ -47,6 +47,7 @@ pub use key::KeyFields;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use key::UNKNOWN_KEY_FIELDS;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
+pub(crate) use named::differences;
 #[cfg(feature = "persistence")]
 pub(crate) use named::inspect;
 #[cfg(feature = "persistence")]
@@ -57,6 +58,8 @@ pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWrit
 #[cfg(feature = "persistence")]
 pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
 pub(crate) use redaction::may_show_redacted;
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) use schema::Member;
 #[cfg_attr(not(feature = "persistence"), allow(unused_imports))]
 pub(crate) use schema::WireType;
 pub use schema::{FieldWriter, RequiresSchema, Schema, SchemaWriter, VariantWriter};

@@ -159,6 +159,8 @@ pub(crate) struct Outline {
     /// The name of the codec that writes the type.
     pub(crate) codec: String,
     pub(crate) annotations: Vec<Annotation>,
+    /// The names in `drop_fields`.
+    pub(crate) dropped: Vec<&'static str>,
     /// The HTTP statuses of the variants that declare one.
     pub(crate) statuses: BTreeMap<&'static str, u16>,
     pub(crate) renamed: Vec<Renamed>,
@@ -226,10 +228,25 @@ impl WireType {
         })
     }
 
-    /// Returns the fields at any depth, as `Type::field` or `Type::Variant::field`.
     #[cfg(all(feature = "cluster", feature = "persistence"))]
-    pub(crate) fn nested_fields(self) -> Vec<String> {
-        let mut fields = Vec::new();
+    pub(crate) fn described_by(describe: fn(&mut SchemaWriter)) -> Self {
+        Self {
+            rust_name: "",
+            describe,
+        }
+    }
+
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn fingerprint(self) -> u64 {
+        let mut schema = SchemaWriter::default();
+        (self.describe)(&mut schema);
+        xxhash_rust::const_xxh3::xxh3_64(&schema.into_description())
+    }
+
+    /// Returns the outlines of the messages in this type, at any depth.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    pub(crate) fn messages(self) -> Vec<Outline> {
+        let mut messages = Vec::new();
         let mut seen = std::collections::BTreeSet::new();
         let mut pending = vec![self];
         while let Some(ty) = pending.pop() {
@@ -237,16 +254,12 @@ impl WireType {
             if outline.is_message && !seen.insert(ty.rust_name) {
                 continue;
             }
-            let mut owner = outline.name.clone();
-            for member in &outline.members {
-                match member {
-                    Member::Variant(name) => owner = format!("{}::{name}", outline.name),
-                    Member::Field(name, _) => fields.push(format!("{owner}::{name}")),
-                }
+            pending.extend(&outline.parts);
+            if !outline.members.is_empty() {
+                messages.push(outline);
             }
-            pending.extend(outline.parts);
         }
-        fields
+        messages
     }
 }
 
@@ -255,6 +268,14 @@ impl SchemaWriter {
     #[doc(hidden)]
     pub fn note_unredacted_debug(&mut self) {
         self.may_show_redacted = true;
+    }
+
+    /// Records the type's `drop_fields`. This is not part of the description.
+    #[doc(hidden)]
+    pub fn annotate_dropped(&mut self, fields: &[&'static str]) {
+        if let Some(outline) = &mut self.outline {
+            outline.dropped.extend(fields);
+        }
     }
 
     /// Describes a struct: its name without module path, then its fields in order.

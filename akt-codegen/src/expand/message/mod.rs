@@ -292,10 +292,11 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
     } else if valid {
         let described = described(model);
         let annotations = annotations::annotations(model);
+        let dropped = named::dropped_fields(model);
         let note = (model.has_redacted_field() && !debug_redacts)
             .then(|| quote!(__schema.note_unredacted_debug();));
         (
-            quote!(#described #annotations #note),
+            quote!(#described #annotations #dropped #note),
             named::functions(model),
         )
     } else {

@@ -352,7 +352,16 @@ pub(crate) fn stored_schema(model: &Message) -> TokenStream {
         let conditions = &field.conditions;
         let name = &field.name;
         let part = described(model, field);
-        quote!(#conditions __schema.field(#name, #part);)
+        let names = field.names();
+        let renamed = (!field.earlier.is_empty()).then(|| quote!(__schema.annotate_names(#names);));
+        quote!(#conditions __schema.field(#name, #part); #renamed)
     });
-    quote!(__schema.version(#version); #(#fields)*)
+    let dropped = dropped_fields(model);
+    quote!(__schema.version(#version); #(#fields)* #dropped)
+}
+
+/// Generates the statement that adds `drop_fields` to a description.
+pub(crate) fn dropped_fields(model: &Message) -> Option<TokenStream> {
+    let dropped = &model.dropped;
+    (!dropped.is_empty()).then(|| quote!(__schema.annotate_dropped(&[#(#dropped),*]);))
 }

@@ -198,7 +198,7 @@ impl ::akt::__private::ActorSpec for Account {
     ::core::option::Option::Some(::core::time::Duration::from_millis(300000)); __options
     }; fn describe_stored(__schema : & mut ::akt::__private::StoredSchema) { __schema
     .version(2); __schema.field("balance", ::akt::__private::stored_part_of:: < u64 >
-    ()); ::akt::__private::describe_events:: < Self > (__schema); } }
-    #[automatically_derived] impl ::akt::__private::EventSourced for Account { type Event
-    = Event; }
+    ()); __schema.annotate_names("balance|sum"); __schema.annotate_dropped(& ["note"]);
+    ::akt::__private::describe_events:: < Self > (__schema); } } #[automatically_derived]
+    impl ::akt::__private::EventSourced for Account { type Event = Event; }
 }

@@ -4,9 +4,11 @@ use bytes::Bytes;
 
 use crate::actor::macro_support::debug_probe::shown;
 use crate::actor::protocol::facet::remote_protocols;
-use crate::actor::remoting::codec::{MethodInfo, WireProtocol};
+use crate::actor::remoting::codec::{MethodInfo, RejectedCall, WireProtocol};
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::remoting::private::PrivateMethod;
+#[cfg(feature = "cluster")]
+use crate::actor::remoting::signature::Signature;
 use crate::actor::remoting::transport::InboundCall;
 use crate::wire::{CodedOrder, Encoding, MethodId, Purpose};
 
@@ -19,6 +21,8 @@ pub(crate) struct MethodTable {
     /// Decodes a call with the current types and encodes it again. Returns `false` on failure.
     reencode: fn(InboundCall, &mut Loopback) -> bool,
     show: fn(InboundCall) -> Option<String>,
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    rejection: fn(InboundCall) -> Option<RejectedCall>,
 }
 
 /// The name and the IDs of one handler.
@@ -54,12 +58,25 @@ impl MethodTable {
                 P::decode(call).is_ok_and(|message| message.encode(loopback).is_ok())
             },
             show: |call| Some(shown(&P::decode(call).ok()?).to_string()),
+            rejection: |call| P::decode(call).err(),
         }
     }
 
     #[cfg(feature = "cluster")]
     pub(crate) fn all(&self) -> Vec<MethodInfo> {
         (self.methods)()
+    }
+
+    /// Decodes arguments in the named encoding as the actor does, and returns why that fails.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn rejection(&self, method: MethodId, body: &Bytes) -> Option<RejectedCall> {
+        (self.rejection)(named_call(method, body))
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(crate) fn signature(&self, method: MethodId) -> Option<Signature> {
+        // No argument list is empty, and the rejection says what was expected.
+        self.rejection(method, &Bytes::new())?.expected
     }
 
     /// Returns the handler that `id` reaches, whether it is a current ID or an alias.

@@ -88,6 +88,10 @@ pub struct StoredSchema {
     /// The type of each stored field, in the order of their declaration.
     #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
     pub(crate) types: Vec<(&'static str, WireType)>,
+    /// The names of each renamed field: `title|item`.
+    pub(crate) renamed: Vec<&'static str>,
+    /// The names in `drop_fields`.
+    pub(crate) dropped: Vec<&'static str>,
     /// The fingerprint of the event type.
     pub(crate) events: Option<u64>,
     #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
@@ -113,6 +117,18 @@ impl StoredSchema {
     /// Sets the version of the state.
     pub fn version(&mut self, version: u32) {
         self.version = version;
+    }
+
+    /// Records the former names of a field.
+    #[doc(hidden)]
+    pub fn annotate_names(&mut self, names: &'static str) {
+        self.renamed.push(names);
+    }
+
+    /// Records the state's `drop_fields`.
+    #[doc(hidden)]
+    pub fn annotate_dropped(&mut self, fields: &[&'static str]) {
+        self.dropped.extend(fields);
     }
 
     /// Adds a stored field.

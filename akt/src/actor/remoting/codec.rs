@@ -20,6 +20,7 @@ use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
 use crate::actor::protocol::facet::Implemented;
 use crate::actor::remoting::name::WireName;
 use crate::actor::remoting::private::PrivateMethod;
+use crate::actor::remoting::signature::{MethodTypes, Signature};
 use crate::actor::remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
 use crate::actor::reply::{Handover, Reply, ReplyPort, unhandled_reason};
 use crate::actor::traits::{Actor, Protocol};
@@ -27,7 +28,8 @@ use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::wire;
 use crate::wire::{
-    AlignedBuffer, Arguments, DecodeError, EncodeError, Encoding, Method, MethodId, Wire,
+    AlignedBuffer, Arguments, DecodeError, EncodeError, Encoding, Method, MethodId, SchemaWriter,
+    Wire,
 };
 
 /// Whether an actor can be reached from other nodes: [`RemoteYes`] or [`RemoteNo`].
@@ -60,6 +62,10 @@ impl Remoting for RemoteNo {
             private"
 )]
 pub trait Codec<T>: Remoting {
+    /// Describes the type, if the actor is remote.
+    #[doc(hidden)]
+    const DESCRIBE: fn(&mut SchemaWriter) = |_| {};
+
     /// Appends the serialized value. `arguments` names the fields of a handler's argument tuple.
     ///
     /// # Errors
@@ -94,6 +100,8 @@ pub trait Codec<T>: Remoting {
 }
 
 impl<T: Wire> Codec<T> for RemoteYes {
+    const DESCRIBE: fn(&mut SchemaWriter) = T::describe_wire;
+
     fn encode(
         value: &T,
         form: Encoding,
@@ -525,12 +533,13 @@ impl InboundCall {
     {
         let ours = method_fingerprint::<R, A, T, E>(method);
         let form = self.form;
+        let types = const { &MethodTypes::of::<R, A, Result<T, E>>() };
         if form == Encoding::Archived && ours != self.fingerprint {
-            return Err(self.undecodable(method, ours, None));
+            return Err(self.undecodable(Signature { method, types }, ours, None));
         }
         match <R as Codec<A>>::open(&self.body, form, &method.arguments) {
             Ok(arguments) => Ok((arguments, self.take_reply::<R, T, E>())),
-            Err(error) => Err(self.undecodable(method, ours, Some(error))),
+            Err(error) => Err(self.undecodable(Signature { method, types }, ours, Some(error))),
         }
     }
 
@@ -551,10 +560,11 @@ impl InboundCall {
     #[cold]
     fn undecodable(
         &mut self,
-        method: &Method,
+        expected: Signature,
         ours: u32,
         error: Option<DecodeError>,
     ) -> RejectedCall {
+        let method = expected.method;
         let incompatible = |method: Arc<str>| AskFault::Incompatible {
             method,
             ours,
@@ -570,6 +580,7 @@ impl InboundCall {
         RejectedCall {
             sink: self.sink.take(),
             fault,
+            expected: Some(expected),
         }
     }
 
@@ -587,6 +598,7 @@ impl InboundCall {
         RejectedCall {
             sink: self.sink.take(),
             fault: AskFault::Refused(why.into()),
+            expected: None,
         }
     }
 
@@ -595,6 +607,7 @@ impl InboundCall {
         RejectedCall {
             sink: self.sink.take(),
             fault,
+            expected: None,
         }
         .reject();
     }
@@ -604,11 +617,14 @@ impl InboundCall {
 pub struct RejectedCall {
     sink: Option<Box<dyn ReplySink>>,
     fault: AskFault,
+    /// Set if the method exists, but the arguments do not fit.
+    #[allow(dead_code, reason = "only the schema check reads it")]
+    pub(crate) expected: Option<Signature>,
 }
 
 impl RejectedCall {
     /// Returns the fault instead of sending it.
-    #[cfg(feature = "http")]
+    #[cfg(any(feature = "http", all(feature = "cluster", feature = "persistence")))]
     pub(crate) fn into_fault(self) -> AskFault {
         self.fault
     }

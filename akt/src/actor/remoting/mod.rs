@@ -7,4 +7,5 @@ mod marker;
 pub(super) mod method;
 pub(super) mod name;
 pub(super) mod private;
+pub(crate) mod signature;
 pub(crate) mod transport;

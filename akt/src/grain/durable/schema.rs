@@ -50,7 +50,8 @@ impl SchemaCheck {
             if is_accepted {
                 tracing::warn!(kind = name, "the schema check is turned off for this kind");
             } else {
-                Box::pin(kind.check_schema(extent)).await?;
+                let other_hosts = super::hosts::others(&kind.system, name);
+                Box::pin(kind.check_schema(extent, other_hosts)).await?;
             }
         }
         Ok(())

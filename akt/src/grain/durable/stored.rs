@@ -96,6 +96,10 @@ impl<G: Grain> KindTypes for Types<G> {
         Some(Bytes::copy_from_slice(key.as_slice()))
     }
 
+    fn embedded(&self) -> Option<data::schema::Embedded> {
+        self.0.as_ref()?.embedded
+    }
+
     fn deletion_records(&self, key: &[u8]) -> Vec<Record> {
         match self.0.as_deref() {
             Some(Registration {

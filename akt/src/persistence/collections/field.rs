@@ -121,9 +121,11 @@ impl<T: Collection> CollectionProbe<T> {
         let version = stored.version()?;
         if version < B::VERSION {
             let state = stored.fork().encoded_value()?;
-            let unread =
-                UnknownFields::read(state, &mut |input| <B as Schema>::take(input).map(drop))?;
-            if !unread.is_some_and(|unread| unread.contains(names)) {
+            // This repeats an earlier read, so it gets a report of its own.
+            let (unread, _) = crate::wire::differences::observe(|| {
+                UnknownFields::read(state, &mut |input| <B as Schema>::take(input).map(drop))
+            });
+            if !unread?.is_some_and(|unread| unread.contains(names)) {
                 return require_entries_field(before, names, version);
             }
         }

@@ -121,6 +121,8 @@ pub(crate) trait KindTypes: Send + Sync {
 
     /// Returns the records to write together with the deletion of an entity's state.
     fn deletion_records(&self, key: &[u8]) -> Vec<Record>;
+
+    fn embedded(&self) -> Option<schema::Embedded>;
 }
 
 /// A grain's value, outside of any activation.
@@ -132,7 +134,7 @@ pub(crate) trait Instance: Send {
 #[derive(Clone)]
 pub(crate) struct StoredKind {
     pub(crate) types: Arc<dyn KindTypes>,
-    system: ActorSystem,
+    pub(crate) system: ActorSystem,
     journal: Arc<Journal>,
 }
 
@@ -291,6 +293,11 @@ impl StoredEntity {
 
     pub(crate) fn path(&self) -> String {
         format!("/grain/{}/{}", self.id.kind, self.key_text())
+    }
+
+    #[cfg(feature = "saga")]
+    pub(crate) fn system(&self) -> &ActorSystem {
+        &self.kind.system
     }
 
     /// Returns the encoded state, if there is one.

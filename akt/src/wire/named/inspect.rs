@@ -128,21 +128,6 @@ pub(crate) fn has_redacted_field(value: &[u8]) -> bool {
     value.windows(marker.len()).any(|window| window == marker)
 }
 
-/// Returns `true` if a byte string or a codec's output at any depth matches. `value` must be well
-/// formed, which limits its depth.
-#[cfg(feature = "cluster")]
-pub(crate) fn any_bytes(value: &[u8], matches: fn(&[u8]) -> bool) -> bool {
-    use super::value::Value;
-
-    let inner = |value: &[u8]| any_bytes(value, matches);
-    match Value::parse(super::split_options(value).1) {
-        Value::Record(record) => record.fields.iter().map(|field| field.value).any(inner),
-        Value::List(values) | Value::Map(values) => values.into_iter().any(inner),
-        Value::Bytes(bytes) => matches(bytes),
-        Value::Other => false,
-    }
-}
-
 /// Formats a value for a log, much as `Debug` would, but without its redacted fields.
 pub(crate) fn describe(value: &[u8]) -> String {
     let mut text = String::new();

@@ -27,6 +27,7 @@
 
 mod audit;
 mod default;
+pub(crate) mod differences;
 #[cfg(feature = "persistence")]
 pub(crate) mod inspect;
 #[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
@@ -146,7 +147,7 @@ impl Tag {
 #[derive(Clone, Copy)]
 pub struct Arguments {
     /// Each name is followed by its former names: `to|dest`.
-    pub(super) names: &'static [&'static str],
+    pub(crate) names: &'static [&'static str],
     /// A hash of the current names, which alone distinguish two arguments of the same type.
     pub(crate) fingerprint: u64,
     pub(super) default: DefaultArgument,

@@ -8,6 +8,7 @@ use core::time::Duration;
 
 use crate::base::limits::WIRE_MESSAGE_BYTES;
 use crate::wire::named::audit::{Audit, Digest, Mark, Position};
+use crate::wire::named::differences::Record;
 use crate::wire::named::names::{REDACTED, agree, meet, present};
 use crate::wire::named::{Arguments, DEPTH, Part, Tag, split_options};
 use crate::wire::schema_std::{RESULT, RESULTS};
@@ -19,7 +20,6 @@ use crate::wire::{CodecError, Schema};
 pub struct NamedError {
     text: Box<str>,
     is_newer: bool,
-    is_in_address: bool,
     /// The text may contain a part of the value.
     quotes_value: bool,
 }
@@ -43,7 +43,6 @@ impl NamedError {
         Self {
             text: why.to_string().into(),
             is_newer: false,
-            is_in_address: false,
             quotes_value: false,
         }
     }
@@ -52,19 +51,6 @@ impl NamedError {
     #[cfg(feature = "persistence")]
     pub(crate) fn is_newer(&self) -> bool {
         self.is_newer
-    }
-
-    /// Returns `true` if the value that failed is a reference.
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
-    pub(crate) fn is_in_address(&self) -> bool {
-        self.is_in_address
-    }
-
-    pub(crate) fn in_address_if(self, is_in_address: bool) -> Self {
-        Self {
-            is_in_address,
-            ..self
-        }
     }
 
     fn newer_if(self, is_newer: bool) -> Self {
@@ -526,6 +512,9 @@ impl<'a> NamedReader<'a> {
         };
         parts.audit = self.audit;
         let value = parts.find(names).filter(|value| is_wanted(value));
+        if let Some(value) = value {
+            super::differences::note_read_later(value);
+        }
         let read = value.map(|value| parts.read(value, part.take));
         read.transpose().map_err(|error| error.within(names))
     }
@@ -564,13 +553,19 @@ impl<'a> NamedReader<'a> {
         version: u32,
         known: &[&'n str],
     ) -> Result<(&'n str, NamedParts<'a>), NamedError> {
+        let variant = self.variant_name(version, known)?;
+        Ok((variant, self.parts()?))
+    }
+
+    fn variant_name<'n>(&mut self, version: u32, known: &[&'n str]) -> Result<&'n str, NamedError> {
         self.expect(Tag::Variant)?;
         self.expect_version(version)?;
         let found = self.name()?;
         let known = |same: fn(&str, &str) -> bool| known.iter().find(|known| same(known, found));
         let variant = known(agree).or_else(|| known(meet));
-        let variant = variant.ok_or_else(|| NamedError::unknown_variant(found))?;
-        Ok((variant, self.parts()?))
+        variant
+            .copied()
+            .ok_or_else(|| NamedError::unknown_variant(found))
     }
 
     fn expect_version(&mut self, ours: u32) -> Result<(), NamedError> {
@@ -588,12 +583,13 @@ impl<'a> NamedReader<'a> {
             return None;
         }
         let mut ahead = self.ahead();
-        Some(ahead.variant(RESULT, &RESULTS).ok()?.0)
+        ahead.variant_name(RESULT, &RESULTS).ok()
     }
 
     fn parts(&mut self) -> Result<NamedParts<'a>, NamedError> {
         let count = self.count()?;
         let all = self.rest;
+        let record = Record::begin();
         for _ in 0..count {
             let names = self.name()?;
             let length = self.count()?;
@@ -601,12 +597,16 @@ impl<'a> NamedReader<'a> {
             if let Some(audit) = self.audit {
                 audit.field_seen(names, value);
             }
+            if let Some(record) = record {
+                record.field_seen(names, value);
+            }
         }
         let length = all.len() - self.rest.len();
         let all = all.get(..length).unwrap_or_default();
         Ok(NamedParts {
             all,
             next: all,
+            record,
             depth: self.depth,
             room: self.room,
             audit: self.audit,
@@ -620,6 +620,8 @@ pub struct NamedParts<'a> {
     all: &'a [u8],
     /// The fields after the last match. Searched first, since most fields are read in order.
     next: &'a [u8],
+    /// Set while the thread is [observed](super::differences).
+    record: Option<Record>,
     depth: usize,
     room: &'a Cell<usize>,
     audit: Option<&'a Audit>,
@@ -644,21 +646,29 @@ impl<'a> NamedParts<'a> {
                 .read(bytes, part.take)
                 .map_err(|error| error.within(names));
         }
-        if let Some(audit) = self.audit {
-            audit.field_missing(names);
-        }
+        self.note_missing(names);
         default
             .map(|default| default())
             .or_else(part.missing)
             .ok_or_else(|| NamedError::missing(names))
     }
 
+    fn note_missing(&self, names: &str) {
+        if let Some(audit) = self.audit {
+            audit.field_missing(names);
+        }
+        if let Some(record) = self.record {
+            record.field_missing(names);
+        }
+    }
+
     /// Marks fields as dropped on purpose, so that a stored state does not keep them.
     #[doc(hidden)]
     pub fn discard(&mut self, names: &[&str]) {
-        let Some(audit) = self.audit else { return };
         for name in names {
-            if let Some(value) = self.find(name) {
+            if let Some(value) = self.find(name)
+                && let Some(audit) = self.audit
+            {
                 audit.field_discarded(value);
             }
         }
@@ -673,6 +683,7 @@ impl<'a> NamedParts<'a> {
         if let Some(part) = self.find(name) {
             return self.read(part, T::take).map_err(|error| error.within(name));
         }
+        self.note_missing(name);
         let default = (arguments.default)(name).and_then(|default| default.downcast::<T>().ok());
         default
             .map(|default| *default)
@@ -713,6 +724,9 @@ impl<'a> NamedParts<'a> {
             .or_else(|| find(self.all, agree))
             .or_else(|| find(self.all, meet))?;
         self.next = next;
+        if let Some(record) = self.record {
+            record.field_known(part);
+        }
         Some(part)
     }
 }

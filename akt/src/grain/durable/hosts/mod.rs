@@ -27,6 +27,7 @@ use crate::base::rng::Rng;
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, TaskHandle};
+use crate::persistence::data::schema::OtherHosts;
 use crate::persistence::journal::{Journal, bounded, unavailable};
 use crate::remote::Remote;
 use crate::system::{ActorSystem, Phase};
@@ -73,6 +74,9 @@ struct Findings {
 /// `None` until this node is listed. The channel is closed if the store cannot keep the list.
 struct Latest(watch::Receiver<Option<Findings>>);
 
+/// The name of this node's record.
+struct OwnName(bytes::Bytes);
+
 /// Starts to monitor the list for the durable `kinds`, unless that has started.
 pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_home: Vec<KindId>) {
     let system = cluster.system();
@@ -86,6 +90,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_
     let remote = cluster.remote();
     let boundary = remote.and_then(Remote::boundary);
     let name = list::name(Rng::from_os().next_u64());
+    system.insert_extension(Arc::new(OwnName(name.clone())));
     let monitor = Monitor {
         cluster: cluster.clone(),
         journal: Arc::clone(&journal),
@@ -126,6 +131,24 @@ pub(super) async fn datacenters(system: &ActorSystem) -> Result<OrderedSet<Strin
         .iter()
         .map(|record| HostRecord::decode(&record.data));
     Ok(hosts.filter_map(|host| host.datacenter).collect())
+}
+
+/// Tells whether another process may be hosting `kind`. One that has crashed is still listed.
+pub(super) async fn others(system: &ActorSystem, kind: &str) -> Result<OtherHosts, StoreError> {
+    let journal = Journal::of(system);
+    let store = &*journal.connect().await?.unencrypted;
+    if store.indexed().is_none() {
+        return Ok(OtherHosts::None);
+    }
+    let own = system.extension::<OwnName>();
+    for record in bounded(list::read(store)).await? {
+        let is_own = own.as_ref().is_some_and(|own| own.0 == record.name);
+        let host = HostRecord::decode(&record.data);
+        if !is_own && host.kinds.contains(&KindId::of(kind)) {
+            return Ok(OtherHosts::Listed);
+        }
+    }
+    Ok(OtherHosts::None)
 }
 
 /// Gives this node time to list itself. With [`ExclusiveStore`], fails if there is a conflict.

@@ -1,10 +1,16 @@
 //! Records each kind's schema in the store, and checks a new schema against the stored data.
 //!
-//! The record only tells what has changed. Whether a change is safe is decided by decoding the data
-//! with the new types, so the rules of schema evolution have one implementation, and a change is
-//! refused only for a value that exists. A schema that has run on the store before is not checked
-//! again, which allows rollbacks and restarts during an upgrade.
+//! The record only tells what has changed. Whether a change is safe is decided by
+//! [observing](crate::wire::differences) the code that normally reads each value, so the rules of schema
+//! evolution have one implementation. A schema that has run on the store before is not checked again,
+//! which allows rollbacks and restarts during an upgrade.
+//!
+//! A value that the check does not see, because it is not in the sample or not written yet, usually fails
+//! with an error when it is read. A field that was renamed without a declaration would take its default
+//! instead, so that change is refused unless all values were seen.
 
+mod calls;
+mod names;
 mod record;
 mod tasks;
 mod values;
@@ -13,8 +19,8 @@ use bytes::Bytes;
 
 use self::record::SchemaRecord;
 pub(crate) use self::tasks::TaskType;
-use self::values::ValueCheck;
-use super::{DataError, StoredKind, read};
+pub(crate) use self::values::{Embedded, Finding, ValueCheck};
+use super::{DataError, StoredEntity, StoredKind, read};
 use crate::actor::{ActorPath, StoreError, StoreErrorKind};
 use crate::base::limits::STORE_PAGE;
 use crate::base::text::Sanitized;
@@ -22,7 +28,7 @@ use crate::base::time::{self, Instant};
 use crate::persistence::Store;
 use crate::persistence::format::{SCHEMA_KIND, rejected};
 use crate::persistence::journal::{bounded, inspectable, unavailable};
-use crate::persistence::store::{EntityId, Snapshot, Write, WriteOutcome};
+use crate::persistence::store::{EntityId, ListedEntity, Snapshot, Write, WriteOutcome};
 use crate::wire::UNKNOWN_KEY_FIELDS;
 
 /// How many grains of a kind are checked even after the deadline.
@@ -55,6 +61,22 @@ impl Extent {
         let deadline = time::later(now, deadline.saturating_duration_since(now) / 2);
         Self::Changes { deadline }
     }
+}
+
+/// The result of reading the values of a kind.
+enum Scan {
+    /// All of them fit.
+    Complete,
+    /// Those that were read fit.
+    Partial,
+    Found(String),
+}
+
+/// Whether a running node, which may have the last release, hosts the kind.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OtherHosts {
+    Listed,
+    None,
 }
 
 /// A kind that has grains in the store, but that the program does not register.
@@ -104,29 +126,40 @@ impl StoredKind {
     }
 
     /// Fails with [`StoreErrorKind::Config`] if the running code would misread stored data.
-    pub(crate) async fn check_schema(&self, extent: Extent) -> Result<(), StoreError> {
+    /// `other_hosts` is awaited only if the result depends on it.
+    pub(crate) async fn check_schema(
+        &self,
+        extent: Extent,
+        other_hosts: impl Future<Output = Result<OtherHosts, StoreError>>,
+    ) -> Result<(), StoreError> {
         let kind = self.types.name();
         let current = SchemaRecord::of(self);
         let earlier = recorded(self.store().await?, kind).await?;
         // Without a record, nothing shows that the program has changed.
-        let is_unchanged = earlier.as_ref().is_none_or(|it| it.covers(&current));
-        if is_unchanged && matches!(extent, Extent::Changes { .. }) {
+        let change = earlier.as_ref().and_then(|it| it.change_to(&current));
+        let reads_all = matches!(extent, Extent::Everything);
+        if change.is_none() && !reads_all {
             return Ok(());
         }
         let mut problem = self.key_problem(earlier.as_ref(), &current).await?;
         if problem.is_none() {
-            let earlier = earlier.filter(|_| !is_unchanged);
-            let renames = earlier.map(|earlier| earlier.possible_renames(&current));
+            let suspects_all = change.is_none();
+            let change = change.unwrap_or_default();
+            // The hosts are read first, since one could write a value and stop during the scan.
+            let may_gain_values =
+                change.undeclared.is_some() && other_hosts.await? == OtherHosts::Listed;
             let check = ValueCheck {
+                reads_states: reads_all || change.affects_state,
                 schema: self.types.schema(),
-                renames: renames.unwrap_or_default(),
-                suspects_all: is_unchanged,
-                reads_all_entries: matches!(extent, Extent::Everything),
+                renames: change.renames,
+                suspects_all,
+                reads_all_entries: reads_all,
             };
-            problem = self.task_problem(&check, extent.first_half()).await?;
-            if problem.is_none() {
-                problem = self.value_problem(&check, extent).await?;
-            }
+            problem = match self.scan(&check, extent).await? {
+                Scan::Found(problem) => Some(problem),
+                Scan::Complete if !may_gain_values => None,
+                Scan::Complete | Scan::Partial => change.undeclared,
+            };
         }
         if problem.is_none() {
             problem = self.index_problem(extent).await?;
@@ -162,7 +195,7 @@ impl StoredKind {
         };
         let old = &earlier.key;
         // A `u64` also decodes as an `i64`, so decoding decides only where the layouts cannot.
-        let may_fit = earlier.has_accepted(current)
+        let may_fit = earlier.state.has_accepted(&current.state)
             || old.contains(UNKNOWN_KEY_FIELDS)
             || new.contains(UNKNOWN_KEY_FIELDS);
         if may_fit && decodes {
@@ -173,17 +206,26 @@ impl StoredKind {
         )))
     }
 
-    async fn value_problem(
-        &self,
-        check: &ValueCheck,
-        extent: Extent,
-    ) -> Result<Option<String>, StoreError> {
+    async fn scan(&self, check: &ValueCheck, extent: Extent) -> Result<Scan, StoreError> {
+        let calls = self.scan_calls(check, extent.first_half()).await?;
+        if matches!(calls, Scan::Found(_)) {
+            return Ok(calls);
+        }
+        Ok(match self.scan_grains(check, extent).await? {
+            Scan::Complete => calls,
+            grains => grains,
+        })
+    }
+
+    async fn scan_grains(&self, check: &ValueCheck, extent: Extent) -> Result<Scan, StoreError> {
+        let samples_entries = self.types.options().has_collections && !check.reads_all_entries;
+        let mut scan = Scan::Complete;
         let mut checked = 0_usize;
         let mut has_warned = false;
         let mut next = Some(Bytes::new());
         while let Some(from) = next {
             let mut page = self.rows(&from).await?;
-            page.items.retain(|row| row.exists());
+            page.items.retain(|row| row.exists() || row.has_records);
             next = page.next;
             for row in page.items {
                 if extent.is_late() && checked >= MIN_CHECKED {
@@ -192,12 +234,21 @@ impl StoredKind {
                         checked,
                         "checked a new schema against only some grains; `NodeBuilder::check_schema` reads all"
                     );
-                    return Ok(None);
+                    return Ok(Scan::Partial);
                 }
                 checked += 1;
-                let entity = self.entity(row.key);
-                match self.run_user_code(check.run(&entity)).await {
-                    Ok(Some(problem)) => return Ok(Some(format!("{}: {problem}", entity.path()))),
+                let entity = self.entity(row.key.clone());
+                let found = self
+                    .run_user_code(check_grain(check, &entity, &row, extent))
+                    .await;
+                let is_sampled = row.has_records && (samples_entries || extent.is_late());
+                if is_sampled || found.is_err() {
+                    scan = Scan::Partial;
+                }
+                match found {
+                    Ok(Some(problem)) => {
+                        return Ok(Scan::Found(format!("{}: {problem}", entity.path())));
+                    }
                     Err(DataError::Store(error)) if error.is_transient() => return Err(error),
                     Err(error @ DataError::Invalid(_))
                         if !std::mem::replace(&mut has_warned, true) =>
@@ -209,7 +260,7 @@ impl StoredKind {
                 }
             }
         }
-        Ok(None)
+        Ok(scan)
     }
 
     async fn needs_record(&self, store: &dyn Store) -> Result<bool, StoreError> {
@@ -225,6 +276,27 @@ impl StoredKind {
         }
         Ok(problem.is_none())
     }
+}
+
+async fn check_grain(
+    check: &ValueCheck,
+    entity: &StoredEntity,
+    row: &ListedEntity,
+    extent: Extent,
+) -> Finding {
+    let mut problem = None;
+    if row.exists() && check.reads_states {
+        problem = check.run(entity).await?;
+    }
+    if problem.is_none()
+        && let Some(embedded) = entity.kind.types.embedded()
+    {
+        problem = (embedded.check)(check, entity).await?;
+    }
+    if problem.is_none() && row.has_records {
+        problem = check.replies(entity, extent).await?;
+    }
+    Ok(problem)
 }
 
 /// Records the schemas that the store does not know yet, in one commit.
@@ -274,7 +346,7 @@ pub(crate) async fn unregistered(
         if let Some(stored) = recorded(store, &name).await? {
             for kind in kinds {
                 let current = SchemaRecord::of(kind);
-                if current.key == stored.key && current.fields == stored.fields {
+                if current.key == stored.key && current.state.fields == stored.state.fields {
                     same_schema.push(kind.types.name());
                 }
             }

@@ -1,38 +1,72 @@
 //! What a store records about the types of a kind.
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use super::names::{Evidence, FieldNames, PossibleRename, owner_name};
 use crate::actor::StoreError;
 use crate::persistence::data::StoredKind;
 use crate::persistence::format;
-use crate::wire::{Arguments, stable_id};
+use crate::wire::{Arguments, WireType, stable_id};
 
 /// How many schemas a record remembers. An older one is checked like a new one.
 const HISTORY: usize = 64;
 
-static FIELDS: Arguments = Arguments::new(&["key", "fields", "accepted"]);
+/// Version 0.1.3 has the first three, and drops the others when it records a schema.
+static FIELDS: Arguments =
+    Arguments::new(&["key", "fields", "accepted", "all_fields", "all_accepted"]);
 
 /// The state of a kind's entity in [`SCHEMA_KIND`](format::SCHEMA_KIND).
 pub(super) struct SchemaRecord {
     /// The layout of the key.
     pub(super) key: String,
-    /// The fields of the state, the events and the tasks at any depth, as `Type::field`.
-    pub(super) fields: BTreeSet<String>,
+    /// The state, the events and the tasks.
+    pub(super) state: Types,
+    /// Those, the handlers and the types of a saga, with their former names. It is empty in a record
+    /// of version 0.1.3.
+    all: Types,
+}
+
+#[derive(Default)]
+pub(super) struct Types {
+    /// Those of the schema that was recorded last.
+    pub(super) fields: FieldNames,
     /// The fingerprints of the schemas that have run on the store, newest first.
     accepted: Vec<u64>,
 }
 
-/// A field that a type has lost, and one that it has gained.
-pub(super) struct PossibleRename {
-    pub(super) old: String,
-    pub(super) new: String,
+impl Types {
+    /// The fingerprint is part of the stored format.
+    fn new(key: &str, fields: FieldNames, numbers: &[u64]) -> Self {
+        let add = |seed: u64, number: &u64| xxh3_64_with_seed(&number.to_le_bytes(), seed);
+        let accepted = vec![numbers.iter().fold(stable_id(key), add)];
+        Self { fields, accepted }
+    }
+
+    pub(super) fn has_accepted(&self, current: &Self) -> bool {
+        let fingerprint = current.accepted.first();
+        fingerprint.is_some_and(|fingerprint| self.accepted.contains(fingerprint))
+    }
+
+    fn inherit(&mut self, mut earlier: Self) {
+        earlier.accepted.retain(|it| !self.accepted.contains(it));
+        self.accepted.extend(earlier.accepted);
+        self.accepted.truncate(HISTORY);
+    }
+}
+
+/// How the running code differs from the schemas that have run on the store.
+#[derive(Default)]
+pub(super) struct Change {
+    /// If only handlers have changed, the states are not read again: an operator may have accepted them.
+    pub(super) affects_state: bool,
+    pub(super) renames: Vec<PossibleRename>,
+    /// The last release may write the field that this one has replaced without a declaration.
+    pub(super) undeclared: Option<String>,
 }
 
 impl SchemaRecord {
-    /// Describes the running code. The fingerprint is part of the stored format.
+    /// Describes the running code.
     pub(super) fn of(kind: &StoredKind) -> Self {
         let types = &kind.types;
         let schema = types.schema();
@@ -42,83 +76,138 @@ impl SchemaRecord {
             types.options().snapshot_version,
             schema.events.unwrap_or(0),
         ];
-        let mut fields = BTreeSet::new();
+        let mut fields = FieldNames::default();
+        let owner = owner_name("Self", schema.version);
         for (name, fingerprint) in schema.fields {
             numbers.extend([stable_id(name), fingerprint]);
-            fields.insert(format!("Self::{name}"));
+            fields.add(&owner, name, &schema.renamed);
         }
+        fields.add_dropped(&owner, &schema.dropped);
         let roots = schema.types.iter().map(|(_, ty)| *ty);
         for root in roots.chain(schema.event_type) {
-            fields.extend(root.nested_fields());
+            fields.add_type(root);
         }
         let tasks = kind.task_types();
         for (name, task) in &tasks {
             numbers.extend([stable_id(name), task.fingerprint]);
-            fields.extend(task.wire_type.nested_fields());
+            fields.add_type(task.wire_type);
         }
+        let state_fields = fields.plain();
+        let handlers = add_handlers(kind, &mut fields);
         // A task's result can be a call of any handler.
         if !tasks.is_empty() {
-            let mut methods = types.methods().all();
-            methods.sort_by_key(|method| method.id.0);
-            for method in methods {
-                numbers.extend([method.id.0, method.fingerprint].map(u64::from));
-                numbers.extend(method.aliases.iter().map(|alias| u64::from(alias.0)));
-            }
+            numbers.extend(&handlers);
         }
-        let add = |seed: u64, number: u64| xxh3_64_with_seed(&number.to_le_bytes(), seed);
-        let accepted = vec![numbers.into_iter().fold(stable_id(&key), add)];
-        Self {
-            key,
-            fields,
-            accepted,
-        }
-    }
+        let state = Types::new(&key, state_fields, &numbers);
 
-    pub(super) fn has_accepted(&self, current: &Self) -> bool {
-        let fingerprint = current.accepted.first();
-        fingerprint.is_some_and(|fingerprint| self.accepted.contains(fingerprint))
+        numbers.extend(handlers);
+        for ty in types.embedded().iter().flat_map(|it| (it.types)()) {
+            numbers.push(ty.fingerprint());
+            fields.add_type(ty);
+        }
+        numbers.extend(fields.0.iter().map(|names| stable_id(names)));
+        let all = Types::new(&key, fields, &numbers);
+        Self { key, state, all }
     }
 
     /// Returns `true` if `current` needs neither a check nor a new record.
     pub(super) fn covers(&self, current: &Self) -> bool {
-        self.key == current.key && self.has_accepted(current)
+        self.key == current.key && self.all.has_accepted(&current.all)
     }
 
     pub(super) fn inherit(&mut self, earlier: Self) {
-        self.accepted.extend(earlier.accepted);
-        self.accepted.truncate(HISTORY);
+        self.state.inherit(earlier.state);
+        self.all.inherit(earlier.all);
     }
 
-    pub(super) fn possible_renames(&self, current: &Self) -> Vec<PossibleRename> {
-        let mut renames = Vec::new();
-        let removed = self.fields.difference(&current.fields);
-        for (owner, old) in removed.filter_map(|field| field.rsplit_once("::")) {
-            // The type may have been renamed together with its field.
-            let prefix = format!("{owner}::");
-            let is_gone = !current.fields.iter().any(|it| it.starts_with(&prefix));
-            let added = current.fields.difference(&self.fields);
-            for (new_owner, new) in added.filter_map(|field| field.rsplit_once("::")) {
-                if new != old && (is_gone || new_owner == owner) {
-                    renames.push(PossibleRename {
-                        old: old.to_owned(),
-                        new: new.to_owned(),
-                    });
-                }
-            }
+    /// Returns `None` if nothing shows that `current` is new to the store.
+    pub(super) fn change_to(&self, current: &Self) -> Option<Change> {
+        let has_new_state = self.key != current.key || !self.state.has_accepted(&current.state);
+        if self.all.accepted.is_empty() {
+            return has_new_state.then(|| Change {
+                affects_state: true,
+                renames: self.state.fields.possible_renames(&current.state.fields),
+                undeclared: None,
+            });
         }
-        renames
+        if self.covers(current) {
+            return None;
+        }
+        let mut renames = self.all.fields.possible_renames(&current.all.fields);
+        // A type that is no longer stored may still be a handler's argument.
+        let of_state = self.state.fields.possible_renames(&current.state.fields);
+        renames.extend(
+            of_state
+                .into_iter()
+                .filter(|it| it.evidence == Evidence::OtherOwner),
+        );
+        let first = |evidence| renames.iter().find(|it| it.evidence == evidence);
+        Some(Change {
+            affects_state: has_new_state || first(Evidence::FormerName).is_some(),
+            undeclared: first(Evidence::Undeclared).map(describe_undeclared),
+            renames,
+        })
     }
 
     pub(super) fn encode(self) -> Result<Bytes, StoreError> {
-        format::encode_record(&(self.key, self.fields, self.accepted), Some(&FIELDS))
+        let Self { key, state, all } = self;
+        let fields = (
+            key,
+            state.fields.0,
+            state.accepted,
+            all.fields.0,
+            all.accepted,
+        );
+        format::encode_record(&fields, Some(&FIELDS))
     }
 
     pub(super) fn decode(stored: &[u8]) -> Option<Self> {
-        let (key, fields, accepted) = format::decode_fields(stored, &FIELDS).ok()?;
-        Some(Self {
-            key,
-            fields,
+        let (key, fields, accepted, all_fields, all_accepted): (_, _, _, Option<_>, Option<_>) =
+            format::decode_fields(stored, &FIELDS).ok()?;
+        let state = Types {
+            fields: FieldNames(fields),
             accepted,
-        })
+        };
+        let all = Types {
+            fields: FieldNames(all_fields.unwrap_or_default()),
+            accepted: all_accepted.unwrap_or_default(),
+        };
+        Some(Self { key, state, all })
     }
+}
+
+/// Adds the handlers' arguments and replies to `fields`, and returns their IDs and fingerprints.
+fn add_handlers(kind: &StoredKind, fields: &mut FieldNames) -> Vec<u64> {
+    let table = kind.types.methods();
+    let mut methods = table.all();
+    methods.sort_by_key(|method| method.id.0);
+    let mut numbers = Vec::new();
+    for method in methods {
+        numbers.extend([method.id.0, method.fingerprint].map(u64::from));
+        numbers.extend(method.aliases.iter().map(|alias| u64::from(alias.0)));
+        let Some(signature) = table.signature(method.id) else {
+            continue;
+        };
+        for names in signature.method.arguments.names {
+            fields.add(&format!("{}()", method.name), names, &[]);
+        }
+        fields.add_type(WireType::described_by(signature.types.describe_arguments));
+        fields.add_type(WireType::described_by(signature.types.describe_reply));
+    }
+    numbers
+}
+
+fn describe_undeclared(rename: &PossibleRename) -> String {
+    let owner = &rename.owner;
+    let old = &rename.fields.old;
+    let new = &rename.fields.new;
+    let otherwise = if owner.ends_with("()") {
+        "remove the one argument and add the other in separate releases".to_owned()
+    } else {
+        format!("give the value up with `drop_fields(\"{old}\")`")
+    };
+    format!(
+        "`{owner}` has `{new}` where the last release writes `{old}`; put \
+         `#[rename_from = \"{old}\"]` on `{new}`, or {otherwise}"
+    )
 }

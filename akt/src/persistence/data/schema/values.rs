@@ -1,27 +1,44 @@
 //! Finds the stored values of an entity that the running code would misread.
 
-use super::record::PossibleRename;
+use std::fmt::Display;
+use std::future::poll_fn;
+use std::pin::pin;
+
+use futures_util::future::BoxFuture;
+
+use super::names::{Evidence, PossibleRename};
 use crate::actor::{StoreErrorKind, StoredSchema};
 use crate::persistence::data::collections::StoredCollection;
 use crate::persistence::data::{DataError, StoredEntity, read};
 use crate::persistence::format;
 use crate::persistence::generations::entry_store;
 use crate::persistence::store::{Activation, PageLimit, Record, RecordRange, Snapshot};
-use crate::wire::{NamedError, NamedReader, UnknownFields, is_well_formed, read_noting_missing};
+use crate::wire::differences::{Differences, Replaced, observe};
+use crate::wire::{NamedError, NamedReader, WireType, is_well_formed};
 
 /// Why a well-formed value does not fit its type.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Mismatch {
+pub(crate) enum Mismatch {
     #[error("{0}")]
-    Undecodable(NamedError),
-    #[error(
-        "`{old}` is stored, but the code has `{new}` instead; put `#[rename_from = \"{old}\"]` on \
-         `{new}`, or give the value up with `drop_fields(\"{old}\")`"
-    )]
-    Renamed { old: String, new: String },
+    Undecodable(String),
+    #[error("{0}")]
+    Renamed(Replaced),
 }
 
-pub(super) struct ValueCheck {
+/// Describes the first value that does not fit, if there is one.
+pub(crate) type Finding = Result<Option<String>, DataError>;
+
+/// The values that a kind's state holds in encoded form, as a saga's journal does.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(feature = "saga"), allow(dead_code))]
+pub(crate) struct Embedded {
+    pub(crate) types: fn() -> Vec<WireType>,
+    pub(crate) check: for<'a> fn(&'a ValueCheck, &'a StoredEntity) -> BoxFuture<'a, Finding>,
+}
+
+pub(crate) struct ValueCheck {
+    /// Otherwise, only calls, replies and embedded values are read.
+    pub(super) reads_states: bool,
     pub(super) schema: StoredSchema,
     pub(super) renames: Vec<PossibleRename>,
     /// The store does not show what has changed, so any field may have been renamed.
@@ -98,23 +115,28 @@ impl ValueCheck {
         let mut replica = entity.replica()?;
         let fields = replica.grain.fields();
         let initial = format::encode_state(fields)?;
-        let mismatch = self.compare(state, &mut |input| fields.load(input));
-        if entity.is_event_sourced() {
-            let store = entity.kind.store().await?;
-            let snapshots = entity
-                .snapshots(&replica.carried)
-                .with_initial(Some(&initial));
-            match snapshots.load(store, snapshot, fields).await {
-                // The snapshot was rebuilt from the events, so it need not fit.
-                Ok(0) if snapshot.event > 0 => return Ok(None),
-                Err(error) if error.is_transient() => return Err(error.unwritten().into()),
-                Err(error) if error.kind() == StoreErrorKind::Config => {
-                    return Ok(Some(error.detail().to_string()));
-                }
-                _ => {}
+        let store = entity.kind.store().await?;
+        let snapshots = entity
+            .snapshots(&replica.carried)
+            .with_initial(Some(&initial));
+        let mut differences = Differences::default();
+        let mut load = pin!(snapshots.load(store, snapshot, fields));
+        let failure = match poll_fn(|cx| differences.observe(|| load.as_mut().poll(cx))).await {
+            // The snapshot was rebuilt from the events, so it need not fit.
+            Ok(0) if snapshot.event > 0 => return Ok(None),
+            Ok(_) => None,
+            Err(error) if error.is_transient() => return Err(error.unwritten().into()),
+            Err(error) if error.kind() == StoreErrorKind::Config => {
+                return Ok(Some(error.detail().to_string()));
             }
-        }
-        Ok(mismatch.map(|mismatch| format!("state: {mismatch}")))
+            Err(error) => Some(error.detail().to_string()),
+        };
+        let value = format::payload(state).unwrap_or_default();
+        let mismatch = self.judge(value, failure, &differences);
+        Ok(mismatch.map(|mismatch| match mismatch {
+            Mismatch::Undecodable(detail) => detail,
+            Mismatch::Renamed(fields) => format!("state: {fields}"),
+        }))
     }
 
     async fn events(
@@ -149,32 +171,48 @@ impl ValueCheck {
         Ok(None)
     }
 
-    pub(super) fn compare(
+    pub(crate) fn compare(
         &self,
         stored: &[u8],
         decode: &mut dyn FnMut(&mut NamedReader<'_>) -> Result<(), NamedError>,
     ) -> Option<Mismatch> {
-        // No release can read a damaged or erased value, so it says nothing about this one.
         let value = format::payload(stored).ok()?;
-        let missing = match read_noting_missing(value, decode) {
-            Ok(missing) => missing,
-            // Some references resolve only on a running node.
-            Err(error) if error.is_in_address() || !is_well_formed(value) => return None,
-            Err(error) => return Some(Mismatch::Undecodable(error)),
-        };
-        if missing.is_empty() {
-            return None;
+        self.observe(value, || NamedReader::read_stored(value, decode).err())
+    }
+
+    /// Runs the code that decodes `value`, which returns its error if it fails.
+    pub(super) fn observe<E: Display>(
+        &self,
+        value: &[u8],
+        decode: impl FnOnce() -> Option<E>,
+    ) -> Option<Mismatch> {
+        let (failure, differences) = observe(decode);
+        self.judge(value, failure.map(|it| it.to_string()), &differences)
+    }
+
+    /// Decides whether a value was read as it was written. This is the rule for all kinds of values.
+    fn judge(
+        &self,
+        value: &[u8],
+        failure: Option<String>,
+        differences: &Differences,
+    ) -> Option<Mismatch> {
+        if let Some(failure) = failure {
+            // No release can read a damaged or erased value, so it says nothing about this one.
+            let is_conclusive = is_well_formed(value) && !differences.has_unresolved_reference;
+            return is_conclusive.then_some(Mismatch::Undecodable(failure));
         }
-        let unknown = UnknownFields::read(value, decode).ok()??.into_names();
-        let mut renames = self.renames.iter().filter(|it| missing.contains(&it.new));
-        let exact = renames.clone().find(|it| unknown.contains(&it.old));
-        // A grain that was not written since an earlier rename still has the name from before it.
-        let old = exact.map(|it| &it.old).or(unknown.first())?;
-        let new = exact.or(renames.next()).map(|it| &it.new);
-        let new = new.or(missing.first().filter(|_| self.suspects_all))?;
-        Some(Mismatch::Renamed {
-            old: old.clone(),
-            new: new.clone(),
-        })
+        let replaced = differences.replaced();
+        let is_expected = |pair: &&Replaced| self.renames.iter().any(|it| it.fields == **pair);
+        // A value that was not written since an earlier rename still has the name from before it.
+        let is_suspect = |pair: &&Replaced| {
+            let mut renames = self.renames.iter();
+            self.suspects_all
+                || renames
+                    .any(|it| it.evidence != Evidence::OtherOwner && it.fields.new == pair.new)
+        };
+        let found = replaced.iter().find(is_expected);
+        let found = found.or_else(|| replaced.iter().find(is_suspect))?;
+        Some(Mismatch::Renamed(found.clone()))
     }
 }

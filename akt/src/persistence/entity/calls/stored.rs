@@ -21,6 +21,7 @@ use crate::persistence::format;
 use crate::persistence::format::{Envelope, OnDone, named_call};
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::{CallFailure, ReplyTo, Requester, Response, StoredCall};
+use crate::wire::differences::observe;
 use crate::wire::{AlignedBuffer, EncodeError, MethodId};
 
 /// Handles a wakeup from a node whose clock showed `theirs`. Only this node's clock decides what is
@@ -99,7 +100,11 @@ fn open_due(
         ReplyTo::Requester(to) => Box::new(Responder { tracker, to }),
         _ => Box::new(ErrorSink::new(tracker, record, &call)),
     };
-    let is_accepted = decode(named_call(call.method, call.body.clone(), Some(sink)));
+    let inbound = named_call(call.method, call.body.clone(), Some(sink));
+    let (is_accepted, differences) = observe(|| decode(inbound));
+    if is_accepted && let Some(field) = differences.first_unknown() {
+        warn_of_unknown_field(entity, call.method, field);
+    }
     // A sender that gets a response decides itself whether to retry.
     if !is_accepted && !matches!(call.reply_to, ReplyTo::Requester(_)) {
         let refusal = entity
@@ -109,6 +114,21 @@ fn open_due(
         return Err(refusal.unwrap_or_else(|| "no handler accepts the call".to_owned()));
     }
     Ok(next)
+}
+
+/// Warns once for each handler. A field that a later release has added cannot be told from one that this
+/// release has removed, so the call does not wait.
+fn warn_of_unknown_field(entity: &Entity, method: MethodId, field: &str) {
+    let method = entity.method_name(method);
+    let handler = format!("{}::{method}", entity.id.kind);
+    if entity.system.is_first_warning("unknown field", &handler) {
+        tracing::warn!(
+            entity = ?entity.path(),
+            method,
+            field = ?field,
+            "handling a stored call without a field that this release does not know"
+        );
+    }
 }
 
 /// Stores a call that the running step stashes, and returns the envelope to stash instead.

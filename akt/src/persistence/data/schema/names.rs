@@ -1,0 +1,163 @@
+//! The names of the fields in a kind's types, and which of them a release may have renamed.
+
+use std::collections::BTreeSet;
+
+use crate::wire::differences::Replaced;
+use crate::wire::{Member, WireType};
+
+/// Starts the names that akt adds to a field's own.
+const RESERVED: &str = "akt.";
+
+/// Each entry is `Owner::name`, followed by `|former` for each former name. A dropped field has only
+/// a former name. The owner is a type, a variant or a handler. This is part of the stored format.
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct FieldNames(pub(super) BTreeSet<String>);
+
+struct Field<'a> {
+    owner: &'a str,
+    /// Empty for a dropped field.
+    name: &'a str,
+    former: Vec<&'a str>,
+}
+
+impl<'a> Field<'a> {
+    fn parse(entry: &'a str) -> Option<Self> {
+        let (owner, names) = entry.rsplit_once("::")?;
+        let mut names = names.split('|');
+        let name = names.next()?;
+        let former = names.filter(|name| !name.starts_with(RESERVED)).collect();
+        Some(Self {
+            owner,
+            name,
+            former,
+        })
+    }
+
+    fn names(&self) -> impl Iterator<Item = &'a str> {
+        self.former.iter().copied().chain([self.name])
+    }
+
+    fn is_same(&self, other: &Field<'_>) -> bool {
+        self.owner == other.owner && self.name == other.name
+    }
+}
+
+/// A name that the code no longer reads, and a field that may have had it.
+pub(super) struct PossibleRename {
+    pub(super) owner: String,
+    pub(super) fields: Replaced,
+    pub(super) evidence: Evidence,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Evidence {
+    /// A type has lost the one field and gained the other, and declares neither change.
+    Undeclared,
+    /// Both belong to the same type, and only values from before the last release can be affected.
+    FormerName,
+    /// The type of the old field is gone, and may have been renamed together with it.
+    OtherOwner,
+}
+
+/// Returns the owner of a type's fields. A new version converts them explicitly, so it is another.
+pub(super) fn owner_name(name: &str, version: u32) -> String {
+    if version > 1 {
+        format!("{name} (version {version})")
+    } else {
+        name.to_owned()
+    }
+}
+
+impl FieldNames {
+    /// Adds a field, with its former names if it is among the `renamed` ones.
+    pub(super) fn add(&mut self, owner: &str, name: &str, renamed: &[&str]) {
+        let is_own = |names: &&str| names.split('|').next() == Some(name);
+        let names = renamed.iter().copied().find(is_own).unwrap_or(name);
+        self.0.insert(format!("{owner}::{names}"));
+    }
+
+    pub(super) fn add_dropped(&mut self, owner: &str, names: &[&str]) {
+        for name in names {
+            self.0.insert(format!("{owner}::|{name}"));
+        }
+    }
+
+    /// Adds the fields of a type, at any depth.
+    pub(super) fn add_type(&mut self, root: WireType) {
+        for message in root.messages() {
+            let type_name = owner_name(&message.name, message.version.unwrap_or(1));
+            let mut owner = type_name.clone();
+            let mut variant = "";
+            for member in &message.members {
+                match member {
+                    Member::Variant(name) => {
+                        variant = name;
+                        owner = format!("{type_name}::{name}");
+                    }
+                    Member::Field(name, _) => {
+                        let renamed = message.renamed.iter().filter(|it| it.parent == variant);
+                        let renamed: Vec<_> = renamed.map(|it| it.names).collect();
+                        self.add(&owner, name, &renamed);
+                    }
+                }
+                self.add_dropped(&owner, &message.dropped);
+            }
+        }
+    }
+
+    /// Returns the fields without versions and former names, as version 0.1.3 records them.
+    pub(super) fn plain(&self) -> Self {
+        let fields = self.fields().into_iter().filter(|it| !it.name.is_empty());
+        let entries = fields.map(|Field { owner, name, .. }| {
+            let (type_name, rest) = owner.split_once(" (version ").unwrap_or((owner, ""));
+            let variant = rest.split_once(')').map_or("", |(_, variant)| variant);
+            format!("{type_name}{variant}::{name}")
+        });
+        Self(entries.collect())
+    }
+
+    fn fields(&self) -> Vec<Field<'_>> {
+        self.0.iter().filter_map(|it| Field::parse(it)).collect()
+    }
+
+    pub(super) fn possible_renames(&self, current: &Self) -> Vec<PossibleRename> {
+        let before = self.fields();
+        let now = current.fields();
+        let is_gained = |field: &&Field<'_>| {
+            !field.name.is_empty() && !before.iter().any(|it| it.is_same(field))
+        };
+        let gained: Vec<_> = now.iter().filter(is_gained).collect();
+        let mut renames = Vec::new();
+        for field in before.iter().filter(|it| !it.name.is_empty()) {
+            let siblings: Vec<_> = now.iter().filter(|it| it.owner == field.owner).collect();
+            let is_read = |name: &&str| siblings.iter().any(|it| it.names().any(|it| it == *name));
+            // A field that has only lost its `rename_from` is its own successor.
+            let successors = match now.iter().find(|it| it.is_same(field)) {
+                Some(same) => vec![same],
+                None => gained.clone(),
+            };
+            for old in field.names().filter(|name| !is_read(name)) {
+                for new in successors.iter().filter(|it| it.name != old) {
+                    let evidence = if siblings.is_empty() {
+                        Evidence::OtherOwner
+                    } else if new.owner != field.owner {
+                        continue;
+                    } else if old == field.name && new.former.is_empty() {
+                        Evidence::Undeclared
+                    } else {
+                        Evidence::FormerName
+                    };
+                    renames.push(PossibleRename {
+                        owner: new.owner.to_owned(),
+                        fields: Replaced {
+                            old: old.to_owned(),
+                            new: new.name.to_owned(),
+                        },
+                        evidence,
+                    });
+                }
+            }
+        }
+        renames
+    }
+}

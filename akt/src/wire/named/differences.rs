@@ -1,0 +1,183 @@
+//! Reports how the values that any code decodes differ from their types.
+//!
+//! The report is collected in a thread-local, so [`observe`] can wrap the code that normally reads a
+//! value, such as a handler's decoder or a saga's replay, and no check needs a reader of its own.
+
+#![cfg_attr(not(feature = "saga"), allow(dead_code))]
+
+use core::cell::RefCell;
+use core::num::NonZeroUsize;
+
+use smallvec::SmallVec;
+
+use super::METADATA_PREFIX;
+use super::audit::Position;
+use super::names::present;
+
+thread_local! {
+    static CURRENT: RefCell<Option<Differences>> = const { RefCell::new(None) };
+}
+
+/// The fields that were skipped, and those that took a default. After a failure to decode, the
+/// skipped ones include those that were not reached.
+#[derive(Default)]
+pub(crate) struct Differences {
+    records: usize,
+    unknown: Vec<Field>,
+    missing: Vec<Field>,
+    /// A reference failed to decode. Some resolve only on a running node.
+    pub(crate) has_unresolved_reference: bool,
+}
+
+struct Field {
+    record: Record,
+    /// `None` for a missing field.
+    value: Option<Position>,
+    /// Inline, since every field counts as unknown until it is read.
+    name: SmallVec<[u8; 24]>,
+}
+
+impl Field {
+    fn name(&self) -> &str {
+        str::from_utf8(&self.name).unwrap_or_default()
+    }
+}
+
+/// A struct, variant or argument list has a field that its type lacks, and lacks one that it has.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "`{old}` is stored, but the code has `{new}` instead; put `#[rename_from = \"{old}\"]` on \
+     `{new}`, or give the value up with `drop_fields(\"{old}\")`"
+)]
+pub(crate) struct Replaced {
+    pub(crate) old: String,
+    pub(crate) new: String,
+}
+
+/// Runs `decode`, and returns how the values that it has read differ from their types.
+pub(crate) fn observe<T>(decode: impl FnOnce() -> T) -> (T, Differences) {
+    let mut differences = Differences::default();
+    let value = differences.observe(decode);
+    (value, differences)
+}
+
+/// Holds the enclosing report while another is current, and restores it even after a panic.
+struct Scope<'a> {
+    own: &'a mut Differences,
+    enclosing: Option<Differences>,
+}
+
+impl Drop for Scope<'_> {
+    fn drop(&mut self) {
+        *self.own = CURRENT.replace(self.enclosing.take()).unwrap_or_default();
+        if self.own.has_unresolved_reference {
+            note_unresolved_reference();
+        }
+    }
+}
+
+impl Differences {
+    /// Like [`observe`], but adds to this report.
+    pub(crate) fn observe<T>(&mut self, decode: impl FnOnce() -> T) -> T {
+        let _scope = self.enter();
+        decode()
+    }
+
+    fn enter(&mut self) -> Scope<'_> {
+        let enclosing = CURRENT.replace(Some(core::mem::take(self)));
+        Scope {
+            own: self,
+            enclosing,
+        }
+    }
+
+    pub(crate) fn first_unknown(&self) -> Option<&str> {
+        self.unknown.first().map(Field::name)
+    }
+
+    /// Returns each distinct pair of an unknown and a missing field of one record.
+    pub(crate) fn replaced(&self) -> Vec<Replaced> {
+        debug_assert!(
+            self.unknown.is_sorted_by_key(|field| field.record),
+            "a record lists all of its fields before the next one begins"
+        );
+        let mut pairs: Vec<Replaced> = Vec::new();
+        for missing in &self.missing {
+            let first = self
+                .unknown
+                .partition_point(|it| it.record < missing.record);
+            let rest = self.unknown.iter().skip(first);
+            for unknown in rest.take_while(|it| it.record == missing.record) {
+                let pair = Replaced {
+                    old: unknown.name().to_owned(),
+                    new: missing.name().to_owned(),
+                };
+                if !pairs.contains(&pair) {
+                    pairs.push(pair);
+                }
+            }
+        }
+        pairs
+    }
+}
+
+/// A destructor of another thread-local may still decode, so this must not panic.
+fn update<T>(change: impl FnOnce(&mut Differences) -> T) -> Option<T> {
+    let changed = CURRENT.try_with(|current| current.borrow_mut().as_mut().map(change));
+    changed.ok().flatten()
+}
+
+pub(crate) fn note_unresolved_reference() {
+    update(|report| report.has_unresolved_reference = true);
+}
+
+/// A second reader of a struct takes a field that the first has skipped.
+pub(super) fn note_read_later(value: &[u8]) {
+    let position = Some(Position::of(value));
+    update(|report| report.unknown.retain(|field| field.value != position));
+}
+
+/// Numbers the structs, variants and argument lists of one report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Record(NonZeroUsize);
+
+impl Record {
+    /// Returns `None` unless the thread is observed.
+    pub(super) fn begin() -> Option<Self> {
+        let number = update(|report| {
+            report.records += 1;
+            report.records
+        });
+        NonZeroUsize::new(number?).map(Self)
+    }
+
+    fn field(self, names: &str, value: Option<Position>) -> Field {
+        Field {
+            record: self,
+            value,
+            name: SmallVec::from_slice(present(names).as_bytes()),
+        }
+    }
+
+    pub(super) fn field_seen(self, names: &str, value: &[u8]) {
+        if !names.starts_with(METADATA_PREFIX) {
+            let field = self.field(names, Some(Position::of(value)));
+            update(|report| report.unknown.push(field));
+        }
+    }
+
+    /// The type reads the field, or drops it on purpose.
+    pub(super) fn field_known(self, value: &[u8]) {
+        let position = Some(Position::of(value));
+        update(|report| {
+            let is_it = |field: &Field| field.record == self && field.value == position;
+            if let Some(index) = report.unknown.iter().rposition(is_it) {
+                report.unknown.remove(index);
+            }
+        });
+    }
+
+    pub(super) fn field_missing(self, names: &str) {
+        update(|report| report.missing.push(self.field(names, None)));
+    }
+}
