@@ -41,6 +41,7 @@ const VARIABLE: &str = "AKT_LOCK";
 
 /// The kinds of the entries for stored data.
 const KEY: &str = "key";
+const MAP: &str = "map";
 const STATE: &str = "state";
 const EVENTS: &str = "events";
 
@@ -78,10 +79,13 @@ impl SchemaLock {
         let mut schema = crate::actor::StoredSchema::default();
         describe(&mut schema);
         let mut text = format!("\n  version {}", schema.version);
-        for (field, types) in schema.fields {
+        for (field, types) in &schema.fields {
             let _ = write!(text, "\n  field {field} types {types:016x}");
         }
         let mut lock = self.add(STATE, name.to_owned(), text);
+        for (field, layout) in schema.map_keys() {
+            lock = lock.add(MAP, format!("{name}.{field}"), format!(" key {layout}"));
+        }
         if let Some(key) = schema.key {
             lock = lock.add(KEY, name.to_owned(), format!(" {key}"));
         }
@@ -156,7 +160,7 @@ impl SchemaLock {
     /// variable `AKT_LOCK` is `write`.
     ///
     /// A file without any stored state, such as one written by akt 0.1.1, is compared without it.
-    /// The same holds for a file without any keys.
+    /// The same holds for a file without any keys of grains, or of durable maps.
     ///
     /// # Errors
     ///
@@ -191,11 +195,12 @@ impl SchemaLock {
 fn differences(agreed: &str, now: &str) -> String {
     let agreed = lines(agreed);
     let mut now = lines(now);
-    if !agreed.iter().any(|line| is_stored(line)) {
-        now.retain(|line| !is_stored(line));
-    }
-    if !agreed.iter().any(|line| is_key(line)) {
-        now.retain(|line| !is_key(line));
+    // Earlier formats lack these entries.
+    for kinds in [&[STATE, EVENTS][..], &[KEY], &[MAP]] {
+        let is_listed = |line: &String| kinds.contains(&line.split(' ').next().unwrap_or_default());
+        if !agreed.iter().any(is_listed) {
+            now.retain(|line| !is_listed(line));
+        }
     }
     let mut differences = String::new();
     for line in agreed.iter().filter(|line| !now.contains(line)) {
@@ -205,14 +210,6 @@ fn differences(agreed: &str, now: &str) -> String {
         let _ = writeln!(differences, "+ {line}");
     }
     differences
-}
-
-fn is_key(line: &str) -> bool {
-    line.split(' ').next() == Some(KEY)
-}
-
-fn is_stored(line: &str) -> bool {
-    matches!(line.split(' ').next(), Some(STATE | EVENTS))
 }
 
 fn lines(text: &str) -> Vec<String> {

@@ -6,6 +6,7 @@ mod claims;
 mod clocks;
 mod cluster;
 mod coded_arguments;
+mod collection_changes;
 mod collection_upgrades;
 mod collections;
 mod concurrent_commits;

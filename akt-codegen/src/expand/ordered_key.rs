@@ -19,7 +19,8 @@ fn newtype(model: &OrderedKey, member: &Member, ty: &Type) -> TokenStream {
     let OrderedKey { akt, ident, .. } = model;
     let conditions = &model.forwarded.conditions;
     let from_inner = quote!(::core::option::Option::Some(Self { #member: __inner }));
-    let key = delegate(model, ty, &quote!(self.#member), &from_inner);
+    let layout = quote!(<#ty as #akt::OrderedKey>::ordered_layout());
+    let key = delegate(model, ty, &quote!(self.#member), &from_inner, &layout);
 
     let (_, used, _) = generics::split(&model.generics);
     let mut prefixed = model.generics.clone();
@@ -50,7 +51,10 @@ fn enumeration(model: &OrderedKey, variants: &[Ident]) -> TokenStream {
         })*
         ::core::option::Option::None
     };
-    delegate(model, &ty, &to_inner, &from_inner)
+    let akt = &model.akt;
+    let names = variants.iter().map(Ident::to_string);
+    let layout = quote!(#akt::enum_key_layout(&mut [#((Self::#variants as #ty, #names)),*]));
+    delegate(model, &ty, &to_inner, &from_inner, &layout)
 }
 
 /// Implements the trait through `ty`. `from_inner` converts the variable `__inner`.
@@ -59,6 +63,7 @@ fn delegate(
     ty: &Type,
     to_inner: &TokenStream,
     from_inner: &TokenStream,
+    layout: &TokenStream,
 ) -> TokenStream {
     let OrderedKey { akt, ident, .. } = model;
     let conditions = &model.forwarded.conditions;
@@ -79,6 +84,9 @@ fn delegate(
             }
             fn ordered_format() -> #akt::std::string::String {
                 <#ty as #akt::OrderedKey>::ordered_format()
+            }
+            fn ordered_layout() -> #akt::std::string::String {
+                #layout
             }
         }
     }

@@ -44,6 +44,8 @@ pub use crate::persistence::collections::{
 #[cfg(feature = "persistence")]
 pub use crate::persistence::index::{Index, IndexSpec, index_entry, index_value};
 #[cfg(feature = "persistence")]
+pub use crate::persistence::ordered::layout::enum_key_layout;
+#[cfg(feature = "persistence")]
 pub use crate::persistence::{
     Apply, Durable, DurableOptions, EventSourced, describe_events, durability, replay_event,
 };

@@ -1008,6 +1008,22 @@ pub const PURGE_RECORDS: usize = 16_384;
 /// How often the keys of a kind with `expire_after` are read per lifetime.
 pub const EXPIRY_SWEEPS: u32 = 8;
 
+/// How long all hosts of a kind must have the same `drop_fields` before stored values are erased.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const DROPPED_FIELDS_DELAY: Duration = Duration::from_mins(1);
+
+/// How long after a pass that has failed for some grains the next one begins.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const DROPPED_FIELDS_RETRY: Duration = Duration::from_hours(1);
+
+/// How often a pass tries to erase dropped fields from one page of entries.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const DROPPED_FIELDS_ATTEMPTS: usize = 8;
+
+/// How many times as long as a page has taken the pass then pauses.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const DROPPED_FIELDS_PAUSE_FACTOR: u32 = 3;
+
 /// The number of a kind's waiting calls at which the metrics and the admin tables stop counting.
 pub const BACKLOG_CALLS: u64 = 10_000;
 

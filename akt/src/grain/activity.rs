@@ -165,6 +165,17 @@ async fn ask_member(members: &Members, mut request: IsActive) -> Outcome {
     outcome
 }
 
+#[cfg(feature = "persistence")]
+pub(super) async fn is_active_anywhere(service: &Service, kind: KindId, key: Bytes) -> Outcome {
+    let request = IsActive {
+        kind: kind.0,
+        key,
+        origin: None,
+        is_forwarded: false,
+    };
+    ask_hosts(service, request).await
+}
+
 async fn ask_hosts(service: &Service, mut request: IsActive) -> Outcome {
     let kind = KindId(request.kind);
     let here = service.hosts.get(&kind);

@@ -76,6 +76,21 @@ pub(super) fn host_of(system: &ActorSystem, vtable: &'static KindVTable) -> Opti
     }
 }
 
+/// Returns the markers of the indexes and the `drop_fields` that this node has.
+#[cfg(feature = "persistence")]
+fn storage_markers(
+    kinds: &[Arc<Registration>],
+    indexes: &[Arc<super::index::HostedIndex>],
+) -> Vec<KindId> {
+    let types = kinds.iter().filter_map(|kind| (kind.stored_types)(kind));
+    let dropped = types.filter_map(|types| super::durable::dropped::marker(&*types));
+    indexes
+        .iter()
+        .map(|index| index.marker)
+        .chain(dropped)
+        .collect()
+}
+
 impl Service {
     pub(super) fn is_running(system: &ActorSystem) -> bool {
         Self::of(system).is_some()
@@ -93,7 +108,7 @@ impl Service {
         let indexes = super::index::HostedIndex::all(system, &kinds);
         #[cfg(feature = "persistence")]
         let hosting = Hosting {
-            index_markers: indexes.iter().map(|index| index.marker).collect(),
+            storage_markers: storage_markers(&kinds, &indexes),
             ..hosting
         };
 

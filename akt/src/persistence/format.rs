@@ -12,7 +12,7 @@ use super::record_kind::RecordKind;
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
 use crate::actor::remoting::transport::{
-    DUE, ENVELOPE, KEYED, KEYED_AND_CHECKED, TASK, TRANSACTION, WAKE,
+    DUE, ENVELOPE, ERASE_DROPPED, KEYED, KEYED_AND_CHECKED, TASK, TRANSACTION, WAKE,
 };
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
@@ -459,6 +459,11 @@ pub(crate) enum Envelope {
     },
     /// Makes the activation write, which ends it if it was superseded.
     Probe,
+    /// Makes the activation erase dropped fields from its state and a page of entries. Version 0.1.3
+    /// refuses it.
+    EraseDropped {
+        from: Bytes,
+    },
     /// An encoded [`Report`](super::task::Report). Version 0.1.2 refuses it.
     Task(Bytes),
     Transaction(TransactionCall),
@@ -499,6 +504,7 @@ impl Envelope {
                 [&[DUE][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
             }
             Self::Probe => vec![3],
+            Self::EraseDropped { from } => [&[ERASE_DROPPED][..], &from].concat(),
             Self::Task(report) => [&[TASK][..], &report].concat(),
             Self::Transaction(call) => call.encode(),
             Self::Load { method } => [&[TRANSACTION][..], &method.0.to_be_bytes()].concat(),
@@ -529,6 +535,7 @@ impl Envelope {
                 token: body.try_get_u64().ok()?,
             },
             3 => Self::Probe,
+            ERASE_DROPPED if call.outsider.is_internal() => Self::EraseDropped { from: body },
             TASK => Self::Task(body),
             TRANSACTION if body.len() == size_of::<u32>() => Self::Load {
                 method: MethodId(body.try_get_u32().ok()?),

@@ -162,6 +162,10 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Stops keeping `entity` alive, because its start hook could store it again after a deletion.
     fn end_keep_alive<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Result<(), StoreError>>;
 
+    /// Makes an activation's `write` also erase dropped fields, from the state and from the page of
+    /// entries that starts at `from`. The node that has asked for this checks the result.
+    fn erase_dropped<'a>(&'a self, write: &'a mut Write, from: Bytes) -> BoxFuture<'a, ()>;
+
     /// Stops the activation of `entity` on whichever member, because its stored data was changed.
     /// Returns the members that did not confirm.
     fn discard<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Vec<SocketAddr>>;

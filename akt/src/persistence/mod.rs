@@ -45,7 +45,7 @@ mod key_record;
 mod keyed;
 pub(crate) mod listing;
 mod measures;
-mod ordered;
+pub(crate) mod ordered;
 pub(crate) mod poll_timer;
 pub(crate) mod polling;
 pub(crate) mod record_kind;

@@ -16,15 +16,17 @@ use crate::actor::{AnyRef, StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::DURABLE_STATE_BYTES;
 use crate::base::panic::{catch, discard};
 use crate::base::text::Sanitized;
-use crate::persistence::collections::{mark_if_in_use, prefixes_in};
+use crate::persistence::collections::{fields_of, is_unloaded, mark_if_in_use, prefixes_in};
 use crate::persistence::event_reader::EventReader;
 use crate::persistence::format::rejected;
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{EntityId, Snapshot, Store};
 use crate::persistence::{DurableOptions, format};
 use crate::system::ActorSystem;
-use crate::wire::inspect::Composite;
-use crate::wire::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
+use crate::wire::inspect::{Composite, Field};
+use crate::wire::{
+    FieldUsage, UnknownFields, read_metadata, read_noting_missing, write_with_metadata,
+};
 
 /// The metadata field with the snapshot's [`Origin`]: an event number, or 0 for a stored state.
 const FIRST_EVENT: &str = "akt.first_event";
@@ -49,6 +51,8 @@ struct Extras {
     unsent_indexes: Vec<&'static str>,
     /// The indexes whose entries other code may have computed from the same stored fields.
     outdated_indexes: Vec<&'static str>,
+    /// The first record of the page from which the next write erases dropped fields.
+    erase_from: Option<Bytes>,
 }
 
 impl Carried {
@@ -76,6 +80,14 @@ impl Carried {
         extras
             .map(|it| take(&mut it.unsent_indexes))
             .unwrap_or_default()
+    }
+
+    pub(super) fn request_erasure(&mut self, from: Bytes) {
+        self.extras.get_or_insert_default().erase_from = Some(from);
+    }
+
+    pub(super) fn take_erasure(&mut self) -> Option<Bytes> {
+        self.extras.as_mut()?.erase_from.take()
     }
 
     pub(super) fn generations(&self) -> &[Bytes] {
@@ -257,6 +269,7 @@ impl<'a> Snapshots<'a> {
         if !self.options.has_events {
             let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
             let unknown = format::read(state, load).map_err(|failure| failure.of("state"))?;
+            self.check_collections(state, fields)?;
             self.carried.lock().set_unknown(unknown);
             self.carried.lock().origin = Origin::StoredState;
             return Ok(snapshot.event);
@@ -265,6 +278,7 @@ impl<'a> Snapshots<'a> {
         self.carried.lock().origin = Origin::of(snapshot);
         let load = |bytes: &[u8]| read_noting_missing(bytes, &mut |input| fields.load(input));
         let missing = format::read(state, load).map_err(|failure| failure.of("state"));
+        self.check_collections(state, fields)?;
         let version = metadata(state, SNAPSHOT_VERSION).unwrap_or(1);
         let is_discarded = version < self.options.snapshot_version;
         if !is_discarded && missing.as_ref().is_ok_and(BTreeSet::is_empty) {
@@ -305,6 +319,52 @@ impl<'a> Snapshots<'a> {
         }
         format::load_state(fields, state).map_err(rejected)?;
         Ok(snapshot.event)
+    }
+
+    /// Fails if the next save of the loaded `fields` would delete a collection that is not in `drop_fields`.
+    fn check_collections(
+        &self,
+        state: &[u8],
+        fields: &mut dyn StoredState,
+    ) -> Result<(), StoreError> {
+        if !state.starts_with(&[format::WITH_COLLECTIONS]) {
+            return Ok(());
+        }
+        let Some(mut stored) = parse(state) else {
+            return Ok(());
+        };
+        let collections = fields_of(fields);
+        let loaded: Vec<_> = collections
+            .iter()
+            .filter_map(|it| it.raw.prefix())
+            .collect();
+        stored.fields.retain(|field| is_unloaded(field, &loaded));
+        if let Some(own) = self.initial.and_then(|initial| parse(initial))
+            && own.version == stored.version
+            && !self.options.has_events
+        {
+            // The others are kept as unknown fields.
+            stored
+                .fields
+                .retain(|field| own.fields.iter().any(|it| it.shares_name(field)));
+        }
+        if stored.fields.is_empty() {
+            return Ok(());
+        }
+        let value = format::payload(state).map_err(rejected)?;
+        let usage = FieldUsage::read(value, &mut |input| fields.load(input));
+        let usage = usage.map_err(|error| format::DecodeFailure::from(error).of("state"))?;
+        stored
+            .fields
+            .retain(|field| !usage.is_decoded(field) && !usage.is_dropped(field));
+        let Some(name) = stored.fields.first().map(Field::name) else {
+            return Ok(());
+        };
+        let detail = format!(
+            "the collection `{name}` would be lost; put `#[rename_from = \"{name}\"]` on the field that \
+             replaces it, or delete its entries with `drop_fields(\"{name}\")`"
+        );
+        Err(StoreError::new(StoreErrorKind::Config, detail))
     }
 
     /// Replaces the fields with the result of replaying the events up to `snapshot.event`.

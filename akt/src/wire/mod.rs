@@ -47,6 +47,8 @@ pub use key::KeyFields;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use key::UNKNOWN_KEY_FIELDS;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
+#[cfg(feature = "persistence")]
+pub(crate) use named::FieldUsage;
 pub(crate) use named::differences;
 #[cfg(feature = "persistence")]
 pub(crate) use named::inspect;

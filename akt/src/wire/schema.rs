@@ -158,6 +158,8 @@ pub(crate) struct Outline {
     pub(crate) members: Vec<Member>,
     /// The name of the codec that writes the type.
     pub(crate) codec: String,
+    /// The layout of a durable map's key.
+    pub(crate) key_layout: Option<String>,
     pub(crate) annotations: Vec<Annotation>,
     /// The names in `drop_fields`.
     pub(crate) dropped: Vec<&'static str>,
@@ -255,7 +257,7 @@ impl WireType {
                 continue;
             }
             pending.extend(&outline.parts);
-            if !outline.members.is_empty() {
+            if !outline.members.is_empty() || !outline.dropped.is_empty() {
                 messages.push(outline);
             }
         }
@@ -340,6 +342,14 @@ impl SchemaWriter {
     pub fn annotate_names(&mut self, parent: &'static str, names: &'static str) {
         if let Some(outline) = &mut self.outline {
             outline.renamed.push(Renamed { parent, names });
+        }
+    }
+
+    /// Records the layout of a durable map's key. It is not part of the fingerprint.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn note_key_layout(&mut self, layout: String) {
+        if let Some(outline) = &mut self.outline {
+            outline.key_layout = Some(layout);
         }
     }
 

@@ -103,6 +103,12 @@ fn discard<'a>(
     (!dropped.is_empty()).then(|| quote!(__parts.discard(&[#(#dropped),*]);))
 }
 
+/// Generates the statement that applies `drop_fields` to a value of an earlier version.
+fn note_dropped(model: &Message) -> Option<TokenStream> {
+    let names = &model.dropped;
+    (!names.is_empty()).then(|| quote!(__stored.note_dropped(&[#(#names),*]);))
+}
+
 /// Asserts that `from` names the preceding version. Values of a skipped version would be misread or
 /// rejected.
 fn follows(model: &Message, before: &syn::Type) -> TokenStream {
@@ -133,10 +139,16 @@ fn upcast(model: &Message) -> Option<TokenStream> {
     // Report a missing `From` impl at the previous type's name.
     let now = at(before.span(), quote!(::core::convert::From::from(__before)));
     let follows = follows(model, before);
+    let dropped = note_dropped(model);
+    let fork = dropped
+        .is_some()
+        .then(|| quote!(let __stored = __input.fork();));
     Some(quote! {
         #follows
         if __input.version()? < #version {
+            #fork
             let __before = <#before as #akt::Schema>::take(__input)?;
+            #dropped
             return ::core::result::Result::Ok(#now);
         }
     })
@@ -310,11 +322,13 @@ pub(crate) fn stored_fields(model: &Message) -> TokenStream {
             quote!(#probe::carry_over::<#before>(&mut self.#member, &__stored, #names, #part)?)
         });
         let follows = follows(model, before);
+        let dropped = note_dropped(model);
         quote! {
             #follows
             if __input.version()? < #version {
                 let __stored = __input.fork();
                 let __before = <#before as #akt::Schema>::take(__input)?;
+                #dropped
                 let mut __now: Self = #now;
                 #swap
                 #carry_over

@@ -175,11 +175,12 @@ impl ::akt::__private::ActorSpec for Account {
     ::akt::__private::Schema > ::VERSION == 1, "{}",
     "`Old` is not version 1 of `Account`\n\nhelp: `from` must name the preceding version: set `version = 1` on this type, or name the type that has it\nsee:  akt::docs::errors#akt0093");
     if __input.version() ? < 2 { let __stored = __input.fork(); let __before = < Old as
-    ::akt::__private::Schema > ::take(__input) ?; let mut __now : Self =
-    ::core::convert::From::from(__before); { ::core::mem::swap(& mut self.balance, & mut
-    __now.balance); } { ::akt::__private::CollectionProbe:: < u64 > ::carry_over:: < Old
-    > (& mut self.balance, & __stored, "balance|sum", ::akt::__private::CollectionProbe::
-    < u64 > ::with_migration(::akt::__private::stored_part_of:: < u64 > ())) ?; } return
+    ::akt::__private::Schema > ::take(__input) ?; __stored.note_dropped(& ["note"]); let
+    mut __now : Self = ::core::convert::From::from(__before); { ::core::mem::swap(& mut
+    self.balance, & mut __now.balance); } { ::akt::__private::CollectionProbe:: < u64 >
+    ::carry_over:: < Old > (& mut self.balance, & __stored, "balance|sum",
+    ::akt::__private::CollectionProbe:: < u64 >
+    ::with_migration(::akt::__private::stored_part_of:: < u64 > ())) ?; } return
     ::core::result::Result::Ok(()); } let mut __parts = __input.structure(2) ?; __parts
     .discard(& ["note"]); { self.balance = __parts.part("balance|sum",
     ::core::option::Option::None, ::akt::__private::CollectionProbe:: < u64 >

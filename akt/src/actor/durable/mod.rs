@@ -131,6 +131,14 @@ impl StoredSchema {
         self.dropped.extend(fields);
     }
 
+    /// Returns the layout of each durable map's key, by field.
+    pub(crate) fn map_keys(&self) -> BTreeMap<&'static str, String> {
+        let types = self.types.iter();
+        types
+            .filter_map(|(name, ty)| Some((*name, ty.outline().key_layout?)))
+            .collect()
+    }
+
     /// Adds a stored field.
     pub fn field<T>(&mut self, name: &'static str, part: Part<T>) {
         self.fields.insert(name, part.fingerprint());

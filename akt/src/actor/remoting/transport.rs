@@ -39,6 +39,9 @@ pub(crate) const DUE: u8 = 2;
 /// The first byte of the envelope with a durable task's report.
 #[cfg(feature = "persistence")]
 pub(crate) const TASK: u8 = 6;
+/// The first byte of the envelope that makes a grain erase dropped fields.
+#[cfg(feature = "persistence")]
+pub(crate) const ERASE_DROPPED: u8 = 7;
 
 /// Serializes all or part of a message in the receiver's encoding.
 pub(crate) type Encode<'a> =

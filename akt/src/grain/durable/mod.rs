@@ -4,6 +4,7 @@
 mod agreement;
 mod calls;
 pub(crate) mod clock;
+pub(super) mod dropped;
 pub(super) mod encoded;
 #[cfg(feature = "encryption")]
 mod erase;
@@ -21,6 +22,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
+use bytes::Bytes;
 use futures_util::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -41,7 +43,7 @@ use crate::persistence::data::StoredKind;
 use crate::persistence::entity::transaction::{Part, Resolution};
 use crate::persistence::format::{Envelope, is_internal_kind};
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, Write};
 use crate::persistence::task::TaskEvent;
 use crate::remote::ControlError;
 use crate::wire::{AlignedBuffer, EncodeError, KindId};
@@ -100,14 +102,11 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     if durable.kinds.is_empty() {
         return tasks;
     }
-    for kind in stored_kinds(service) {
-        let Some(lifetime) = kind.types.expiry().lifetime else {
-            continue;
-        };
+    for job in maintenance(service) {
         let durable = Arc::clone(&durable);
         tasks.push(task::spawn_on(system.runtime(), async move {
             if durable.verified().await.is_ok() {
-                Box::pin(kind.expire(lifetime)).await;
+                job.await;
             }
         }));
     }
@@ -134,6 +133,24 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         task::spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
     ]);
     tasks
+}
+
+/// Returns the jobs that delete stored data in the background.
+fn maintenance(service: &Arc<Service>) -> Vec<BoxFuture<'static, ()>> {
+    let mut jobs: Vec<BoxFuture<'static, ()>> = Vec::new();
+    for kind in stored_kinds(service) {
+        if let Some(marker) = dropped::marker(&*kind.types) {
+            jobs.push(Box::pin(dropped::run(
+                Arc::clone(service),
+                kind.clone(),
+                marker,
+            )));
+        }
+        if let Some(lifetime) = kind.types.expiry().lifetime {
+            jobs.push(Box::pin(kind.expire(lifetime)));
+        }
+    }
+    jobs
 }
 
 fn stored_kinds(service: &Service) -> Vec<StoredKind> {
@@ -292,6 +309,20 @@ impl DurableGrains for DurableService {
                     "the grain is kept alive, and turning that off failed: {error}"
                 ))
             })
+        })
+    }
+
+    fn erase_dropped<'a>(&'a self, write: &'a mut Write, from: Bytes) -> BoxFuture<'a, ()> {
+        let kinds = self.service.upgrade().map(|service| stored_kinds(&service));
+        let kind = kinds
+            .into_iter()
+            .flatten()
+            .find(|kind| kind.types.name() == &*write.entity.kind);
+        Box::pin(async move {
+            if let Some(kind) = kind {
+                let entity = kind.entity(write.entity.key.clone());
+                drop(entity.add_erasure(write, &from).await);
+            }
         })
     }
 

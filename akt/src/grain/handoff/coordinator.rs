@@ -81,7 +81,7 @@ pub(in crate::grain) struct Hosting {
     pub(in crate::grain) weight: u32,
     pub(in crate::grain) groups: Vec<Grouping>,
     pub(in crate::grain) by_slice: Vec<KindId>,
-    pub(in crate::grain) index_markers: Vec<KindId>,
+    pub(in crate::grain) storage_markers: Vec<KindId>,
     pub(in crate::grain) stateless: Vec<KindId>,
     /// The registered actor kinds that need the store.
     pub(in crate::grain) durable_actors: Vec<KindId>,
@@ -111,7 +111,7 @@ impl Hosting {
             kinds.push(READS_SLICE_MARKERS);
         }
         kinds.extend(self.by_slice.iter().copied().map(slice_marker));
-        kinds.extend(&self.index_markers);
+        kinds.extend(&self.storage_markers);
         let groups = self.groups.iter();
         kinds.extend(groups.map(|group| group_marker(group.kind.kind_id(), group.field)));
         kinds.compact_sort();

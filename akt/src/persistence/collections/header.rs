@@ -9,21 +9,37 @@
 //! | `prefix` | The start of the names of its records, if it has any. An entry's ordered key follows it |
 //! | `len`, `next` | The number of entries, and the next position of a log |
 //! | `key_format` | Shows that the key type has changed |
+//! | `key_layout` | For a key with an enum, shows that its variants were renumbered. Version 0.1.3 omits it |
 //! | `inline` | The changes that no step has taken, if there are any: initial or migrated entries |
 
 use bytes::Bytes;
 
 use super::raw::RawCollection;
-use crate::persistence::format;
 use crate::persistence::generations::PREFIX_BYTES;
+use crate::persistence::ordered::layout;
 use crate::persistence::store::ENTRY_PREFIX;
-use crate::wire::inspect::Composite;
-use crate::wire::{EncodeError, NamedError, NamedReader, NamedWriter, part_of};
+use crate::persistence::{OrderedKey, format};
+use crate::wire::inspect::{Composite, Field};
+use crate::wire::{EncodeError, FieldUsage, NamedError, NamedReader, NamedWriter, part_of};
 
 pub(super) const MAP: &str = "akt.DurableMap";
 pub(super) const LOG: &str = "akt.DurableLog";
 
 const VERSION: u32 = 1;
+
+pub(super) struct KeyType {
+    format: String,
+    layout: String,
+}
+
+impl KeyType {
+    pub(super) fn of<K: OrderedKey>() -> Self {
+        Self {
+            format: K::ordered_format(),
+            layout: K::ordered_layout(),
+        }
+    }
+}
 
 fn parse(value: &[u8]) -> Option<Composite<'_>> {
     Composite::parse(value).filter(|header| matches!(header.variant, Some(MAP | LOG)))
@@ -54,6 +70,15 @@ fn is_in_use(header: &Composite<'_>) -> bool {
     is_positive("len") || is_positive("next")
 }
 
+/// Returns `true` if `field` is a collection in use, whose prefix is not among the `loaded` ones.
+pub(crate) fn is_unloaded(field: &Field<'_>, loaded: &[Bytes]) -> bool {
+    let header = parse(field.value).filter(|header| !field.is_note() && is_in_use(header));
+    header.is_some_and(|header| {
+        let prefix = format::read_note::<Vec<u8>>(&header, "prefix");
+        prefix.is_none_or(|prefix| !loaded.contains(&prefix.into()))
+    })
+}
+
 /// Gives a state the version byte [`format::WITH_COLLECTIONS`] if dropping a header would lose data.
 pub(crate) fn mark_if_in_use(state: &mut Bytes) {
     let payload = format::payload(state).unwrap_or_default();
@@ -67,7 +92,7 @@ pub(crate) fn mark_if_in_use(state: &mut Bytes) {
     }
 }
 
-pub(super) fn write(raw: &RawCollection, name: &str, key_format: &str, out: &mut NamedWriter<'_>) {
+pub(super) fn write(raw: &RawCollection, name: &str, key: &KeyType, out: &mut NamedWriter<'_>) {
     let contents = raw.0.lock();
     if let Some(error) = &contents.error {
         out.fail(EncodeError::Failed(error.detail().clone()));
@@ -79,7 +104,10 @@ pub(super) fn write(raw: &RawCollection, name: &str, key_format: &str, out: &mut
         });
         fields.write("len", |out| out.unsigned(contents.len.into()));
         fields.write("next", |out| out.unsigned(contents.next.into()));
-        fields.write("key_format", |out| out.text(key_format));
+        fields.write("key_format", |out| out.text(&key.format));
+        if layout::has_enum(&key.layout) {
+            fields.write("key_layout", |out| out.text(&key.layout));
+        }
         let count = contents.staged().len();
         if count == 0 {
             return;
@@ -101,16 +129,18 @@ pub(super) fn write(raw: &RawCollection, name: &str, key_format: &str, out: &mut
 pub(super) fn read(
     input: &mut NamedReader<'_>,
     name: &str,
-    key_format: &str,
+    key: &KeyType,
     migrate: fn(&mut NamedReader<'_>, &RawCollection) -> Result<(), NamedError>,
 ) -> Result<RawCollection, NamedError> {
     let value = input.encoded_value()?;
     let raw = RawCollection::default();
-    // A reader of its own keeps the fields of the entries out of the state's unknown fields.
-    NamedReader::read_stored(value, &mut |input| match parse(value) {
+    input.read_entries(value, &mut |input| match parse(value) {
         None => migrate(input, &raw),
         Some(header) if header.variant == Some(name) => {
-            read_fields(input, name, key_format, &raw)?;
+            read_fields(input, name, key, &raw)?;
+            if raw.len() > 0 {
+                check_variants(&header, key)?;
+            }
             header
                 .field("inline")
                 .map_or(Ok(()), |inline| read_inline(inline, &raw))
@@ -126,7 +156,7 @@ pub(super) fn read(
 fn read_fields(
     input: &mut NamedReader<'_>,
     name: &str,
-    key_format: &str,
+    key: &KeyType,
     raw: &RawCollection,
 ) -> Result<(), NamedError> {
     let (_, mut fields) = input.variant(VERSION, &[name])?;
@@ -140,12 +170,23 @@ fn read_fields(
     contents.len = fields.part("len", None, part_of::<u64>())?;
     contents.next = fields.part("next", None, part_of::<u64>())?;
     let stored = fields.part("key_format", None, part_of::<String>())?;
-    if contents.len > 0 && stored != key_format {
+    if contents.len > 0 && stored != key.format {
         return Err(NamedError::new(format_args!(
-            "the stored keys are `{stored}`, not `{key_format}`; copy the entries to a new field"
+            "the stored keys are `{stored}`, not `{}`; copy the entries to a new field",
+            key.format
         )));
     }
     Ok(())
+}
+
+fn check_variants(header: &Composite<'_>, key: &KeyType) -> Result<(), NamedError> {
+    let stored = format::read_note::<String>(header, "key_layout").unwrap_or_default();
+    match layout::moved_variant(&stored, &key.layout) {
+        None => Ok(()),
+        Some(variant) => Err(NamedError::new(format_args!(
+            "the keys were stored with the variant `{variant}`; keep its discriminant and its place in the key"
+        ))),
+    }
 }
 
 fn read_inline(inline: &[u8], raw: &RawCollection) -> Result<(), NamedError> {
@@ -167,6 +208,8 @@ pub(super) fn take_element(
     mut check: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
 ) -> Result<Bytes, NamedError> {
     let value = input.encoded_value()?;
-    NamedReader::read_stored(value, &mut check)?;
-    Ok(format::from_payload(value))
+    // This shows the dropped fields to a caller that erases them from the unmigrated state.
+    input.read_entries(value, &mut check)?;
+    let erased = FieldUsage::read(value, &mut check)?.without_dropped();
+    Ok(format::from_payload(erased.as_deref().unwrap_or(value)))
 }

@@ -7,10 +7,10 @@ use std::ops::RangeBounds;
 use bytes::Bytes;
 
 use super::field::{Collection, describe};
+use super::header::KeyType;
 use super::raw::RawCollection;
 use super::values::{self, encode_key, key_range};
 use super::{EntryTypes, header};
-use crate::persistence::OrderedKey;
 use crate::wire::{EntryValue, NamedError, NamedReader, Part, Storable, Wire};
 
 /// A sequence that stores each entry on its own, and reads entries on demand.
@@ -153,9 +153,9 @@ impl<T: EntryValue> Collection for DurableLog<T> {
 impl<T: EntryValue> Storable for DurableLog<T> {
     const PART: Part<Self> = Part {
         visit: |schema| describe::<u64, T::Stored>("durable log", schema),
-        put: |log, out| header::write(&log.raw, header::LOG, &u64::ordered_format(), out),
+        put: |log, out| header::write(&log.raw, header::LOG, &KeyType::of::<u64>(), out),
         take: |input| {
-            header::read(input, header::LOG, &u64::ordered_format(), migrate::<T>)
+            header::read(input, header::LOG, &KeyType::of::<u64>(), migrate::<T>)
                 .map(Self::from_raw)
         },
         missing: || Some(Self::new()),

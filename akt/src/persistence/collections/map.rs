@@ -7,6 +7,7 @@ use std::ops::RangeBounds;
 use bytes::Bytes;
 
 use super::field::{Collection, describe};
+use super::header::KeyType;
 use super::raw::RawCollection;
 use super::values::{self, encode_key, key_range};
 use super::{CollectionProbe, EntryTypes, header};
@@ -165,10 +166,13 @@ impl<K: OrderedKey + fmt::Debug, V: EntryValue> Collection for DurableMap<K, V> 
 #[diagnostic::do_not_recommend]
 impl<K: OrderedKey + fmt::Debug, V: EntryValue> Storable for DurableMap<K, V> {
     const PART: Part<Self> = Part {
-        visit: |schema| describe::<K, V::Stored>("durable map", schema),
-        put: |map, out| header::write(&map.raw, header::MAP, &K::ordered_format(), out),
+        visit: |schema| {
+            describe::<K, V::Stored>("durable map", schema);
+            schema.note_key_layout(K::ordered_layout());
+        },
+        put: |map, out| header::write(&map.raw, header::MAP, &KeyType::of::<K>(), out),
         take: |input| {
-            header::read(input, header::MAP, &K::ordered_format(), refuse_plain).map(Self::from_raw)
+            header::read(input, header::MAP, &KeyType::of::<K>(), refuse_plain).map(Self::from_raw)
         },
         missing: || Some(Self::new()),
     };
@@ -179,7 +183,7 @@ impl<K: OrderedKey + Schema, V: EntryValue> CollectionProbe<DurableMap<K, V>> {
     #[must_use]
     pub fn with_migration(mut part: Part<DurableMap<K, V>>) -> Part<DurableMap<K, V>> {
         part.take = |input| {
-            header::read(input, header::MAP, &K::ordered_format(), migrate::<K, V>)
+            header::read(input, header::MAP, &KeyType::of::<K>(), migrate::<K, V>)
                 .map(DurableMap::from_raw)
         };
         part

@@ -19,7 +19,7 @@ pub(crate) use self::field::{CollectionField, EntryTypes, fields_of};
 pub use self::field::{
     CollectionProbe, NotCollection, check_recorded_field, check_transient_field,
 };
-pub(crate) use self::header::{is_header, mark_if_in_use, prefixes_in};
+pub(crate) use self::header::{is_header, is_unloaded, mark_if_in_use, prefixes_in};
 pub use self::log::DurableLog;
 pub use self::map::DurableMap;
 pub(crate) use self::raw::{KeyState, StepEntries};

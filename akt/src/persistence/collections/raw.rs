@@ -247,6 +247,11 @@ impl RawCollection {
         or_cancel(range.read(known.keys, known.prefix).await).await
     }
 
+    #[cfg(feature = "cluster")]
+    pub(crate) fn staged(&self) -> Vec<KeyState> {
+        self.0.lock().staged().collect()
+    }
+
     /// Returns the size of the changes that no step has taken. Fails if one cannot be stored.
     pub(crate) fn staged_bytes(&self) -> Result<usize, StoreError> {
         let contents = self.0.lock();

@@ -9,6 +9,7 @@ use super::scan::{Entry, KeyRange};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::OrderedKey;
 use crate::persistence::format;
+use crate::persistence::ordered::layout;
 use crate::wire::{EntryValue, NamedError, NamedReader, UnknownFields, Wire};
 
 const ENTRY: &str = "collection entry";
@@ -40,10 +41,21 @@ fn decode<V: EntryValue>(stored: &[u8]) -> Result<V, StoreError> {
         .map_err(|failure| failure.of(ENTRY))
 }
 
+fn undecodable_key(layout: &str) -> StoreError {
+    // As in a value, an unknown variant is most likely that of another release.
+    let kind = if layout::has_enum(layout) {
+        StoreErrorKind::NewerRelease
+    } else {
+        StoreErrorKind::Corrupt
+    };
+    StoreError::new(
+        kind,
+        "the key of a collection entry does not match its type",
+    )
+}
+
 fn decode_entry<K: OrderedKey, V: EntryValue>(entry: &Entry) -> Result<(K, V), StoreError> {
-    let detail = "the key of a collection entry does not match its type";
-    let key =
-        decode_key(&entry.key).ok_or_else(|| StoreError::new(StoreErrorKind::Corrupt, detail))?;
+    let key = decode_key(&entry.key).ok_or_else(|| undecodable_key(&K::ordered_layout()))?;
     Ok((key, decode(&entry.value)?))
 }
 

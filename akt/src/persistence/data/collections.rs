@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::{DataError, StoredEntity};
 use crate::actor::StoredState;
-use crate::persistence::collections::{EntryTypes, fields_of};
+use crate::persistence::collections::{EntryTypes, KeyState, fields_of};
 use crate::persistence::generations::PREFIX_BYTES;
 use crate::persistence::store::Record;
 
@@ -16,6 +16,8 @@ pub(crate) struct StoredCollection {
     pub(crate) len: u64,
     /// `None` if no entry has a record yet.
     pub(crate) prefix: Option<Bytes>,
+    /// The entries that are still in the state, such as those of a `Vec` that has not migrated.
+    pub(super) inline: Vec<KeyState>,
 }
 
 impl StoredCollection {
@@ -28,13 +30,9 @@ impl StoredCollection {
                 types: field.types,
                 len: field.raw.len(),
                 prefix: field.raw.prefix(),
+                inline: field.raw.staged(),
             })
             .collect()
-    }
-
-    /// Returns `None` if the key is not of the collection's type.
-    pub(super) fn key_text(&self, entry: &Record) -> Option<String> {
-        (self.types.key_text)(encoded_key(entry))
     }
 }
 

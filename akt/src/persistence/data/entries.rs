@@ -100,7 +100,7 @@ fn views(collection: &StoredCollection, entries: &[Record]) -> Vec<EntryView> {
     let view = |entry: &Record| {
         // The entry may be older than a `#[redact]` on one of its fields.
         let current = (collection.types.reencode)(&entry.data);
-        let key = collection.key_text(entry);
+        let key = (collection.types.key_text)(encoded_key(entry));
         EntryView {
             key: key.unwrap_or_else(|| hex(encoded_key(entry))),
             value: to_json(&converter, current.as_ref().unwrap_or(&entry.data)),

@@ -8,6 +8,7 @@
 mod calls;
 mod collections;
 mod deletion;
+pub(crate) mod dropped;
 #[cfg(feature = "json")]
 mod entries;
 mod expire;

@@ -26,6 +26,11 @@ macro_rules! converted {
             fn ordered_format() -> String {
                 $format.to_owned()
             }
+
+            fn ordered_layout() -> String {
+                // The spacing depends on the compiler.
+                stringify!($type).replace(' ', "")
+            }
         }
     )*};
 }

@@ -12,6 +12,7 @@
 //! Other types are converted to these. The encoding is stored, and must never change.
 
 mod converted;
+pub(crate) mod layout;
 
 use core::cmp::Reverse;
 
@@ -22,7 +23,8 @@ use core::cmp::Reverse;
 /// `Uuid`, `Decimal`, and the dates and times of jiff and chrono.
 ///
 /// Derive it for a newtype, or for an enum whose variants have discriminants and no fields. To
-/// implement it yourself, encode each field in turn.
+/// implement it yourself, encode each field in turn, and list the fields in
+/// [`ordered_format`](Self::ordered_format), so that a change to them is refused.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be a map key or an index value",
     label = "not an ordered key",
@@ -43,6 +45,13 @@ pub trait OrderedKey: Sized {
     #[must_use]
     fn ordered_format() -> String {
         "custom".to_owned()
+    }
+
+    /// Tells apart the types that share a format, but not all of their values.
+    #[doc(hidden)]
+    #[must_use]
+    fn ordered_layout() -> String {
+        Self::ordered_format()
     }
 
     /// Returns `false` for `None`. A macro cannot recognize an `Option` behind a type alias.
@@ -141,6 +150,10 @@ macro_rules! integers {
 
             fn ordered_format() -> String {
                 "integer".to_owned()
+            }
+
+            fn ordered_layout() -> String {
+                stringify!($type).to_owned()
             }
         }
     )+)+};
@@ -271,6 +284,10 @@ impl<T: OrderedKey> OrderedKey for Option<T> {
         format!("optional {}", T::ordered_format())
     }
 
+    fn ordered_layout() -> String {
+        T::ordered_layout()
+    }
+
     fn has_index_entry(&self) -> bool {
         self.is_some()
     }
@@ -294,6 +311,10 @@ impl<T: OrderedKey> OrderedKey for Reverse<T> {
 
     fn ordered_format() -> String {
         format!("reversed {}", T::ordered_format())
+    }
+
+    fn ordered_layout() -> String {
+        T::ordered_layout()
     }
 }
 
@@ -338,6 +359,10 @@ macro_rules! tuples {
 
             fn ordered_format() -> String {
                 format!("({})", [$($part::ordered_format()),+].join(", "))
+            }
+
+            fn ordered_layout() -> String {
+                [$($part::ordered_layout()),+].join(layout::SEPARATOR)
             }
         }
 

@@ -45,6 +45,8 @@ pub(super) struct Audit {
     /// The names of the fields that took a default.
     missing: RefCell<BTreeSet<String>>,
     details: Option<RefCell<Details>>,
+    /// Whether it also covers the entries of a plain collection that becomes a durable one.
+    pub(super) covers_entries: bool,
 }
 
 /// Where the unknown fields are, and how to recognize the values that contain them.
@@ -54,6 +56,8 @@ pub(super) struct Details {
     pub(super) unread: HashSet<Position>,
     /// The values of the fields that were decoded, as opposed to dropped on purpose.
     pub(super) decoded: HashSet<Position>,
+    /// The values of the fields that `drop_fields` names.
+    pub(super) dropped: HashSet<Position>,
     /// The elements of each list, and the keys of each map, that contains unknown fields.
     pub(super) collections: HashMap<Position, Vec<Digest>>,
     /// The values of which a codec ignored a part.
@@ -101,6 +105,12 @@ impl Audit {
         self.unread.update(|unread| unread.wrapping_sub(1));
         if let Some(details) = &self.details {
             details.borrow_mut().unread.remove(&Position::of(value));
+        }
+    }
+
+    pub(super) fn field_dropped(&self, value: &[u8]) {
+        if let Some(details) = &self.details {
+            details.borrow_mut().dropped.insert(Position::of(value));
         }
     }
 

@@ -79,8 +79,15 @@ impl<'a> Composite<'a> {
     }
 }
 
-#[cfg(all(feature = "cluster", feature = "json"))]
 impl Field<'_> {
+    pub(crate) fn name(&self) -> &str {
+        present(self.names)
+    }
+
+    pub(crate) fn is_note(&self) -> bool {
+        self.names.starts_with(METADATA_PREFIX)
+    }
+
     /// Returns `true` if the fields have a current or former name in common.
     pub(crate) fn shares_name(&self, other: &Field<'_>) -> bool {
         meet(self.names, other.names)

@@ -29,6 +29,8 @@ mod audit;
 mod default;
 pub(crate) mod differences;
 #[cfg(feature = "persistence")]
+mod dropped;
+#[cfg(feature = "persistence")]
 pub(crate) mod inspect;
 #[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
 pub(crate) mod json;
@@ -47,6 +49,8 @@ use core::any::Any;
 use core::fmt;
 
 pub use default::{BorrowedDefault, FromText, text};
+#[cfg(feature = "persistence")]
+pub(crate) use dropped::FieldUsage;
 pub use part::{Part, Storable, part_by, part_of, stored_part_of};
 pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};

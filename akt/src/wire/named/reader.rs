@@ -193,6 +193,33 @@ impl<'a> NamedReader<'a> {
             .ok_or_else(NamedError::broken)
     }
 
+    /// Reads `bytes`, a part of the input that holds entries. Their unknown fields are not the state's.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn read_entries(
+        &self,
+        bytes: &[u8],
+        read: super::unknown::Read<'_>,
+    ) -> Result<(), NamedError> {
+        Self::read_audited(bytes, self.audit.filter(|audit| audit.covers_entries), read)
+    }
+
+    /// Applies `drop_fields` to the next value, which an earlier version of the type has already read.
+    #[doc(hidden)]
+    #[cfg_attr(not(feature = "persistence"), allow(unused_variables))]
+    pub fn note_dropped(&self, names: &[&str]) {
+        #[cfg(feature = "persistence")]
+        if let Some(record) = super::inspect::composite(self.rest) {
+            for field in record.fields {
+                if names.iter().any(|name| meet(field.names, name)) {
+                    super::differences::note_read_later(field.value);
+                    if let Some(audit) = self.audit {
+                        audit.field_dropped(field.value);
+                    }
+                }
+            }
+        }
+    }
+
     /// Reads the whole of `bytes` as one value.
     pub(crate) fn read<T: Schema>(
         bytes: &[u8],
@@ -670,6 +697,7 @@ impl<'a> NamedParts<'a> {
                 && let Some(audit) = self.audit
             {
                 audit.field_discarded(value);
+                audit.field_dropped(value);
             }
         }
     }

@@ -10,6 +10,7 @@
 //! instead, so that change is refused unless all values were seen.
 
 mod calls;
+mod entries;
 mod names;
 mod record;
 mod tasks;

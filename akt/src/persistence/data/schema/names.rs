@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use crate::wire::differences::Replaced;
-use crate::wire::{Member, WireType};
+use crate::wire::{Member, WireType, stable_id};
 
 /// Starts the names that akt adds to a field's own.
 const RESERVED: &str = "akt.";
+
+/// Starts an entry that has no owner, and identifies the key type of a durable map.
+const MAP_KEY: &str = "akt.map ";
 
 /// Each entry is `Owner::name`, followed by `|former` for each former name. A dropped field has only
 /// a former name. The owner is a type, a variant or a handler. This is part of the stored format.
@@ -103,6 +106,15 @@ impl FieldNames {
                 self.add_dropped(&owner, &message.dropped);
             }
         }
+    }
+
+    pub(super) fn add_map_key(&mut self, field: &str, layout: &str) {
+        self.0
+            .insert(format!("{MAP_KEY}{field} {:016x}", stable_id(layout)));
+    }
+
+    pub(super) fn map_keys(&self) -> impl Iterator<Item = &String> {
+        self.0.iter().filter(|entry| entry.starts_with(MAP_KEY))
     }
 
     /// Returns the fields without versions and former names, as version 0.1.3 records them.

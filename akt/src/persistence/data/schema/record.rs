@@ -70,6 +70,7 @@ impl SchemaRecord {
     pub(super) fn of(kind: &StoredKind) -> Self {
         let types = &kind.types;
         let schema = types.schema();
+        let map_keys = schema.map_keys();
         let key = schema.key.unwrap_or_default();
         let mut numbers = vec![
             u64::from(schema.version),
@@ -104,6 +105,9 @@ impl SchemaRecord {
         for ty in types.embedded().iter().flat_map(|it| (it.types)()) {
             numbers.push(ty.fingerprint());
             fields.add_type(ty);
+        }
+        for (name, layout) in map_keys {
+            fields.add_map_key(name, &layout);
         }
         numbers.extend(fields.0.iter().map(|names| stable_id(names)));
         let all = Types::new(&key, fields, &numbers);
@@ -143,7 +147,9 @@ impl SchemaRecord {
         );
         let first = |evidence| renames.iter().find(|it| it.evidence == evidence);
         Some(Change {
-            affects_state: has_new_state || first(Evidence::FormerName).is_some(),
+            affects_state: has_new_state
+                || self.all.fields.map_keys().ne(current.all.fields.map_keys())
+                || first(Evidence::FormerName).is_some(),
             undeclared: first(Evidence::Undeclared).map(describe_undeclared),
             renames,
         })

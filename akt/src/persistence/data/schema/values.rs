@@ -11,8 +11,7 @@ use crate::actor::{StoreErrorKind, StoredSchema};
 use crate::persistence::data::collections::StoredCollection;
 use crate::persistence::data::{DataError, StoredEntity, read};
 use crate::persistence::format;
-use crate::persistence::generations::entry_store;
-use crate::persistence::store::{Activation, PageLimit, Record, RecordRange, Snapshot};
+use crate::persistence::store::{Activation, PageLimit, Snapshot};
 use crate::wire::differences::{Differences, Replaced, observe};
 use crate::wire::{NamedError, NamedReader, WireType, is_well_formed};
 
@@ -64,44 +63,6 @@ impl ValueCheck {
             }
         }
         self.events(entity, &row).await
-    }
-
-    async fn entries(
-        &self,
-        entity: &StoredEntity,
-        collection: &StoredCollection,
-    ) -> Result<Option<String>, DataError> {
-        let Some(prefix) = &collection.prefix else {
-            return Ok(None);
-        };
-        let store = entry_store(entity.kind.store().await?)?;
-        let mut next = Some(RecordRange::with_prefix(entity.id.clone(), prefix));
-        while let Some(range) = next {
-            let page = read(store.range(range.clone())).await?;
-            let problem = page
-                .records
-                .iter()
-                .find_map(|entry| self.entry(collection, entry));
-            if problem.is_some() || range.is_reversed {
-                return Ok(problem);
-            }
-            next = range.after(&page).map(|rest| RecordRange {
-                is_reversed: !self.reads_all_entries,
-                ..rest
-            });
-        }
-        Ok(None)
-    }
-
-    fn entry(&self, collection: &StoredCollection, entry: &Record) -> Option<String> {
-        let name = collection.name;
-        let Some(key) = collection.key_text(entry) else {
-            return Some(format!("`{name}` has a key that does not fit its type"));
-        };
-        let mut decode = collection.types.read;
-        let mismatch = self.compare(&entry.data, &mut decode)?;
-        let key = if collection.is_redacted { "…" } else { &key };
-        Some(format!("{name}[{key}]: {mismatch}"))
     }
 
     async fn state(

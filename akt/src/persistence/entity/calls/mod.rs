@@ -70,7 +70,10 @@ pub(super) fn peek(entity: &Entity, envelope: &InboundCall) -> Option<InboundCal
             Some(named_call(call.method, call.body, None))
         }
         Envelope::Task(report) => core.peek_report(&report),
-        Envelope::Wake { .. } | Envelope::Probe | Envelope::Load { .. } => None,
+        Envelope::Wake { .. }
+        | Envelope::Probe
+        | Envelope::EraseDropped { .. }
+        | Envelope::Load { .. } => None,
     }
 }
 
@@ -104,6 +107,10 @@ pub(super) fn open(
             return admit_transaction(entity, call, envelope, decode);
         }
         Some(Envelope::Load { .. }) => {}
+        Some(Envelope::EraseDropped { from }) => {
+            entity.carried.lock().request_erasure(from);
+            return probe(entity, envelope.sink.take());
+        }
         Some(Envelope::Probe) => return probe(entity, envelope.sink.take()),
     }
     if let Some(sink) = envelope.sink.take() {

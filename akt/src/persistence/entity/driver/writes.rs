@@ -77,6 +77,12 @@ pub(super) async fn complete_and_write(
     } else {
         Commit::Awaited
     };
+    let erase_from = entity.carried.lock().take_erasure();
+    if let Some(from) = erase_from
+        && let Some(grains) = entity.journal.grains.get()
+    {
+        grains.erase_dropped(&mut submission.write, from).await;
+    }
     complete(entity, &mut submission, creation).await?;
     let write = submission.write;
     if sharing == Sharing::Allowed
