@@ -278,7 +278,7 @@ impl Run {
     fn start_incompatible(&mut self, node: usize) {
         let is_refused = |run: &Self| {
             let error = run.sim.start_error(node);
-            error.is_some_and(|error| error.to_string().contains("`postings` is missing"))
+            error.is_some_and(|error| error.to_string().contains("]` on `postings`"))
         };
         self.start(node, Release::Incompatible);
         self.run_until(|run| is_refused(run) || run.sim.node(node).is_some());

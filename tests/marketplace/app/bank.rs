@@ -60,9 +60,9 @@ pub mod second {
     #[handlers]
     impl Bank {
         #[handler]
-        pub fn post(&mut self, entry: Entry) -> bool {
-            self.ledger.push(entry);
-            self.reviewed.push(entry.op);
+        pub fn post(&mut self, #[rename_from = "entry"] posting: Entry) -> bool {
+            self.ledger.push(posting);
+            self.reviewed.push(posting.op);
             true
         }
 
@@ -86,7 +86,8 @@ pub mod incompatible {
     #[grain(key = u64, name = "market.Bank", durable, consistency = strict)]
     #[derive(Default)]
     pub struct Bank {
-        /// Lacks `rename_from`.
+        /// Lacks `rename_from`, and so would silently start empty.
+        #[default]
         postings: Vec<Entry>,
     }
 
