@@ -52,6 +52,9 @@ macro_rules! tally {
 
 tally!(Old(), |amount| { total += amount });
 tally!(Trimmed(keep_events = 10), |amount| { total += amount });
+tally!(TrimmedLater(keep_events = 1000), |amount| {
+    total += amount
+});
 tally!(Counting(), |amount| { total += amount, count += 1 });
 tally!(Versioned(version = 2), |amount| { total += amount, count += 1 });
 tally!(Doubling(snapshot_version = 2), |amount| {
@@ -142,6 +145,29 @@ async fn snapshot_of_a_rollback_has_no_stale_field() {
     add_150!(Old, &store);
     let (_node, tally) = deploy::<Counting>(&store).await;
     assert_eq!(tally.read().await, Ok(vec![600, 300]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_that_may_delete_events_keeps_unknown_fields() {
+    const GOLDEN: &str = "compat/snapshot-metadata-2.bin";
+    let store = MemoryStore::new();
+    add_150!(Counting, &store);
+    let whole = store.backup();
+    add_150!(TrimmedLater, &whole);
+    let (_node, tally) = deploy::<Counting>(&whole).await;
+    assert_eq!(tally.read().await, Ok(vec![600, 300]));
+
+    add_150!(Trimmed, &store);
+    let state = snapshot(&store).await.state.unwrap();
+    let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
+    if may_write && !std::fs::exists(GOLDEN).unwrap() {
+        std::fs::write(GOLDEN, &state).unwrap();
+    }
+    assert_eq!(state, std::fs::read(GOLDEN).unwrap());
+    // The count has the 100 events of its own snapshot, and the 50 after the last one.
+    let (node, tally) = deploy::<Counting>(&store).await;
+    assert_eq!(tally.read().await, Ok(vec![600, 150]));
+    assert_eq!(mismatches(&node, "defaulted"), 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -100,6 +100,15 @@ async fn renamed_field_needs_rename_from_or_drop_fields() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn rename_that_was_not_checked_is_reported() {
+    let node = builder(claimed().await).accept_schema("Name");
+    let node = node.grain::<Careless>().start().await.unwrap();
+    let warnings = Warnings::capture();
+    node.grain::<Careless>(1).claim().await.unwrap();
+    assert!(warnings.take().contains("`user` is stored"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn field_without_default_is_refused_until_it_is_accepted() {
     let store = claimed().await;
     assert_refused::<Extended>(&store, "`since` is missing").await;

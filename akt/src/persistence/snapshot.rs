@@ -4,6 +4,7 @@
 //! each save. A snapshot of an event-sourced state is only a cache. Its unknown fields would go
 //! stale as events are applied, so they are dropped, and the release that knows them replays the
 //! events instead. Two metadata fields in the snapshot tell it whether it can and must do so.
+//! If events may be missing, the snapshot is the only copy, so it keeps them and marks them as stale.
 
 use std::collections::BTreeSet;
 use std::mem::take;
@@ -33,6 +34,9 @@ const FIRST_EVENT: &str = "akt.first_event";
 
 /// The metadata field with the `snapshot_version` option. It is omitted for version 1.
 const SNAPSHOT_VERSION: &str = "akt.snapshot_version";
+
+/// Starts the name of a metadata field which says that the field with the rest of the name has missed events.
+const STALE: &str = "akt.stale.";
 
 /// What an activation carries from the state that it loaded to those that it saves.
 #[derive(Default, Clone)]
@@ -105,6 +109,11 @@ impl Carried {
 
     fn has_unknown(&self) -> bool {
         self.extras.as_ref().is_some_and(|it| it.unknown.is_some())
+    }
+
+    fn unknown_names(&self) -> BTreeSet<String> {
+        let unknown = self.extras.as_ref().and_then(|it| it.unknown.clone());
+        unknown.map(|it| it.into_names()).unwrap_or_default()
     }
 
     fn set_unknown(&mut self, unknown: Option<Box<UnknownFields>>) {
@@ -272,6 +281,7 @@ impl<'a> Snapshots<'a> {
             self.check_collections(state, fields)?;
             self.carried.lock().set_unknown(unknown);
             self.carried.lock().origin = Origin::StoredState;
+            self.warn_of_replaced_field(state, fields);
             return Ok(snapshot.event);
         }
 
@@ -281,6 +291,10 @@ impl<'a> Snapshots<'a> {
         self.check_collections(state, fields)?;
         let version = metadata(state, SNAPSHOT_VERSION).unwrap_or(1);
         let is_discarded = version < self.options.snapshot_version;
+        let missing = missing.map(|mut names| {
+            names.extend(self.keep_unknown_fields(state, fields));
+            names
+        });
         if !is_discarded && missing.as_ref().is_ok_and(BTreeSet::is_empty) {
             return Ok(snapshot.event);
         }
@@ -313,7 +327,7 @@ impl<'a> Snapshots<'a> {
             tracing::warn!(
                 entity = ?entity.actor.base().log_path(),
                 fields = ?missing,
-                "new fields start from their defaults at the last snapshot, because {}", Sanitized(&reason)
+                "new fields start from their defaults at the last snapshot, or from their values before a rollback, because {}", Sanitized(&reason)
             );
             entity.system.count(Measure::STATE_MISMATCH, "defaulted", 1);
         }
@@ -398,6 +412,44 @@ impl<'a> Snapshots<'a> {
         }
         self.carried.lock().origin = Origin::Event(first);
         Ok(())
+    }
+
+    /// Keeps the unknown fields of a snapshot that a replay may be unable to restore. Returns the fields
+    /// that this code knows, but that other code has kept in this way.
+    fn keep_unknown_fields(&self, state: &[u8], fields: &mut dyn StoredState) -> Vec<String> {
+        let has_first_event = matches!(self.carried.lock().origin, Origin::Event(_));
+        if !has_first_event || self.options.keep_events != u64::MAX {
+            let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
+            let unknown = format::read(state, load).unwrap_or_default();
+            self.carried.lock().set_unknown(unknown);
+        }
+        let unknown = self.carried.lock().unknown_names();
+        let stored = parse(state).map(|it| it.fields).unwrap_or_default();
+        let stale = stored.iter().filter_map(|it| it.names.strip_prefix(STALE));
+        let known = stale.filter(|name| !unknown.contains(*name));
+        known.map(str::to_owned).collect()
+    }
+
+    /// Warns once for each kind. The schema check refuses such a change, but does not see durable actors.
+    fn warn_of_replaced_field(&self, state: &[u8], fields: &mut dyn StoredState) {
+        let Some(entity) = self
+            .activation
+            .filter(|_| self.carried.lock().has_unknown())
+        else {
+            return;
+        };
+        let (_, differences) =
+            crate::wire::differences::observe(|| format::load_state(fields, state));
+        if let Some(replaced) = differences.replaced().pop()
+            && entity
+                .system
+                .is_first_warning("replaced field", &self.id.kind)
+        {
+            tracing::warn!(
+                entity = ?entity.actor.base().log_path(),
+                "a field may have been renamed, and starts from its default: {}", Sanitized(&replaced)
+            );
+        }
     }
 
     /// Decides how to replay. If the result has a check, the fields hold the snapshot.
@@ -508,7 +560,7 @@ impl<'a> Snapshots<'a> {
                 carried.set_unknown(None);
                 carried.origin = Origin::Event(snapshot.event + 1);
             }
-            Some(state) if self.options.has_events => self.add_metadata(state),
+            Some(state) if self.options.has_events => self.complete_folded(state)?,
             Some(state) => {
                 self.carried.lock().origin = Origin::StoredState;
                 self.complete_plain(state)?;
@@ -524,7 +576,19 @@ impl<'a> Snapshots<'a> {
             return self.complete_plain(state);
         }
         self.carried.lock().origin = Origin::StoredState;
+        self.complete_folded(state)
+    }
+
+    fn complete_folded(&self, state: &mut Bytes) -> Result<(), StoreError> {
+        self.add_unknown_fields(state)?;
         self.add_metadata(state);
+        let unknown = self.carried.lock().unknown_names();
+        for name in unknown {
+            let marker = format!("{STALE}{name}");
+            *state = format::rewrite(state, |value, out| {
+                write_with_metadata(value, &[(&marker, 1)], out)
+            });
+        }
         Ok(())
     }
 
@@ -560,7 +624,7 @@ impl<'a> Snapshots<'a> {
         });
         drop(carried);
         if state.len() > DURABLE_STATE_BYTES {
-            return Err(rejected(format!(
+            return Err(StoreError::too_large(format!(
                 "state too large with the fields of another release ({} bytes, limit {DURABLE_STATE_BYTES}); \
                  list obsolete fields in `drop_fields`",
                 state.len()

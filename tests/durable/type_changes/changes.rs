@@ -27,6 +27,13 @@ impl Facts {
         }
     }
 
+    pub fn without_text(&self) -> Self {
+        Self {
+            text: None,
+            ..self.clone()
+        }
+    }
+
     /// Uses whatever the selected change has added.
     pub fn of_new_release() -> Self {
         let all = Self {

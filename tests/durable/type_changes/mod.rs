@@ -117,17 +117,21 @@ impl<'a> World<'a> {
     }
 
     /// Checks that `release` reads what it knows of the `written` facts, or reports the expected error.
+    /// Returns its warnings.
     async fn rewrite(
         &mut self,
         release: &Release,
         places: &[Place],
         written: &Facts,
         error: &dyn Fn(Place) -> Option<&'static str>,
-    ) {
+    ) -> String {
         let warnings = Warnings::capture();
         let node = match self.start(release.host_all).await {
             Ok(node) => node,
-            Err(error) => return self.fail(places, error),
+            Err(error) => {
+                self.fail(places, error);
+                return String::new();
+            }
         };
         let seen = node.system().extension::<Seen>().unwrap();
         let expected = ((release.types)().known)(written.clone());
@@ -160,6 +164,7 @@ impl<'a> World<'a> {
             }
         }
         node.shutdown().await;
+        log + &warnings.take()
     }
 
     /// Checks that `check_schema` and a start agree, and that a refusal contains all of `reasons`.
@@ -232,18 +237,24 @@ async fn mixed(backend: Backend, failures: &mut Vec<String>) {
 /// The new release writes, the old one writes each place again, and the new one returns.
 async fn rollback(backend: Backend, failures: &mut Vec<String>) {
     let change = selected();
-    // Neither release can read the other's values, which is why the deploy is refused.
-    if change.forward == Fit::Replaced {
-        return;
-    }
     let facts = Facts::of_new_release();
     let mut world = World::new(backend, "rollback", failures).await;
     world.write(&NEW, &Place::ALL, &facts).await;
+    // An undeclared rename has passed, because the store was empty. The old release sees no text.
+    let seen = if change.forward == Fit::Replaced {
+        facts.without_text()
+    } else {
+        facts.clone()
+    };
     let error = |place| match place {
         Place::Unmigrated => Some("posts"),
         _ => error_at(place, change.backward),
     };
-    world.rewrite(&OLD, &Place::ALL, &facts, &error).await;
+    let log = world.rewrite(&OLD, &Place::ALL, &seen, &error).await;
+    let skips_field = matches!(change.backward, Fit::Surplus | Fit::Replaced);
+    if log.contains("a stored call without a field") != skips_field {
+        world.fail(Place::Reminder, format!("wrong warnings: {log}"));
+    }
     world.moment = "return";
     world.rewrite(&NEW, &Place::ALL, &facts, &|_| None).await;
 }

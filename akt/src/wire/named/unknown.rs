@@ -110,7 +110,6 @@ impl UnknownFields {
         record.unknown.iter().any(|field| meet(&field.names, names))
     }
 
-    #[cfg(feature = "saga")]
     pub(crate) fn into_names(mut self) -> BTreeSet<String> {
         self.dropped.add(self.root);
         self.dropped.names
