@@ -114,3 +114,37 @@ async fn changed_home_is_found_after_the_first_page() {
     let is_logged = || warnings.take().contains(r#"homes={"asia"}"#);
     until("the warning", is_logged).await;
 }
+
+#[grain(key = u64, name = "Wallet", durable(drop_fields("balance")))]
+#[derive(Default)]
+struct EmptyWallet {
+    note: Option<String>,
+}
+
+#[handlers]
+impl EmptyWallet {
+    #[handler]
+    pub fn note(&self) -> Option<String> {
+        self.note.clone()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn dropped_field_is_erased_only_in_its_home() {
+    let store = MemoryStore::new();
+    let node = || bare(config("eu", &plane()).trust(["eu"])).store(store.clone());
+    let first = start(node().grain::<Wallet>()).await;
+    for key in 0..2 {
+        first.grain::<Wallet>(key).add().await.unwrap();
+    }
+    first.shutdown().await;
+
+    let second = start(node().grain_kind(GrainKind::<EmptyWallet>::default().home(home))).await;
+    tokio::time::sleep(std::time::Duration::from_secs(70)).await;
+    second.shutdown().await;
+
+    // The first release cannot load a grain without its balance.
+    let first = start(node().grain::<Wallet>()).await;
+    first.grain::<Wallet>(0).add().await.unwrap_err();
+    first.grain::<Wallet>(1).add().await.unwrap();
+}

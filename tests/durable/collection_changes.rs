@@ -339,6 +339,8 @@ async fn key_that_would_be_misread_is_refused() {
         assert_refused(release, &store, text).await;
         assert_ne!(changed.text(), lock::<Keyed>().text(), "{text}");
     }
+    // Version 0.1.3 stores no layout with a map, so the schema record alone must suffice.
+    assert_refused(Swapped::on, &Keyed::filled(0).await, "`Open=1`").await;
     assert!(
         Reduced::deploy(&Keyed::filled(1).await, 0)
             .await

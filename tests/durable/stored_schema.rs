@@ -32,6 +32,7 @@ release!(Careless, u32, (durable), owner, { owner: Option<String> });
 release!(Careful, u32, (durable), owner, { #[rename_from = "user"] owner: Option<String> });
 release!(Again, u32, (durable), login, { #[rename_from = "owner"] login: Option<String> });
 release!(Dropping, u32, (durable(drop_fields("user"))), owner, { owner: Option<String> });
+release!(Hotfix, u32, (durable), user, { user: Option<String>, note: Option<u64> });
 release!(Extended, u32, (durable), user, { user: Option<String>, since: u64 });
 
 async fn deploy<G: GrainSpec>(store: &MemoryStore) -> Result<Node, String> {
@@ -106,6 +107,29 @@ async fn rename_that_was_not_checked_is_reported() {
     let warnings = Warnings::capture();
     node.grain::<Careless>(1).claim().await.unwrap();
     assert!(warnings.take().contains("`user` is stored"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn release_from_before_a_rename_can_be_changed_after_a_rollback() {
+    let store = claimed().await;
+    let node = deploy::<Careful>(&store).await.unwrap();
+    node.grain::<Careful>(2).claim().await.unwrap();
+    let hotfix = deploy::<Hotfix>(&store).await.unwrap();
+    assert_eq!(hotfix.grain::<Hotfix>(2).claim().await, Ok(false));
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_does_not_erase_a_field_that_reuses_a_dropped_name() {
+    let store = MemoryStore::new();
+    deploy::<Dropping>(&store).await.unwrap().shutdown().await;
+    let node = deploy::<First>(&store).await.unwrap();
+    node.grain::<First>(1).claim().await.unwrap();
+    node.shutdown().await;
+    let node = deploy::<Dropping>(&store).await.unwrap();
+    pass(300).await;
+    node.shutdown().await;
+    let node = deploy::<First>(&store).await.unwrap();
+    assert_eq!(node.grain::<First>(1).claim().await, Ok(false));
 }
 
 #[tokio::test(start_paused = true)]

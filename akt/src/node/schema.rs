@@ -48,6 +48,7 @@ impl NodeBuilder {
     /// This joins no cluster, activates no grain and records no schema, so other nodes can keep running.
     ///
     /// A starting node checks less. It skips kinds without a recorded schema, and the last 64 schemas that have run.
+    /// A schema includes neither defaults, nor the inside of a codec, nor the result types of a saga's steps.
     /// It reads for 2 s, up to half of that for calls, but at least 16 grains and 256 waiting calls per changed
     /// kind. Of a collection, it reads the first and last 256 entries, up to 1 MiB each. After 5 s, or with
     /// `Grains::builder`, the check continues after the start, and a mismatch makes the node stop hosting grains.

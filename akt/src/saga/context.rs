@@ -38,6 +38,8 @@ pub struct SagaCtx {
     id: String,
     compares_arguments: bool,
     pub(super) checks_fields: bool,
+    /// An upgrade of akt must not suspend a saga that an earlier version has replayed.
+    checks_results: bool,
     /// Whether no code has gone beyond the recorded steps, so that a patch can still apply there.
     can_add_patches: bool,
     /// The answer to each patch that the function has reached, by its ID.
@@ -65,6 +67,7 @@ impl SagaCtx {
             id: id.to_owned(),
             compares_arguments: kind.compares_arguments,
             checks_fields: journal.checks_fields,
+            checks_results: journal.key_salt != 0 || kind.checks_all_results,
             can_add_patches: journal.pending.is_none() && journal.cause.is_none(),
             patches: OrderedMap::new(),
             policy: StepPolicy::new(),
@@ -524,7 +527,7 @@ impl SagaCtx {
     fn misread(&self, differences: &Differences) -> Option<Obstacle> {
         let fields = differences.replaced().pop()?;
         let number = self.position;
-        if self.entries.get(number - 1)?.ignores_fields {
+        if !self.checks_results || self.entries.get(number - 1)?.ignores_fields {
             return None;
         }
         let reason =

@@ -30,6 +30,8 @@ pub(super) struct Kind {
     pub(super) compares_arguments: bool,
     pub(super) has_stable_keys: bool,
     pub(super) always_replays: bool,
+    /// Looks for renamed fields even in the results of a saga that version 0.1.3 has started.
+    pub(super) checks_all_results: bool,
     pub(super) poll: fn(&[u8], &mut SagaCtx) -> Result<Option<Returned>, Obstacle>,
 }
 
@@ -43,6 +45,7 @@ impl Kind {
             compares_arguments: S::COMPARE_ARGUMENTS,
             has_stable_keys: S::STABLE_KEYS,
             always_replays: S::ALWAYS_REPLAY,
+            checks_all_results: false,
             poll: |input, ctx| {
                 let checked = ctx.checks_fields.then_some(Difference::InputFields);
                 let input: S = payload::decode("the input", input, checked)?;

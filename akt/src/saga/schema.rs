@@ -41,7 +41,10 @@ pub(super) fn embedded<S: Saga>() -> Embedded {
         },
         check: |check, saga| {
             let readers = Readers {
-                kind: Kind::of::<S>(),
+                kind: Kind {
+                    checks_all_results: true,
+                    ..Kind::of::<S>()
+                },
                 signals: S::SIGNALS,
                 output: <S::Output as Wire>::check_named,
                 error: <S::Error as Wire>::check_named,

@@ -69,6 +69,13 @@ async fn erase(service: &Service, stored: &StoredKind) {
     let kind = stored.types.name();
     loop {
         time::sleep(DROPPED_FIELDS_DELAY).await;
+        // Nothing is known about the code of another cluster on this store.
+        if super::hosts::conflicts(&stored.system)
+            .iter()
+            .any(|it| it.kind == kind)
+        {
+            continue;
+        }
         match Box::pin(stored.erase_dropped(service)).await {
             Ok(Pass::Complete) => return tracing::info!(kind, "dropped fields erased"),
             Ok(Pass::Incomplete) => time::sleep(DROPPED_FIELDS_RETRY).await,
@@ -82,6 +89,17 @@ async fn erase(service: &Service, stored: &StoredKind) {
 }
 
 impl Activations for Service {
+    fn datacenter(&self) -> Option<String> {
+        let boundary = self.coordinator().cluster.remote()?.boundary()?;
+        Some(boundary.local.to_string())
+    }
+
+    fn is_foreign(&self, entity: &EntityId) -> bool {
+        let links = self.coordinator().hosting.links.as_ref();
+        let home = links.and_then(|it| it.foreign_home(KindId::of(&entity.kind), &entity.key));
+        home.is_some()
+    }
+
     fn erase<'a>(&'a self, entity: &'a EntityId, from: Bytes) -> BoxFuture<'a, bool> {
         let kind = KindId::of(&entity.kind);
         let ask = async move {

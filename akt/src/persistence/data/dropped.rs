@@ -25,6 +25,11 @@ use crate::wire::{FieldUsage, NamedError, NamedReader, WireType};
 
 /// The activations of a kind, on any node.
 pub(crate) trait Activations: Sync {
+    fn datacenter(&self) -> Option<String>;
+
+    /// Returns `true` if another datacenter, which may run another release, hosts the grain.
+    fn is_foreign(&self, entity: &EntityId) -> bool;
+
     /// Asks the activation of `entity` to erase the page at `from`. Returns `false` if there is certainly none.
     fn erase<'a>(&'a self, entity: &'a EntityId, from: Bytes) -> BoxFuture<'a, bool>;
 }
@@ -91,12 +96,25 @@ impl StoredKind {
         &self,
         activations: &dyn Activations,
     ) -> Result<Pass, StoreError> {
+        if let Some(field) = self.dropped_field_in_use().await? {
+            tracing::warn!(
+                kind = self.types.name(),
+                field,
+                "not erasing dropped fields, because a later release has used one of them"
+            );
+            return Ok(Pass::Incomplete);
+        }
+        let datacenter = activations.datacenter().map(|name| format!("/{name}"));
         // The state of this entity is the next key. It has none between passes.
         let progress = StoredEntity {
             kind: self.clone(),
             id: EntityId::new(
                 format::SCHEMA_KIND,
-                format!("{}/drop_fields", self.types.name()),
+                format!(
+                    "{}/drop_fields{}",
+                    self.types.name(),
+                    datacenter.unwrap_or_default()
+                ),
             ),
         };
         let mut row = progress.fence().await?;
@@ -115,6 +133,9 @@ impl StoredKind {
             let page = self.rows(&from).await?;
             for listed in page.items {
                 let entity = self.entity(listed.key);
+                if activations.is_foreign(&entity.id) {
+                    continue;
+                }
                 match Box::pin(entity.erase_dropped(activations)).await {
                     // A key of another type belongs to no grain of this kind.
                     Ok(()) | Err(DataError::Key(_)) => {}

@@ -142,15 +142,16 @@ impl StoredKind {
         if change.is_none() && !reads_all {
             return Ok(());
         }
+        let suspects_all = change.is_none();
+        let change = change.unwrap_or_default();
+        let reads_states = reads_all || change.affects_state;
         let mut problem = self.key_problem(earlier.as_ref(), &current).await?;
         if problem.is_none() {
-            let suspects_all = change.is_none();
-            let change = change.unwrap_or_default();
             // The hosts are read first, since one could write a value and stop during the scan.
             let may_gain_values =
                 change.undeclared.is_some() && other_hosts.await? == OtherHosts::Listed;
             let check = ValueCheck {
-                reads_states: reads_all || change.affects_state,
+                reads_states,
                 schema: self.types.schema(),
                 renames: change.renames,
                 suspects_all,
@@ -162,7 +163,13 @@ impl StoredKind {
                 Scan::Complete | Scan::Partial => change.undeclared,
             };
         }
-        if problem.is_none() {
+        if problem.is_none()
+            && change.moved_map_key.is_some()
+            && !first_keys(self.store().await?, kind).await?.is_empty()
+        {
+            problem = change.moved_map_key;
+        }
+        if problem.is_none() && reads_states {
             problem = self.index_problem(extent).await?;
         }
         let Some(problem) = problem else {
@@ -219,7 +226,8 @@ impl StoredKind {
     }
 
     async fn scan_grains(&self, check: &ValueCheck, extent: Extent) -> Result<Scan, StoreError> {
-        let samples_entries = self.types.options().has_collections && !check.reads_all_entries;
+        let samples_entries =
+            self.types.options().has_collections && check.reads_states && !check.reads_all_entries;
         let mut scan = Scan::Complete;
         let mut checked = 0_usize;
         let mut has_warned = false;
@@ -262,6 +270,13 @@ impl StoredKind {
             }
         }
         Ok(scan)
+    }
+
+    /// Returns a field that this code drops, but that the newest schema has, as after a rollback.
+    pub(super) async fn dropped_field_in_use(&self) -> Result<Option<String>, StoreError> {
+        let current = SchemaRecord::of(self);
+        let newest = recorded(self.store().await?, self.types.name()).await?;
+        Ok(newest.and_then(|it| it.all.fields.first_dropped_by(&current.all.fields)))
     }
 
     async fn needs_record(&self, store: &dyn Store) -> Result<bool, StoreError> {

@@ -2,8 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use crate::persistence::ordered::layout::moved_variant;
 use crate::wire::differences::Replaced;
-use crate::wire::{Member, WireType, stable_id};
+use crate::wire::{Member, WireType};
+
+/// Starts an entry with the current and former names of a variant.
+const VARIANT: &str = "akt.variant ";
 
 /// Starts the names that akt adds to a field's own.
 const RESERVED: &str = "akt.";
@@ -25,6 +29,9 @@ struct Field<'a> {
 
 impl<'a> Field<'a> {
     fn parse(entry: &'a str) -> Option<Self> {
+        if entry.starts_with(MAP_KEY) || entry.starts_with(VARIANT) {
+            return None;
+        }
         let (owner, names) = entry.rsplit_once("::")?;
         let mut names = names.split('|');
         let name = names.next()?;
@@ -91,6 +98,12 @@ impl FieldNames {
             let type_name = owner_name(&message.name, message.version.unwrap_or(1));
             let mut owner = type_name.clone();
             let mut variant = "";
+            if matches!(message.members.first(), Some(Member::Variant(_))) {
+                for renamed in message.renamed.iter().filter(|it| it.parent.is_empty()) {
+                    self.0
+                        .insert(format!("{VARIANT}{type_name} {}", renamed.names));
+                }
+            }
             for member in &message.members {
                 match member {
                     Member::Variant(name) => {
@@ -109,12 +122,42 @@ impl FieldNames {
     }
 
     pub(super) fn add_map_key(&mut self, field: &str, layout: &str) {
-        self.0
-            .insert(format!("{MAP_KEY}{field} {:016x}", stable_id(layout)));
+        self.0.insert(format!("{MAP_KEY}{field} {layout}"));
     }
 
     pub(super) fn map_keys(&self) -> impl Iterator<Item = &String> {
         self.0.iter().filter(|entry| entry.starts_with(MAP_KEY))
+    }
+
+    /// Describes a variant in a map's key that `current` encodes differently.
+    pub(super) fn moved_map_key(&self, current: &Self) -> Option<String> {
+        self.map_keys().find_map(|entry| {
+            let (field, before) = entry.strip_prefix(MAP_KEY)?.split_once(' ')?;
+            let prefix = format!("{MAP_KEY}{field} ");
+            let now = current.map_keys().find_map(|it| it.strip_prefix(&prefix))?;
+            let variant = moved_variant(before, now)?;
+            Some(format!(
+                "the keys of `{field}` had the variant `{variant}`; keep its discriminant and its place in the key"
+            ))
+        })
+    }
+
+    pub(super) fn has_variant_alias_beyond(&self, current: &Self) -> bool {
+        self.0
+            .difference(&current.0)
+            .any(|it| it.starts_with(VARIANT))
+    }
+
+    /// Returns a field that `other` lacks and drops.
+    pub(super) fn first_dropped_by(&self, other: &Self) -> Option<String> {
+        let kept = other.fields();
+        let found = self.fields().into_iter().find(|field| {
+            other
+                .0
+                .contains(&format!("{}::|{}", field.owner, field.name))
+                && !kept.iter().any(|it| it.is_same(field))
+        })?;
+        Some(format!("{}::{}", found.owner, found.name))
     }
 
     /// Returns the fields without versions and former names, as version 0.1.3 records them.
@@ -148,7 +191,10 @@ impl FieldNames {
                 Some(same) => vec![same],
                 None => gained.clone(),
             };
-            for old in field.names().filter(|name| !is_read(name)) {
+            // A value has all names of its field, so code from before a rename reads it too.
+            let is_reverted = field.former.iter().any(is_read);
+            let is_lost = |name: &&str| !(is_read(name) || (is_reverted && *name == field.name));
+            for old in field.names().filter(is_lost) {
                 for new in successors.iter().filter(|it| it.name != old) {
                     let evidence = if siblings.is_empty() {
                         Evidence::OtherOwner

@@ -24,7 +24,7 @@ pub(super) struct SchemaRecord {
     pub(super) state: Types,
     /// Those, the handlers and the types of a saga, with their former names. It is empty in a record
     /// of version 0.1.3.
-    all: Types,
+    pub(super) all: Types,
 }
 
 #[derive(Default)]
@@ -63,6 +63,8 @@ pub(super) struct Change {
     pub(super) renames: Vec<PossibleRename>,
     /// The last release may write the field that this one has replaced without a declaration.
     pub(super) undeclared: Option<String>,
+    /// Such keys still decode, and a map that version 0.1.3 has written does not show its layout.
+    pub(super) moved_map_key: Option<String>,
 }
 
 impl SchemaRecord {
@@ -131,7 +133,7 @@ impl SchemaRecord {
             return has_new_state.then(|| Change {
                 affects_state: true,
                 renames: self.state.fields.possible_renames(&current.state.fields),
-                undeclared: None,
+                ..Change::default()
             });
         }
         if self.covers(current) {
@@ -149,7 +151,12 @@ impl SchemaRecord {
         Some(Change {
             affects_state: has_new_state
                 || self.all.fields.map_keys().ne(current.all.fields.map_keys())
+                || self
+                    .all
+                    .fields
+                    .has_variant_alias_beyond(&current.all.fields)
                 || first(Evidence::FormerName).is_some(),
+            moved_map_key: self.all.fields.moved_map_key(&current.all.fields),
             undeclared: first(Evidence::Undeclared).map(describe_undeclared),
             renames,
         })
