@@ -5,7 +5,8 @@ use std::fmt::Debug;
 
 use akt::grain::{GrainKind, GrainSpec};
 use akt::node::NodeBuilder;
-use akt::persistence::store::ENTRY_PREFIX;
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::store::{ENTRY_PREFIX, EntityId};
 use akt::persistence::{DurableLog, DurableMap, OrderedKey};
 use akt::schema::SchemaLock;
 use akt::testkit::sim::Simulation;
@@ -207,6 +208,39 @@ async fn dropped_fields_are_erased_without_an_activation() {
             assert!(Logged::deploy(&store, 1).await.contains("kept"));
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn dropped_fields_are_erased_from_an_encrypted_store() {
+    let store = MemoryStore::new();
+    let keys = MemoryKeyStore::new();
+    let encrypted =
+        |node: NodeBuilder| node.encryption(Encryption::new(MasterKey::new([1; 32]), keys.clone()));
+    Logged::once(encrypted(Logged::on(&store)), 1)
+        .await
+        .unwrap();
+    let node = encrypted(Erasing::on(&store)).start().await.unwrap();
+    pass(70).await;
+    node.shutdown().await;
+    assert_eq!(occurrences(&store, "kept").await, 0);
+    let post = Logged::once(encrypted(Logged::on(&store)), 0)
+        .await
+        .unwrap();
+    assert!(post.contains(r#"text: None, tag: Some("kept")"#), "{post}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn erasure_resumes_at_its_stored_position_and_then_starts_over() {
+    let store = Logged::filled(1).await;
+    // The position follows every key.
+    let position = std::fs::read("compat/erasure-position-1.bin").unwrap();
+    let progress = EntityId::new("akt.schema", "Room/drop_fields");
+    crate::durable::stored_schema::overwrite(&store, progress, Some(position)).await;
+    let _node = Erasing::on(&store).start().await.unwrap();
+    pass(70).await;
+    assert_eq!(occurrences(&store, "secret").await, 2);
+    pass(60).await;
+    assert_eq!(occurrences(&store, "secret").await, 0);
 }
 
 #[tokio::test(start_paused = true)]

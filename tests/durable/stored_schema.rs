@@ -57,7 +57,7 @@ fn record() -> EntityId {
     EntityId::new("akt.schema", "Name")
 }
 
-async fn overwrite(store: &MemoryStore, entity: EntityId, state: Option<Vec<u8>>) {
+pub async fn overwrite(store: &MemoryStore, entity: EntityId, state: Option<Vec<u8>>) {
     let row = store
         .activate(vec![entity.clone()])
         .await

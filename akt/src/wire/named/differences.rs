@@ -47,7 +47,7 @@ impl Field {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "`{old}` is stored, but the code has `{new}` instead; put `#[rename_from = \"{old}\"]` on \
-     `{new}`, or give the value up with `drop_fields(\"{old}\")`"
+     `{new}`, or give the value up with `drop_fields(\"{old}\")` if it is a field"
 )]
 pub(crate) struct Replaced {
     pub(crate) old: String,
