@@ -60,6 +60,7 @@ mod state;
 mod stored_collections;
 mod stored_schema;
 mod stores;
+mod task_failures;
 mod tasks;
 mod transaction_chains;
 mod transaction_keys;

@@ -7,6 +7,7 @@ use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::data::{StoredEntity, WaitingCall};
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::store::{Record, Write};
 use akt::testkit::TestKit;
 use akt::testkit::sim::Simulation;
 use akt_tests::support::{OnDrop, Warnings, eventually};
@@ -683,10 +684,39 @@ async fn task_of_an_unknown_type_is_listed_as_failing() {
     assert!(call.error.unwrap().contains("`Count` is not registered"));
 }
 
+fn position(bytes: &[u8], text: &str) -> usize {
+    let mut parts = bytes.windows(text.len());
+    parts.position(|part| part == text.as_bytes()).unwrap()
+}
+
+/// Version 0.1.3 also rewrites newer records in this format.
+#[tokio::test(start_paused = true)]
+async fn task_of_format_1_finishes() {
+    const NAME: &str = "akt.task/t";
+    let mut name = std::fs::read("compat/durable-task-1.bin").unwrap();
+    let data = name.split_off(position(&name, NAME) + NAME.len());
+    let store = MemoryStore::new();
+    let owner = entity("Tally", "a");
+    let row = store.activate(vec![owner.clone()]).await.unwrap().remove(0);
+    let mut write = Write::new(owner.clone(), row.epoch, row.sequence);
+    write.put.push(Record {
+        entity: owner,
+        name: name.into(),
+        data: data.into(),
+        due: Some(1),
+    });
+    store.commit(vec![write]).await.unwrap();
+
+    let host = Host::on(store).await;
+    pass(20).await;
+    assert_eq!(host.totals().await, [3]);
+    assert_eq!(host.attempts(), ["2 from 0"]);
+}
+
 /// With `AKT_GOLDEN=write`, it writes the file first.
 #[tokio::test(start_paused = true)]
-async fn task_record_has_format_1() {
-    const GOLDEN: &str = "compat/durable-task-1.bin";
+async fn task_record_has_format_2() {
+    const GOLDEN: &str = "compat/durable-task-2.bin";
     let store = MemoryStore::new();
     let host = Host::on(store.clone()).await;
     host.begin(Count {
@@ -700,11 +730,11 @@ async fn task_record_has_format_1() {
     let mut bytes = [record.name, record.data].concat();
     // The key is random.
     let key = logged(&host.log, "key ").remove(0);
-    let at = bytes
-        .windows(key.len())
-        .position(|part| part == key.as_bytes())
-        .unwrap();
+    let at = position(&bytes, &key);
     bytes.get_mut(at..at + key.len()).unwrap().fill(b'0');
+    // The last bytes of the field before the note depend on the time.
+    let end = position(&bytes, "akt.failures") - 2;
+    bytes.get_mut(end - 6..end).unwrap().fill(0);
     if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") {
         std::fs::write(GOLDEN, &bytes).unwrap();
     }

@@ -1146,6 +1146,24 @@ pub(crate) const TASK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 #[cfg(feature = "persistence")]
 pub(crate) const TASK_WAITING_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
+/// The delays after a task's failures, by default.
+#[cfg(feature = "persistence")]
+pub(crate) const TASK_BACKOFF: Backoff =
+    Backoff::exponential(REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX);
+
+/// After this many crashes in a row, a task runs apart from other such tasks.
+#[cfg(feature = "persistence")]
+pub(crate) const TASK_ISOLATION_CRASHES: u32 = 2;
+
+/// The least delays after that crash and each further one.
+#[cfg(feature = "persistence")]
+pub(crate) const TASK_CRASH_BACKOFF: Backoff =
+    Backoff::exponential(Duration::from_secs(10), REMINDER_FAILURE_DELAY_MAX).factor(3.0);
+
+/// How long an isolated attempt without a timeout keeps the next one waiting.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_ISOLATION_TIME: Duration = Duration::from_mins(1);
+
 /// How many tasks of one type a node runs at once, by default.
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) const TASK_LIMIT: usize = 64;

@@ -86,6 +86,6 @@ pub(crate) use refusal::EarlyRefusal;
 pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};
 #[cfg(feature = "persistence")]
-pub use task::{Finished, Task, TaskContext};
+pub use task::{Finished, Task, TaskCall, TaskContext, TaskError, TaskErrorKind};
 #[cfg(feature = "persistence")]
 pub use transaction::{CallError, Calls, Transaction, TransactionError};

@@ -22,6 +22,7 @@ use super::store::{
     Record, RecordId, StoreFuture, Write, WriteOutcome,
 };
 use super::task::TaskEvent;
+use super::task_failure::Policy;
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::actor::ReplySink;
 use crate::actor::admission::Admission;
@@ -146,6 +147,9 @@ pub(crate) trait DurableGrains: Send + Sync {
 
     /// Called after a commit that concerns the task with the record `name`.
     fn task_changed(&self, entity: &EntityId, name: &[u8], event: TaskEvent);
+
+    /// Returns `None` unless this node has registered the task type `kind` for the grain kind `owner`.
+    fn task_policy(&self, owner: &str, kind: &str) -> Option<Policy>;
 
     /// Takes a grain's part in a transaction to its end.
     fn transact<'a>(&'a self, part: &'a mut Part) -> BoxFuture<'a, Resolution>;

@@ -62,6 +62,7 @@ pub(crate) mod startup;
 pub mod store;
 pub(crate) mod stored_call;
 pub(crate) mod task;
+pub(crate) mod task_failure;
 mod traits;
 mod unchanged;
 #[cfg(any(feature = "cluster", feature = "encryption"))]

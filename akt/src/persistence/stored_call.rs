@@ -27,6 +27,7 @@ const FAILURES: &str = "akt.failures";
 const TICK: &str = "akt.tick";
 const CAUSE: &str = "akt.cause";
 const TAKEN: &str = "akt.taken";
+const RESULT_OF: &str = "akt.result_of";
 
 /// A reminder or a durable send.
 #[derive(Clone)]
@@ -45,6 +46,8 @@ pub(crate) struct StoredCall {
     pub(super) cause: Option<Bytes>,
     /// For the response to a call whose unique value was taken, the name of the index.
     pub(super) taken_index: Option<String>,
+    /// For the result of a task, the `NAME` of its type.
+    pub(super) result_of: Option<String>,
 }
 
 /// When a reminder fires again.
@@ -143,6 +146,7 @@ impl StoredCall {
             tick: None,
             cause: None,
             taken_index: None,
+            result_of: None,
         }
     }
 
@@ -232,6 +236,7 @@ impl StoredCall {
             (TICK, self.tick.as_ref().map(format::note)),
             (CAUSE, self.cause.as_ref().map(format::note)),
             (TAKEN, self.taken_index.as_ref().map(format::note)),
+            (RESULT_OF, self.result_of.as_ref().map(format::note)),
         ];
         let notes: Vec<_> = notes
             .iter()
@@ -261,6 +266,7 @@ impl StoredCall {
             call.tick = format::read_note(&body, TICK);
             call.cause = format::read_note(&body, CAUSE);
             call.taken_index = format::read_note(&body, TAKEN);
+            call.result_of = format::read_note(&body, RESULT_OF);
         }
         Ok(call)
     }

@@ -2,17 +2,23 @@
 //!
 //! A task is a reminder with a reserved method. Version 0.1.2 has no handler for it, and so keeps and
 //! postpones it.
+//!
+//! Version 0.1.3 reads only the required fields of a task or a report, and drops the others when it
+//! rewrites a task. So a task must run correctly without them.
 
 use std::fmt;
+use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::StoreError;
 use super::format::{self, check_name};
-use super::journal::Journal;
+use super::journal::{Journal, millis};
 use super::record_kind::RecordKind;
 use super::store::{EntityId, Record};
 use super::stored_call::StoredCall;
+use super::task_failure::{Failure, TaskErrorKind};
+use crate::base::limits::TASK_ISOLATION_CRASHES;
 use crate::wire::{Arguments, MethodId, Wire};
 
 /// Precedes a task's name in the name of its reminder.
@@ -21,9 +27,18 @@ pub(crate) const NAME_PREFIX: &str = "akt.task/";
 const METHOD_NAME: &str = "akt.durable.task";
 pub(super) const METHOD: MethodId = MethodId::of(METHOD_NAME);
 
-static TASK_FIELDS: Arguments = Arguments::new(&["kind", "key", "attempt", "node", "input"]);
-static REPORT_FIELDS: Arguments =
+static TASK_FIELDS: Arguments = Arguments::new(&[
+    "kind", "key", "attempt", "node", "input", "crashes", "error", "since",
+]);
+static TASK_REQUIRED: Arguments = Arguments::new(&["kind", "key", "attempt", "node", "input"]);
+static TASK_OPTIONAL: Arguments = Arguments::new(&["crashes", "error", "since"]);
+
+static REPORT_FIELDS: Arguments = Arguments::new(&[
+    "name", "key", "attempt", "node", "action", "method", "body", "variant", "delay",
+]);
+static REPORT_REQUIRED: Arguments =
     Arguments::new(&["name", "key", "attempt", "node", "action", "method", "body"]);
+static REPORT_OPTIONAL: Arguments = Arguments::new(&["variant", "delay"]);
 
 pub(super) fn record_name(name: &str) -> Result<Bytes, StoreError> {
     check_name("a task's name", name.as_bytes())?;
@@ -31,7 +46,7 @@ pub(super) fn record_name(name: &str) -> Result<Bytes, StoreError> {
 }
 
 /// The inverse of [`record_name`].
-pub(super) fn name_in(record_name: &[u8]) -> Option<&str> {
+pub(crate) fn name_in(record_name: &[u8]) -> Option<&str> {
     let reminder = RecordKind::Reminder.strip(record_name)?;
     str::from_utf8(reminder).ok()?.strip_prefix(NAME_PREFIX)
 }
@@ -45,11 +60,18 @@ pub(crate) struct StoredTask {
     pub(crate) key: String,
     /// The number of the last attempt that was claimed, or 0.
     pub(crate) attempt: u32,
-    /// The address of the node that claimed it, unless it has failed.
+    /// The address of the node that claimed it, until that attempt ends.
     pub(crate) node: Option<String>,
     /// The encoded task, as of its last checkpoint.
     pub(crate) input: Bytes,
-    pub(super) failures: u32,
+    /// How many attempts have failed since `input` last changed.
+    pub(crate) failures: u32,
+    /// How many attempts in a row were lost with their nodes since then.
+    pub(super) crashes: u32,
+    /// Describes the last failure or crash.
+    pub(super) error: Option<String>,
+    /// When the running attempt began, or else from when the next one may begin.
+    pub(super) since: Option<u64>,
 }
 
 /// Identifies an attempt within its grain.
@@ -79,6 +101,11 @@ impl StoredTask {
         self.attempt.wrapping_add(1)
     }
 
+    /// Returns `true` if the task may be what crashes its nodes. A node runs one such task at a time.
+    pub(crate) fn is_isolated(&self) -> bool {
+        self.crashes >= TASK_ISOLATION_CRASHES
+    }
+
     /// Describes the problem of a node that lacks the task's type.
     pub(super) fn not_registered(&self) -> String {
         format!(
@@ -88,7 +115,16 @@ impl StoredTask {
     }
 
     pub(super) fn into_call(self) -> Result<StoredCall, StoreError> {
-        let fields = (self.kind, self.key, self.attempt, self.node, self.input);
+        let fields = (
+            self.kind,
+            self.key,
+            self.attempt,
+            self.node,
+            self.input,
+            self.crashes,
+            self.error,
+            self.since,
+        );
         let mut call = StoredCall::named(METHOD_NAME, &TASK_FIELDS, &fields)?;
         call.failures = self.failures;
         Ok(call)
@@ -96,8 +132,10 @@ impl StoredTask {
 
     pub(super) fn from_call(call: &StoredCall) -> Result<Self, String> {
         let (kind, key, attempt, node, input): (String, String, u32, Option<String>, Bytes) =
-            Wire::decode_named(&call.body, Some(&TASK_FIELDS))
+            Wire::decode_named(&call.body, Some(&TASK_REQUIRED))
                 .map_err(|error| error.to_string())?;
+        let (crashes, error, since): (u32, Option<String>, Option<u64>) =
+            Wire::decode_named(&call.body, Some(&TASK_OPTIONAL)).unwrap_or_default();
         Ok(Self {
             kind,
             key,
@@ -105,6 +143,9 @@ impl StoredTask {
             node,
             input,
             failures: call.failures,
+            crashes,
+            error,
+            since,
         })
     }
 
@@ -149,16 +190,30 @@ pub(crate) enum TaskEvent {
     Started(StoredTask),
     /// It is time to check that a node runs the task.
     Due(StoredTask),
+    /// The task was canceled, or replaced by one that starts later.
     Canceled,
 }
 
 /// What an attempt asks of its grain.
 pub(crate) enum Action {
     Claim,
-    Progress { method: MethodId, body: Bytes },
+    /// Ends the attempt without a failure, because its node is stopping.
+    Release,
+    Progress {
+        method: MethodId,
+        body: Bytes,
+    },
+    /// Like progress, but the reply follows the commit.
+    Restart {
+        method: MethodId,
+        body: Bytes,
+    },
     Checkpoint(Bytes),
-    Finish { method: MethodId, body: Bytes },
-    Fail(String),
+    Finish {
+        method: MethodId,
+        body: Bytes,
+    },
+    Fail(Failure),
 }
 
 /// The contents of a task's envelope.
@@ -177,16 +232,35 @@ impl Report {
     const FINISH: u8 = 3;
     const FAIL: u8 = 4;
 
+    /// The variant of `CLAIM`. To version 0.1.3 it is a repeated claim, which changes nothing.
+    const RELEASE: u8 = 1;
+    /// The variant of `PROGRESS`.
+    const RESTART: u8 = 1;
+
     pub(crate) fn encode(self) -> Bytes {
+        let variant = match &self.action {
+            Action::Release => Self::RELEASE,
+            Action::Restart { .. } => Self::RESTART,
+            Action::Fail(failure) => failure.kind as u8,
+            _ => 0,
+        };
+        let delay = match &self.action {
+            Action::Fail(failure) => failure.retry_after.map(millis),
+            _ => None,
+        };
         let (action, method, body) = match self.action {
-            Action::Claim => (Self::CLAIM, 0, Bytes::new()),
-            Action::Progress { method, body } => (Self::PROGRESS, method.0, body),
+            Action::Claim | Action::Release => (Self::CLAIM, 0, Bytes::new()),
+            Action::Progress { method, body } | Action::Restart { method, body } => {
+                (Self::PROGRESS, method.0, body)
+            }
             Action::Checkpoint(input) => (Self::CHECKPOINT, 0, input),
             Action::Finish { method, body } => (Self::FINISH, method.0, body),
-            Action::Fail(reason) => (Self::FAIL, 0, Bytes::from(reason)),
+            Action::Fail(failure) => (Self::FAIL, 0, Bytes::from(failure.message)),
         };
         let id = self.attempt;
-        let fields = (id.name, id.key, id.number, id.node, action, method, body);
+        let fields = (
+            id.name, id.key, id.number, id.node, action, method, body, variant, delay,
+        );
         let Ok(encoded) = format::encode_record(&fields, Some(&REPORT_FIELDS)) else {
             unreachable!("invariant: the parts of a report are within their limits");
         };
@@ -195,14 +269,22 @@ impl Report {
 
     pub(super) fn decode(encoded: &[u8]) -> Option<Self> {
         let (name, key, number, node, action, method, body): (_, _, _, _, u8, u32, Bytes) =
-            format::decode_fields(encoded, &REPORT_FIELDS).ok()?;
+            format::decode_fields(encoded, &REPORT_REQUIRED).ok()?;
+        let (variant, delay): (u8, Option<u64>) =
+            format::decode_fields(encoded, &REPORT_OPTIONAL).unwrap_or_default();
         let method = MethodId(method);
         let action = match action {
+            Self::CLAIM if variant == Self::RELEASE => Action::Release,
             Self::CLAIM => Action::Claim,
+            Self::PROGRESS if variant == Self::RESTART => Action::Restart { method, body },
             Self::PROGRESS => Action::Progress { method, body },
             Self::CHECKPOINT => Action::Checkpoint(body),
             Self::FINISH => Action::Finish { method, body },
-            Self::FAIL => Action::Fail(String::from_utf8_lossy(&body).into_owned()),
+            Self::FAIL => Action::Fail(Failure {
+                kind: TaskErrorKind::from_report(variant),
+                message: String::from_utf8_lossy(&body).into_owned(),
+                retry_after: delay.map(Duration::from_millis),
+            }),
             _ => return None,
         };
         let attempt = AttemptId {

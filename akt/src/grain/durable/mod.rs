@@ -45,6 +45,7 @@ use crate::persistence::format::{Envelope, is_internal_kind};
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
 use crate::persistence::store::{EntityId, Write};
 use crate::persistence::task::TaskEvent;
+use crate::persistence::task_failure::Policy;
 use crate::remote::ControlError;
 use crate::wire::{AlignedBuffer, EncodeError, KindId};
 
@@ -261,6 +262,10 @@ impl DurableGrains for DurableService {
         if let Some(service) = self.service.upgrade() {
             super::task::changed(&service, entity, name, event);
         }
+    }
+
+    fn task_policy(&self, owner: &str, kind: &str) -> Option<Policy> {
+        super::task::policy(&*self.service.upgrade()?, owner, kind)
     }
 
     fn transact<'a>(&'a self, part: &'a mut Part) -> BoxFuture<'a, Resolution> {

@@ -17,7 +17,8 @@ use crate::actor::meter::Measure;
 use crate::actor::{AskFault, StoreError};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
-    DURABLE_RECORD_BYTES, TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_PROGRESS_TIMEOUT,
+    DURABLE_RECORD_BYTES, TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_ISOLATION_CRASHES,
+    TASK_PROGRESS_TIMEOUT,
 };
 use crate::base::panic::discard;
 use crate::base::time;
@@ -26,9 +27,9 @@ use crate::persistence::format::{self, Envelope, payload};
 use crate::persistence::journal::Journal;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
-use crate::persistence::task::{Action, AttemptId, Report, StoredTask};
+use crate::persistence::task::{Action, AttemptId, Report, StoredTask, name_in};
+use crate::persistence::task_failure::{Failure, TaskErrorKind};
 use crate::system::ActorSystem;
-use crate::wire::inspect::TEXT_BYTES;
 use crate::wire::{KindId, NamedError, NamedReader, UnknownFields};
 
 const RETRY: Backoff = Backoff::exponential(Duration::from_millis(50), Duration::from_secs(2));
@@ -47,9 +48,33 @@ pub(super) struct Attempt {
     pub(super) unknown: Mutex<Option<Box<UnknownFields>>>,
 }
 
+/// Sends an encoded report to a grain, and returns its reply.
+pub(super) async fn send_report(
+    service: &Service,
+    entity: &EntityId,
+    report: Bytes,
+    timeout: Duration,
+) -> Result<Bytes, AskFault> {
+    let mut call = Envelope::Task(report).into_call(None);
+    // A report that was given up must not be handled after a later one.
+    call.deadline = Some(time::later(time::now(), timeout));
+    let asked = service.ask_encoded(KindId::of(&entity.kind), &entity.key, call);
+    let reply = time::within(timeout, asked).await;
+    reply.unwrap_or(Err(AskFault::Timeout))
+}
+
 impl Attempt {
     pub(super) fn system(&self) -> &ActorSystem {
         self.service.coordinator().cluster.system()
+    }
+
+    pub(super) async fn is_isolated(&self) -> bool {
+        // Each crash takes an attempt, so the first attempts need no read.
+        self.id.number > TASK_ISOLATION_CRASHES
+            && self
+                .read_with_retries()
+                .await
+                .is_some_and(|task| task.is_isolated())
     }
 
     /// Completes when the attempt's outcome is committed or no longer matters.
@@ -79,34 +104,46 @@ impl Attempt {
             runner.stopping().await;
             time::sleep(self.kind.grace_period).await;
         };
-        let outcome = match select(self.work(task.input).boxed(), grace_period.boxed()).await {
-            Either::Left((outcome, _)) => outcome,
+        let action = match select(self.work_with_timeout(task).boxed(), grace_period.boxed()).await
+        {
+            Either::Left((Ok(StoredCall { method, body, .. }), _)) => {
+                Action::Finish { method, body }
+            }
+            Either::Left((Err(failure), _)) => Action::Fail(failure),
             Either::Right(_) => {
                 tracing::warn!(
-                    task = self.kind.name,
+                    task = self.kind.policy.name,
+                    name = name_in(&self.id.name),
                     "interrupting a task at the end of its grace period; it will run again"
                 );
-                return;
-            }
-        };
-        let action = match outcome {
-            Ok(StoredCall { method, body, .. }) => Action::Finish { method, body },
-            Err(mut reason) => {
-                reason.truncate(reason.floor_char_boundary(TEXT_BYTES));
-                Action::Fail(reason)
+                Action::Release
             }
         };
         self.commit(action).await;
     }
 
-    async fn work(self: &Arc<Self>, input: Bytes) -> Outcome {
-        let work = (self.kind.run)(Arc::clone(self), input);
+    async fn work_with_timeout(self: &Arc<Self>, task: StoredTask) -> Outcome {
+        let work = self.work(task).boxed();
+        let Some(timeout) = self.kind.timeout else {
+            return work.await;
+        };
+        time::within(timeout, work).await.unwrap_or_else(|| {
+            let message = format!("the task timed out after {timeout:?}");
+            Err(Failure::new(TaskErrorKind::TimedOut, &message))
+        })
+    }
+
+    async fn work(self: &Arc<Self>, task: StoredTask) -> Outcome {
+        let work = (self.kind.run)(Arc::clone(self), task);
         let mut work = AssertUnwindSafe(work).catch_unwind();
         // The task may contain references, which are resolved in the current system.
         let caught = poll_fn(|cx| self.system().enter(|| work.poll_unpin(cx))).await;
         caught.unwrap_or_else(|panic| {
+            let text = panic.downcast_ref::<String>().map(String::as_str);
+            let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
+            let message = format!("the task panicked: {}", text.unwrap_or("no message"));
             discard(panic);
-            Err("the task panicked".to_owned())
+            Err(Failure::new(TaskErrorKind::Panicked, &message))
         })
     }
 
@@ -145,9 +182,24 @@ impl Attempt {
                     self.send(report, TASK_PROGRESS_TIMEOUT).await;
                 }
                 Err(error) => self.progress_error.call_once(|| {
-                    tracing::error!(task = self.kind.name, %error, "dropping a task's progress");
+                    tracing::error!(task = self.kind.policy.name, %error, "dropping a task's progress");
                 }),
             }
+        })
+    }
+
+    /// Commits the call of `Task::on_restart`. The wait is bounded, because its handler may panic.
+    pub(super) fn restart(
+        &self,
+        call: Result<StoredCall, StoreError>,
+    ) -> BoxFuture<'_, Result<(), Failure>> {
+        const NOT_HANDLED: &str = "the grain did not handle the call of `on_restart`";
+        Box::pin(async move {
+            let StoredCall { method, body, .. } =
+                call.map_err(|error| Failure::new(TaskErrorKind::Failed, &error))?;
+            let commit = self.commit(Action::Restart { method, body });
+            let committed = time::within(TASK_COMMIT_TIMEOUT, commit).await;
+            committed.ok_or_else(|| Failure::new(TaskErrorKind::Failed, &NOT_HANDLED))
         })
     }
 
@@ -188,7 +240,7 @@ impl Attempt {
         }
         if dropped.count > 0 {
             tracing::warn!(
-                task = self.kind.name,
+                task = self.kind.policy.name,
                 fields = ?dropped.names,
                 "dropping fields of a task that this release does not know, because the values that held them changed"
             );
@@ -215,17 +267,11 @@ impl Attempt {
 
     /// Returns `true` if the grain has accepted the report.
     async fn send(&self, report: Bytes, timeout: Duration) -> bool {
-        let mut call = Envelope::Task(report).into_call(None);
-        // A report that was given up must not be handled after a later one.
-        call.deadline = Some(time::later(time::now(), timeout));
-        let kind = KindId::of(&self.entity.kind);
-        let asked = self.service.ask_encoded(kind, &self.entity.key, call);
-        let reply = time::within(timeout, asked).await;
-        match reply.unwrap_or(Err(AskFault::Timeout)) {
+        match send_report(&self.service, &self.entity, report, timeout).await {
             Ok(body) if payload(&body) == Ok(Report::OUTDATED) => self.refused.notify_one(),
             Ok(_) => return true,
             Err(fault) => {
-                tracing::debug!(task = self.kind.name, %fault, "a task's report was not accepted");
+                tracing::debug!(task = self.kind.policy.name, %fault, "a task's report was not accepted");
                 self.recheck.notify_one();
             }
         }

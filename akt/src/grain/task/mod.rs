@@ -7,7 +7,8 @@
 //! 2. Once it has capacity, that node claims the attempt with a report to the grain ([`attempt`]). The
 //!    grain commits one claim per attempt, and from then on refuses the reports of all others.
 //! 3. Whenever the reminder is due, the grain's node asks whether the attempt is still running. If it is
-//!    not, step 1 follows.
+//!    not, that node reports a crash in its place.
+//! 4. After a failure or a crash, the grain ends the task, or makes the reminder due when step 1 is to follow.
 //!
 //! Only the grain's commits decide anything, so every other message may be lost or repeated.
 
@@ -20,19 +21,23 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use tokio::sync::Semaphore;
 
 use self::attempt::Attempt;
 use self::runner::{Kind, Runner};
-pub(super) use self::runner::{changed, drain, is_reserved, start};
+pub(super) use self::runner::{changed, drain, is_reserved, policy, start};
 use super::spec::kind_of;
 use super::{Grain, GrainExt, GrainsBuilder, GrainsError};
 use crate::actor::{Actor, Call, Ctx, StoreError, StoreErrorKind};
-use crate::base::limits::{TASK_GRACE_PERIOD, TASK_LIMIT};
+use crate::base::backoff::Backoff;
+use crate::base::limits::{TASK_BACKOFF, TASK_GRACE_PERIOD, TASK_LIMIT};
 use crate::persistence::data::schema::TaskType;
+use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
+use crate::persistence::task::StoredTask;
+use crate::persistence::task_failure::{Failure, FailureCall, Policy};
+pub use crate::persistence::task_failure::{TaskError, TaskErrorKind};
 use crate::persistence::{Durable, format};
 use crate::system::{ActorSystem, SystemExt};
 use crate::wire::{KeyBytes, Wire};
@@ -61,17 +66,70 @@ pub trait Task: Wire {
     /// How long the task may continue after its node has begun to stop. Defaults to 10 seconds.
     const GRACE_PERIOD: Duration = TASK_GRACE_PERIOD;
 
-    /// Does the work, and returns the value of [`TaskContext::finish`].
+    /// The delays before the attempts that follow failures. Defaults to 30 seconds, doubling up to 15
+    /// minutes.
+    const BACKOFF: Backoff = TASK_BACKOFF;
+
+    /// The number of [failures](TaskContext::failures) at which the task ends with
+    /// [`on_failure`](Self::on_failure). By default, it is retried until it succeeds.
+    const MAX_FAILURES: Option<u32> = None;
+
+    /// How long one attempt may take before it fails. By default, there is no limit.
+    const TIMEOUT: Option<Duration> = None;
+
+    /// Does the work, and returns the value of [`TaskContext::finish`] or [`TaskContext::retry`].
     ///
-    /// The future is dropped if the task is canceled or its grace period ends. After a crash or a
-    /// panic, this method runs again on the last [checkpoint](TaskContext::checkpoint).
+    /// The future is dropped if the task is canceled, or its timeout or grace period ends. Each
+    /// attempt runs this method on the last [checkpoint](TaskContext::checkpoint).
     fn run(self, task: TaskContext<Self>) -> impl Future<Output = Finished<Self>> + Send;
+
+    /// Returns the call that the grain gets, exactly once, instead of a result. That happens at
+    /// [`MAX_FAILURES`](Self::MAX_FAILURES), if the result is refused, or if an operator cancels the task.
+    ///
+    /// This function may run more than once, so it should only build the call. If it panics or the call
+    /// cannot be stored, a failed task is retried.
+    #[must_use]
+    fn on_failure(_owner: &OwnerRef<Self>, _error: TaskError) -> Option<TaskCall<Self>> {
+        None
+    }
+
+    /// Returns the call that tells the grain that another attempt begins from this value, so that it can
+    /// discard the progress since then.
+    ///
+    /// The grain commits the call at least once, after all progress of earlier attempts and before
+    /// [`run`](Self::run). If it does not within 30 seconds, the attempt fails.
+    fn on_restart(&self, _owner: &OwnerRef<Self>) -> Option<TaskCall<Self>> {
+        None
+    }
+}
+
+/// A call of a `pub` handler of a task's owner. Create it with `owner.handler(..).into()`.
+pub struct TaskCall<T> {
+    call: Result<StoredCall, StoreError>,
+    task: PhantomData<fn() -> T>,
+}
+
+impl<T: Task, U, E> From<Call<'_, OwnerProtocol<T>, U, E>> for TaskCall<T> {
+    fn from(call: Call<'_, OwnerProtocol<T>, U, E>) -> Self {
+        let (_, message) = call.into_parts();
+        Self {
+            call: StoredCall::of(message),
+            task: PhantomData,
+        }
+    }
+}
+
+impl<T> fmt::Debug for TaskCall<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("TaskCall").finish_non_exhaustive()
+    }
 }
 
 /// Connects one attempt of a [`Task`] to its grain.
 pub struct TaskContext<T: Task> {
     attempt: Arc<Attempt>,
     owner: OwnerRef<T>,
+    failures: u32,
 }
 
 impl<T: Task> TaskContext<T> {
@@ -82,10 +140,19 @@ impl<T: Task> TaskContext<T> {
         &self.attempt.id.key
     }
 
-    /// Returns the number of this attempt, starting at 1.
+    /// Returns the number of this attempt, starting at 1. Restarts of nodes raise it too.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.attempt.id.number
+    }
+
+    /// Returns how many attempts had failed when this one began. A checkpoint with a new value resets
+    /// the count.
+    ///
+    /// Retries, panics and timeouts count. Graceful stops and the first two crashes in a row do not.
+    #[must_use]
+    pub fn failures(&self) -> u32 {
+        self.failures
     }
 
     /// Returns the grain that started the task. Unlike progress, a call through this reference is
@@ -127,16 +194,29 @@ impl<T: Task> TaskContext<T> {
 
     /// Makes a call to a `pub` handler of the owner the task's result. [`Task::run`] must return it.
     ///
-    /// If the call cannot be serialized or exceeds 256 KiB, the attempt fails as if it had panicked.
+    /// If the call cannot be serialized or exceeds 256 KiB, the task ends with
+    /// [`Task::on_failure`]. If that returns `None`, the attempt fails as if it had panicked.
     pub fn finish<U, E>(
         &self,
         call: impl FnOnce(&OwnerRef<T>) -> Call<'_, OwnerProtocol<T>, U, E>,
     ) -> Finished<T> {
         let (_, message) = call(&self.owner).into_parts();
-        Finished {
-            call: StoredCall::of(message),
-            task: PhantomData,
-        }
+        let refused = |error: StoreError| Failure::new(TaskErrorKind::ResultRefused, &error);
+        Finished::new(StoredCall::of(message).map_err(refused))
+    }
+
+    /// Fails this attempt, so that the next one begins after [`Task::BACKOFF`]. [`Task::run`] must return
+    /// the value. Meanwhile, the task does not count toward [`Task::LIMIT`].
+    pub fn retry(&self, error: impl fmt::Display) -> Finished<T> {
+        Finished::new(Err(Failure::new(TaskErrorKind::Failed, &error)))
+    }
+
+    /// Like [`retry`](Self::retry), but with a given delay, such as that of a `Retry-After` header.
+    pub fn retry_after(&self, delay: Duration, error: impl fmt::Display) -> Finished<T> {
+        Finished::new(Err(Failure {
+            retry_after: Some(delay),
+            ..Failure::new(TaskErrorKind::Failed, &error)
+        }))
     }
 }
 
@@ -149,11 +229,20 @@ impl<T: Task> fmt::Debug for TaskContext<T> {
     }
 }
 
-/// The result of a [`Task`], created by [`TaskContext::finish`].
+/// The outcome of an attempt, created by [`TaskContext::finish`] or [`TaskContext::retry`].
 #[must_use = "return it from `Task::run`"]
 pub struct Finished<T> {
-    call: Result<StoredCall, StoreError>,
+    outcome: Outcome,
     task: PhantomData<fn() -> T>,
+}
+
+impl<T> Finished<T> {
+    fn new(outcome: Outcome) -> Self {
+        Self {
+            outcome,
+            task: PhantomData,
+        }
+    }
 }
 
 impl<T> fmt::Debug for Finished<T> {
@@ -172,13 +261,22 @@ impl<A: Actor> Ctx<A> {
     where
         A: Durable + Grain,
     {
+        self.start_task_after(name, Duration::ZERO, task);
+    }
+
+    /// Like [`start_task`](Self::start_task), but the first attempt begins after `delay`. A task with the
+    /// same name is canceled at once.
+    pub fn start_task_after<T: Task<Owner = A>>(&mut self, name: &str, delay: Duration, task: T)
+    where
+        A: Durable + Grain,
+    {
         let runner = self.system().extension::<Runner>();
         let input = if runner.is_some_and(|runner| runner.has_type(TypeId::of::<T>())) {
             format::encode(&task)
         } else {
             Err(not_registered(T::NAME))
         };
-        self.entity().start_task(name, T::NAME, input);
+        self.entity().start_task(name, T::NAME, delay, input);
     }
 
     /// Cancels a task, if it exists. Neither its progress nor its result is handled after this handler.
@@ -199,11 +297,23 @@ impl GrainsBuilder {
     /// Runs tasks of this type on this node. Every host of their owner must register them.
     pub fn register_task<T: Task>(mut self) -> Self {
         const { assert!(T::LIMIT > 0, "a task's `LIMIT` must be at least 1") };
+        const {
+            assert!(
+                !matches!(T::MAX_FAILURES, Some(0)),
+                "a task's `MAX_FAILURES` must be at least 1"
+            );
+        }
         let owner = kind_of::<T::Owner>();
         let kind = Kind {
             type_id: TypeId::of::<T>(),
             owner: owner.text,
-            name: T::NAME,
+            policy: Policy {
+                name: T::NAME,
+                backoff: T::BACKOFF,
+                max_failures: T::MAX_FAILURES,
+                on_failure: on_failure::<T>,
+            },
+            timeout: T::TIMEOUT,
             aliases: T::ALIASES,
             grace_period: T::GRACE_PERIOD,
             running: Semaphore::new(T::LIMIT.min(Semaphore::MAX_PERMITS)),
@@ -224,15 +334,37 @@ impl GrainsBuilder {
 }
 
 /// The call with the result, or the reason why the attempt has failed.
-type Outcome = Result<StoredCall, String>;
+type Outcome = Result<StoredCall, Failure>;
 
-fn run<T: Task>(attempt: Arc<Attempt>, input: Bytes) -> BoxFuture<'static, Outcome> {
+fn owner_of<T: Task>(system: &ActorSystem, entity: &EntityId) -> Result<OwnerRef<T>, String> {
+    let key = KeyBytes::decode(&entity.key).map_err(|error| error.to_string())?;
+    Ok(system.grain::<T::Owner>(key))
+}
+
+fn on_failure<T: Task>(system: &ActorSystem, entity: &EntityId, error: TaskError) -> FailureCall {
+    let call = T::on_failure(&owner_of::<T>(system, entity)?, error);
+    call.map(|it| it.call)
+        .transpose()
+        .map_err(|error| error.to_string())
+}
+
+fn run<T: Task>(attempt: Arc<Attempt>, stored: StoredTask) -> BoxFuture<'static, Outcome> {
     Box::pin(async move {
-        let task: T = format::decode(&input)?;
-        attempt.find_unknown_fields(&input, T::check_named)?;
-        let key = KeyBytes::decode(&attempt.entity.key).map_err(|error| error.to_string())?;
-        let owner = attempt.system().grain::<T::Owner>(key);
-        let finished = task.run(TaskContext { attempt, owner }).await;
-        finished.call.map_err(|error| error.to_string())
+        let undecodable = |error: String| Failure::new(TaskErrorKind::Undecodable, &error);
+        let task: T = format::decode(&stored.input).map_err(undecodable)?;
+        attempt
+            .find_unknown_fields(&stored.input, T::check_named)
+            .map_err(undecodable)?;
+        let owner = owner_of::<T>(attempt.system(), &attempt.entity).map_err(undecodable)?;
+        let restart = (stored.attempt > 1).then(|| task.on_restart(&owner));
+        if let Some(restart) = restart.flatten() {
+            attempt.restart(restart.call).await?;
+        }
+        let context = TaskContext {
+            attempt,
+            owner,
+            failures: stored.failures,
+        };
+        task.run(context).await.outcome
     })
 }

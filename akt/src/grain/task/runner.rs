@@ -8,24 +8,26 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, SemaphorePermit, watch};
+use tokio::sync::{MutexGuard, Notify, OwnedSemaphorePermit, Semaphore, SemaphorePermit, watch};
 
 use super::Outcome;
-use super::attempt::Attempt;
+use super::attempt::{Attempt, send_report};
 use crate::actor::{AskFault, SendFault};
-use crate::base::limits::{TASK_CHECK_INTERVAL, TASK_QUEUE, TASK_RESULT_GRACE};
+use crate::base::limits::{
+    TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_ISOLATION_TIME, TASK_QUEUE, TASK_RESULT_GRACE,
+};
 use crate::base::ordered::OrderedMap;
 use crate::base::panic::discard;
 use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
 use crate::grain::service::Service;
 use crate::persistence::store::EntityId;
-use crate::persistence::task::{AttemptId, NAME_PREFIX, StoredTask, TaskEvent};
+use crate::persistence::task::{Action, AttemptId, NAME_PREFIX, Report, StoredTask, TaskEvent};
+use crate::persistence::task_failure::{Failure, Policy, TaskErrorKind};
 use crate::remote::Request;
 use crate::system::{ActorSystem, Phase, PhaseSpec, ShutdownHook};
 use crate::wire::{KindId, stable_id};
@@ -37,17 +39,18 @@ const PHASE: Phase = Phase::named("durable-tasks");
 pub(super) struct Kind {
     pub(super) type_id: TypeId,
     pub(super) owner: &'static str,
-    pub(super) name: &'static str,
+    pub(super) policy: Policy,
+    pub(super) timeout: Option<Duration>,
     pub(super) aliases: &'static [&'static str],
     pub(super) grace_period: Duration,
     pub(super) running: Semaphore,
     pub(super) waiting: Arc<Semaphore>,
-    pub(super) run: fn(Arc<Attempt>, Bytes) -> BoxFuture<'static, Outcome>,
+    pub(super) run: fn(Arc<Attempt>, StoredTask) -> BoxFuture<'static, Outcome>,
 }
 
 impl Kind {
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
-        once(self.name).chain(self.aliases.iter().copied())
+        once(self.policy.name).chain(self.aliases.iter().copied())
     }
 
     pub(super) fn queue() -> Arc<Semaphore> {
@@ -72,6 +75,17 @@ struct Job {
     attempt: u32,
 }
 
+impl Job {
+    fn attempt_on(&self, node: SocketAddr) -> AttemptId {
+        AttemptId {
+            name: self.location.name.clone().into(),
+            key: self.key.clone(),
+            number: self.attempt,
+            node: node.to_string(),
+        }
+    }
+}
+
 #[derive(Serialize, Deserialize)]
 enum TaskRequest {
     /// Asks the node to queue an attempt.
@@ -93,7 +107,13 @@ impl Request for TaskRequest {
 enum Dequeued<'a> {
     Canceled,
     Stopping,
-    Ready(SemaphorePermit<'a>),
+    Ready(Capacity<'a>),
+}
+
+/// What an attempt holds while it runs.
+struct Capacity<'a> {
+    permit: SemaphorePermit<'a>,
+    isolation: Option<MutexGuard<'a, ()>>,
 }
 
 struct Spawned {
@@ -107,6 +127,8 @@ pub(super) struct Runner {
     /// The attempts that wait or run. Removing one aborts it.
     jobs: Mutex<OrderedMap<Job, Spawned>>,
     is_stopping: watch::Sender<bool>,
+    /// Held by the attempt of an [isolated](StoredTask::is_isolated) task.
+    isolation: tokio::sync::Mutex<()>,
 }
 
 /// Aborts the attempts when the grain service stops, even if the shutdown skips its hooks.
@@ -158,6 +180,15 @@ pub(in crate::grain) fn is_reserved(system: &ActorSystem, owner: &str, name: &st
             .is_some_and(|runner| runner.has_owner(owner))
 }
 
+pub(in crate::grain) fn policy(service: &Service, owner: &str, kind: &str) -> Option<Policy> {
+    let runner = service
+        .coordinator()
+        .cluster
+        .system()
+        .extension::<Runner>()?;
+    Some(runner.kind(owner, kind)?.policy)
+}
+
 /// Acts on a commit of a grain on this node.
 pub(in crate::grain) fn changed(
     service: &Arc<Service>,
@@ -179,6 +210,17 @@ pub(in crate::grain) fn changed(
         let check = runner.ensure_running(Arc::clone(service), location, stored);
         task::spawn_on(system.runtime(), check);
     }
+}
+
+/// Ends an attempt that `node` no longer runs. If the report is lost, the next check repeats it.
+async fn report_crash(service: &Service, job: Job, node: SocketAddr) {
+    let message = format!("the node {node} crashed or was cut off while it ran the task");
+    let report = Report {
+        attempt: job.attempt_on(node),
+        action: Action::Fail(Failure::new(TaskErrorKind::Crashed, &message)),
+    };
+    let entity = EntityId::new(job.location.owner, job.location.owner_key);
+    drop(send_report(service, &entity, report.encode(), TASK_COMMIT_TIMEOUT).await);
 }
 
 fn is_withdrawn(service: &Service, node: SocketAddr) -> bool {
@@ -252,9 +294,10 @@ impl Runner {
             let request = TaskRequest::IsRunning(job.clone());
             let reply = self.ask(&service, node, &request).await;
             // A member that does not reply keeps its attempt until it withdraws or is removed.
-            if reply.unwrap_or_else(|| !is_withdrawn(&service, node)) {
-                return;
+            if !reply.unwrap_or_else(|| !is_withdrawn(&service, node)) {
+                report_crash(&service, job, node).await;
             }
+            return;
         }
         job.attempt = next;
         let is_queued = self.enqueue(&service, &job) || self.offer(&service, &job).await;
@@ -341,12 +384,7 @@ impl Runner {
             service: Arc::clone(service),
             entity: EntityId::new(kind.owner, job.location.owner_key.clone()),
             kind,
-            id: AttemptId {
-                name: job.location.name.clone().into(),
-                key: job.key.clone(),
-                number: job.attempt,
-                node: cluster.local_node().addr.to_string(),
-            },
+            id: job.attempt_on(cluster.local_node().addr),
             recheck: Notify::new(),
             refused: Notify::new(),
             progress_error: Once::new(),
@@ -369,12 +407,12 @@ impl Runner {
         place: OwnedSemaphorePermit,
     ) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let capacity = attempt.kind.running.acquire().boxed();
+            let capacity = self.capacity(&attempt).boxed();
             // Until the attempt runs, only a cancellation or a replacement causes a recheck.
             let canceled = attempt.recheck.notified().boxed();
             let next = match select(canceled, select(self.stopping().boxed(), capacity)).await {
                 Either::Left(_) => Dequeued::Canceled,
-                Either::Right((Either::Right((Ok(permit), _)), _)) => Dequeued::Ready(permit),
+                Either::Right((Either::Right((Some(capacity), _)), _)) => Dequeued::Ready(capacity),
                 Either::Right(_) => Dequeued::Stopping,
             };
             drop(place);
@@ -383,14 +421,34 @@ impl Runner {
                 Dequeued::Stopping => {
                     self.offer(&attempt.service, &job).boxed().await;
                 }
-                Dequeued::Ready(_permit) => {
+                Dequeued::Ready(Capacity { permit, isolation }) => {
+                    let isolate = async {
+                        // A task that never ends must not keep the others from running.
+                        if let Some(_guard) = isolation {
+                            time::sleep(attempt.kind.timeout.unwrap_or(TASK_ISOLATION_TIME)).await;
+                        }
+                        pending::<()>().await;
+                    };
                     // Dropping the user's future can panic too, and the job must still be removed.
                     let work = AssertUnwindSafe(attempt.run(&self).boxed());
-                    work.catch_unwind().await.unwrap_or_else(discard);
+                    let work = async { work.catch_unwind().await.unwrap_or_else(discard) };
+                    select(work.boxed(), isolate.boxed()).await;
+                    drop(permit);
                 }
             }
             self.jobs.lock().remove(&job);
         })
+    }
+
+    async fn capacity<'a>(&'a self, attempt: &'a Attempt) -> Option<Capacity<'a>> {
+        // Taken first, so that the isolated tasks that wait for it hold no permits.
+        let isolation = if attempt.is_isolated().await {
+            Some(self.isolation.lock().await)
+        } else {
+            None
+        };
+        let permit = attempt.kind.running.acquire().await.ok()?;
+        Some(Capacity { permit, isolation })
     }
 
     /// Completes once the node has begun to stop or to leave its cluster.

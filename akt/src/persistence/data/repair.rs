@@ -23,6 +23,8 @@ use crate::persistence::index::{has_claims, submit_claim};
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{Activation, Record, Snapshot, Write, WriteOutcome};
 use crate::persistence::stored_call::StoredCall;
+use crate::persistence::task::{self, StoredTask};
+use crate::persistence::task_failure::{Failure, Policy, TaskErrorKind};
 
 /// How often a change is prepared again because the entity was written in between.
 const ATTEMPTS: usize = 8;
@@ -213,6 +215,9 @@ impl StoredEntity {
     /// Deletes a reminder, a waiting durable send or the record of a failed call. The sender is not
     /// told.
     ///
+    /// A task is canceled. If this node has registered its type, the grain gets the call of
+    /// `Task::on_failure`.
+    ///
     /// # Errors
     /// Fails if the store does, or if the grain has no such call.
     pub async fn drop_call(&self, id: CallId) -> Result<Repaired, DataError> {
@@ -220,11 +225,29 @@ impl StoredEntity {
             Box::pin(async move {
                 let records = self.waiting_records().chain(self.failure_records());
                 let record = self.find_call(records.boxed(), id).await?;
-                write.delete.push(record.name);
+                match self.cancellation(&record) {
+                    Some(call) => write.put.push(Record {
+                        data: call.encode()?,
+                        due: Some(write.time),
+                        ..record
+                    }),
+                    None => write.delete.push(record.name),
+                }
                 Ok(write)
             })
         })
         .await
+    }
+
+    /// If `record` is a task, returns the call that tells its grain of the cancellation.
+    fn cancellation(&self, record: &Record) -> Option<StoredCall> {
+        let call = StoredCall::decode(&record.data).ok();
+        let call = call.filter(|call| call.method == task::METHOD)?;
+        let task = StoredTask::from_call(&call).ok()?;
+        let failure = Failure::new(TaskErrorKind::Canceled, &"an operator canceled the task");
+        Policy::of(&self.kind.journal, &self.id, &task.kind)
+            .failure_call(&self.kind.system, &self.id, &record.name, &failure)
+            .ok()?
     }
 
     async fn find_call(

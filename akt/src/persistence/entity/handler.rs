@@ -1,10 +1,12 @@
 //! What handlers and hooks do to the running step. An invalid change fails the step.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 
 use super::Entity;
 use super::calls::tasks::announce_task;
-use super::proto::{Changes, task_record};
+use super::proto::{Changes, delayed_task_record, task_record};
 use crate::actor::StoreError;
 use crate::base::rng::Rng;
 use crate::persistence::FailedCall;
@@ -60,7 +62,13 @@ impl Entity {
     }
 
     /// Starts or replaces a task.
-    pub(crate) fn start_task(&self, name: &str, kind: &str, input: Result<Bytes, StoreError>) {
+    pub(crate) fn start_task(
+        &self,
+        name: &str,
+        kind: &str,
+        delay: Duration,
+        input: Result<Bytes, StoreError>,
+    ) {
         let mut core = self.core();
         let Some(name) = core.accept(record_name(name)) else {
             return;
@@ -76,9 +84,18 @@ impl Entity {
             node: None,
             input,
             failures: 0,
+            crashes: 0,
+            error: None,
+            since: Some(self.now()),
         };
-        core.put_task_record(task_record(&self.context(), &name, task.clone()));
-        announce_task(self, &mut core, name, TaskEvent::Started(task));
+        let event = if delay.is_zero() {
+            core.put_task_record(task_record(&self.context(), &name, task.clone()));
+            TaskEvent::Started(task)
+        } else {
+            core.put_task_record(delayed_task_record(&self.context(), &name, task, delay));
+            TaskEvent::Canceled
+        };
+        announce_task(self, &mut core, name, event);
     }
 
     pub(crate) fn cancel_task(&self, name: &str) {

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::stored::ReplyTracker;
+use super::tasks::result_refused;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
 use crate::actor::reply::Handover;
@@ -100,6 +101,9 @@ fn fail_stored_call(entity: &Entity, record: &Record, error: &StoreError) -> Cha
     let Ok(mut call) = StoredCall::decode(&record.data) else {
         unreachable!("invariant: a call is decoded before its handler runs");
     };
+    if let Some(instead) = result_refused(entity, &record.name, &call, error) {
+        return replace(record.name.clone(), vec![instead]);
+    }
     let cx = entity.context();
     let next = next_tick(record, &mut call, cx.now).ok().flatten();
     let records = if let ReplyTo::Requester(to) = call.reply_to {

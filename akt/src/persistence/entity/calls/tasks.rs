@@ -1,20 +1,25 @@
 //! Passes the reports of durable tasks to their grain, and its changes to the node that runs them.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 
-use super::failures::postponed;
 use super::{probe, reply_with};
 use crate::actor::durable::output::{Output, Verdict};
-use crate::actor::{AskFault, InboundCall, SendFault};
+use crate::actor::meter::Measure;
+use crate::actor::{AskFault, InboundCall, SendFault, StoreError};
 use crate::base::limits::{TASK_CHECK_INTERVAL, TASK_WAITING_CHECK_INTERVAL};
+use crate::base::rng::Rng;
+use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
-use crate::persistence::entity::proto::{Core, Reported};
+use crate::persistence::entity::proto::{Core, Reported, delayed_task_record, result_record};
 use crate::persistence::format::{MALFORMED_ENVELOPE, OnDone};
 use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::task::{Report, StoredTask, TaskEvent, name_in};
+use crate::persistence::task_failure::{Failure, Policy, TaskErrorKind};
 
 /// Ends a start hook that has left the stored fields unchanged. Unless it has emitted an event, the
 /// next activation sees the same state, and starts the same tasks. Warns once for each kind.
@@ -45,7 +50,17 @@ pub(crate) fn check_task(
     record: &Record,
     call: &StoredCall,
 ) -> Result<Record, String> {
-    let task = StoredTask::from_call(call)?;
+    let mut task = StoredTask::from_call(call)?;
+    let mut data = record.data.clone();
+    // An operator has ended the delay, or the record has no time yet.
+    if task.since.is_none_or(|since| since > entity.now()) {
+        task.since = Some(entity.now());
+        data = task
+            .clone()
+            .into_call()
+            .and_then(StoredCall::encode)
+            .unwrap_or(data);
+    }
     let interval = match task.node {
         Some(_) => TASK_CHECK_INTERVAL,
         None => TASK_WAITING_CHECK_INTERVAL,
@@ -58,6 +73,7 @@ pub(crate) fn check_task(
     );
     Ok(Record {
         due: Some(entity.now() + millis(interval)),
+        data,
         ..record.clone()
     })
 }
@@ -105,10 +121,87 @@ pub(super) fn admit_report(
             }
         }
         Reported::Stored => probe(entity, envelope.sink.take()),
-        Reported::Failed { record, reason } => {
-            let record = record.map(|record| postponed(entity, record, &reason));
-            entity.core().put_task_record(record);
+        Reported::Restart(mut call) => {
+            probe(entity, envelope.sink.take());
+            call.sink = Some(Box::new(OnDone(|| ())));
+            decode(call);
+        }
+        Reported::Failed {
+            name,
+            task,
+            failure,
+        } => {
+            attempt_failed(entity, &name, task, &failure);
             probe(entity, envelope.sink.take());
         }
     }
+}
+
+/// Postpones or ends a task in the running step.
+fn attempt_failed(entity: &Entity, name: &Bytes, mut task: StoredTask, failure: &Failure) {
+    let cx = entity.context();
+    let policy = Policy::of(&entity.journal, &entity.id, &task.kind);
+    let delay = policy.count(&mut task, failure, Rng::fresh().next_u64());
+    let is_exhausted = policy.is_exhausted(&task);
+    let call = (is_exhausted || failure.kind == TaskErrorKind::ResultRefused)
+        .then(|| policy.failure_call(&entity.system, &entity.id, name, failure));
+    match call {
+        Some(Ok(Some(call))) => entity
+            .core()
+            .put_task_record(result_record(&cx, name, call)),
+        Some(Ok(None)) if is_exhausted => entity.core().cancel_reminder(name.clone()),
+        // This includes a task whose grain cannot be told, so that a deploy can still fix it.
+        _ => {
+            report_retry(entity, name, &task, failure, delay);
+            let record = delayed_task_record(&cx, name, task, delay);
+            return entity.core().put_task_record(record);
+        }
+    }
+    report_end(entity, name, &policy, failure);
+}
+
+/// If `call` is a task's result, returns the record that tells the grain that its claim was refused.
+pub(super) fn result_refused(
+    entity: &Entity,
+    name: &Bytes,
+    call: &StoredCall,
+    error: &StoreError,
+) -> Option<Record> {
+    let policy = Policy::of(&entity.journal, &entity.id, call.result_of.as_ref()?);
+    let failure = Failure::new(TaskErrorKind::ResultRefused, error);
+    report_end(entity, name, &policy, &failure);
+    let call = policy.failure_call(&entity.system, &entity.id, name, &failure);
+    result_record(&entity.context(), name, call.ok()??).ok()
+}
+
+fn report_retry(entity: &Env, name: &[u8], task: &StoredTask, failure: &Failure, delay: Duration) {
+    tracing::warn!(
+        entity = ?entity.path(),
+        task = task.kind,
+        name = name_in(name),
+        attempt = task.attempt,
+        failures = task.failures,
+        retry_in = ?delay,
+        error = %Sanitized(&failure.message),
+        "retrying a task"
+    );
+    // An alert fires on this counter, so it leaves out the retries that need no fix.
+    if !matches!(
+        failure.kind,
+        TaskErrorKind::Failed | TaskErrorKind::TimedOut | TaskErrorKind::Crashed
+    ) {
+        entity
+            .system
+            .count(Measure::CALL_POSTPONED, entity.actor.type_name(), 1);
+    }
+}
+
+fn report_end(entity: &Env, name: &[u8], policy: &Policy, failure: &Failure) {
+    tracing::error!(
+        entity = ?entity.path(),
+        task = policy.name,
+        name = name_in(name),
+        error = %Sanitized(&failure.message),
+        "giving up on a task"
+    );
 }

@@ -23,6 +23,7 @@ use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::task::{Action, Report, StoredTask};
+use crate::persistence::task_failure::Failure;
 
 /// What an activation knows of its tasks, by the names of their records.
 #[derive(Default)]
@@ -74,12 +75,15 @@ pub(crate) enum Reported {
     Outdated,
     /// This call's handler must run.
     Progress(InboundCall),
+    /// The same, and the reply follows the commit.
+    Restart(InboundCall),
     /// The reply follows the commit.
     Stored,
-    /// The same, once this record is postponed and [put](Core::put_task_record).
+    /// The same, once the task is postponed or ended.
     Failed {
-        record: Result<Record, StoreError>,
-        reason: String,
+        name: Bytes,
+        task: StoredTask,
+        failure: Failure,
     },
 }
 
@@ -89,6 +93,26 @@ pub(crate) fn task_record(
     task: StoredTask,
 ) -> Result<Record, StoreError> {
     record_due_in(cx, name, task.into_call()?, TASK_CHECK_INTERVAL)
+}
+
+/// Returns the record of a task whose next attempt is queued after `delay`.
+pub(crate) fn delayed_task_record(
+    cx: &Context<'_>,
+    name: &Bytes,
+    mut task: StoredTask,
+    delay: Duration,
+) -> Result<Record, StoreError> {
+    task.since = Some(cx.now + millis(delay));
+    record_due_in(cx, name, task.into_call()?, delay)
+}
+
+/// Returns the reminder that tells the grain how its task has ended.
+pub(crate) fn result_record(
+    cx: &Context<'_>,
+    name: &Bytes,
+    call: StoredCall,
+) -> Result<Record, StoreError> {
+    record_due_in(cx, name, call, Duration::ZERO)
 }
 
 fn record_due_in(
@@ -134,7 +158,9 @@ impl Core {
         let report = Report::decode(report)?;
         self.tasks.addressed_by(&report)?;
         match report.action {
-            Action::Progress { method, body } => Some(named_call(method, body, None)),
+            Action::Progress { method, body } | Action::Restart { method, body } => {
+                Some(named_call(method, body, None))
+            }
             _ => None,
         }
     }
@@ -163,7 +189,15 @@ impl Core {
             Action::Progress { method, body } => {
                 return Reported::Progress(named_call(method, body, None));
             }
+            Action::Restart { method, body } => {
+                return Reported::Restart(named_call(method, body, None));
+            }
+            Action::Release => {
+                task.node = None;
+                task.since = Some(cx.now);
+            }
             Action::Claim => {
+                task.since = Some(cx.now);
                 task.attempt = report.attempt.number;
                 task.node = Some(report.attempt.node);
             }
@@ -171,18 +205,23 @@ impl Core {
                 // An attempt that only repeats its checkpoint must not reset the backoff.
                 if input != task.input {
                     task.failures = 0;
+                    task.crashes = 0;
+                    task.error = None;
                 }
                 task.input = input;
             }
             Action::Finish { method, body } => {
-                let result = StoredCall::new(method, body);
-                self.put_task_record(record_due_in(cx, &name, result, Duration::ZERO));
+                let mut result = StoredCall::new(method, body);
+                result.result_of = Some(task.kind);
+                self.put_task_record(result_record(cx, &name, result));
                 return Reported::Stored;
             }
-            Action::Fail(reason) => {
-                task.node = None;
-                let record = task_record(cx, &name, task);
-                return Reported::Failed { record, reason };
+            Action::Fail(failure) => {
+                return Reported::Failed {
+                    name,
+                    task,
+                    failure,
+                };
             }
         }
         self.put_task_record(task_record(cx, &name, task.clone()));
