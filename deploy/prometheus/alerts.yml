@@ -64,6 +64,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A reminder or durable send is long overdue
+      - alert: AktTasksFailing
+        expr: akt_tasks_failing > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Durable tasks keep failing or crashing their nodes
+      - alert: AktTaskFailed
+        expr: increase(akt_tasks_failed_total[20m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A durable task was given up
+      - alert: AktTasksWaiting
+        expr: akt_task_wait_seconds > 600
+        labels: { severity: warning }
+        annotations:
+          summary: A durable task has waited over 10 minutes for capacity
       - alert: AktSagaSuspended
         expr: akt_sagas_suspended > 0
         for: 5m

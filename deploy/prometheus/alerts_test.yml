@@ -199,6 +199,36 @@ tests:
             exp_annotations: { summary: A reminder or durable send is long overdue }
   - interval: 1m
     input_series:
+      - { series: 'akt_tasks_failing{instance="faulty"}', values: 1x20 }
+      - { series: 'akt_tasks_failing{instance="healthy"}', values: 0x12 1x8 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktTasksFailing
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: warning }
+            exp_annotations: { summary: Durable tasks keep failing or crashing their nodes }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_tasks_failed_total{instance="faulty"}', values: 0x10 1x10 }
+      - { series: 'akt_tasks_failed_total{instance="healthy"}', values: 3x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktTaskFailed
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: warning }
+            exp_annotations: { summary: A durable task was given up }
+  - interval: 1m
+    input_series:
+      - { series: 'akt_task_wait_seconds{instance="faulty"}', values: 900x20 }
+      - { series: 'akt_task_wait_seconds{instance="healthy"}', values: 2x20 }
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AktTasksWaiting
+        exp_alerts:
+          - exp_labels: { instance: faulty, severity: warning }
+            exp_annotations: { summary: A durable task has waited over 10 minutes for capacity }
+  - interval: 1m
+    input_series:
       - { series: 'akt_sagas_suspended{instance="faulty"}', values: 1x20 }
       - { series: 'akt_sagas_suspended{instance="healthy"}', values: 0x20 }
     alert_rule_test:

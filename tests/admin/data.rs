@@ -210,7 +210,9 @@ fn data_needs_its_own_tokens() {
     assert_eq!(closed.repair(TOKEN, &purge).status, 403);
 
     let shop = shop(with_tokens());
-    for route in ["kinds", "keys", "entity", "events", "calls", "check"] {
+    for route in [
+        "kinds", "keys", "entity", "events", "calls", "tasks", "check",
+    ] {
         let path = format!("data/{route}?kind=shop.Order&key=order-1");
         let line = format!("GET /api/v1/{path}");
         let status = |token| request(&shop.api, token, &line, &Value::Null).status;

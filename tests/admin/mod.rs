@@ -9,4 +9,5 @@ mod fixtures;
 mod health;
 pub mod http;
 mod indexes;
+mod tasks;
 pub mod webdriver;

@@ -233,3 +233,29 @@ async fn delays_are_kept_and_hold_no_capacity() {
         assert_eq!(desk.outcomes().await.unwrap().len(), JOBS, "{job:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn failures_are_logged_by_name_and_counted() {
+    let warnings = akt_tests::support::Warnings::capture();
+    let node = builder(MemoryStore::new()).grain::<Desk>().task::<Job>();
+    let node = node.metrics().start().await.unwrap();
+    node.grain::<Desk>(0)
+        .begin(vec![Job::Fails], 0)
+        .await
+        .unwrap();
+    pass(10).await;
+    let log = warnings.take();
+    for (event, error) in [
+        ("retrying a task", "error 1"),
+        ("giving up on a task", "error 2"),
+    ] {
+        let parts = [event, error, "Desk/0", "Job", "t0"];
+        assert!(
+            log.lines()
+                .any(|line| parts.iter().all(|part| line.contains(part))),
+            "{log}"
+        );
+    }
+    assert_eq!(metric(&node, "akt_task_retries_total"), 1);
+    assert_eq!(metric(&node, "akt_tasks_failed_total"), 1);
+}

@@ -6,6 +6,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 use std::{env, thread};
 
+use akt::grain::{Finished, Task, TaskContext};
 use akt::prelude::*;
 use akt::telemetry::{Metrics, Value};
 use akt_tests::support::Latch;
@@ -84,6 +85,23 @@ impl Order {
         tokio::task::yield_now().await;
         self.total += cents;
         desk.file("receipt".into(), card).tell().unwrap();
+    }
+
+    #[handler]
+    pub fn invoice(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.start_task("private-task", Invoice);
+    }
+}
+
+#[message]
+pub struct Invoice;
+
+impl Task for Invoice {
+    type Owner = Order;
+    const NAME: &'static str = "Invoice";
+
+    async fn run(self, task: TaskContext<Self>) -> Finished<Self> {
+        task.finish(|order| order.add())
     }
 }
 

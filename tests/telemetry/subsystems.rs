@@ -12,7 +12,8 @@ use akt::pubsub::PubSub;
 use akt::remote::Identity;
 use akt::stream::{Source, sink};
 use akt::telemetry::Metrics;
-use akt_tests::support::until;
+use akt_tests::support::{eventually, until};
+use futures_util::StreamExt;
 
 use crate::telemetry::fixtures::*;
 
@@ -23,6 +24,13 @@ pub fn listening(seed: Option<String>) -> NodeBuilder {
         .identity(Identity::development("a secret of the tests").unwrap())
         .read_env(false)
         .handle_signals(false)
+}
+
+async fn run_task_from_transaction(node: &Node) {
+    let order = node.grain::<Order>(0);
+    node.transaction(order.invoice()).await.unwrap();
+    let stored = node.stored::<Order>().entity(&0).unwrap();
+    eventually("the task ends", async || stored.calls().count().await == 0).await;
 }
 
 /// Uses every subsystem on two nodes. Returns the first, after the second has left.
@@ -37,6 +45,7 @@ pub async fn exercised_node() -> Node {
             ))
             .store(store)
             .grain::<Order>()
+            .task::<Invoice>()
             .metrics()
             .start()
     };
@@ -94,10 +103,7 @@ pub async fn exercised_node() -> Node {
     second.shutdown().await;
     let left = || number(&here, "akt_cluster_member_events_total", &["left"]);
     until("left", || left() == Some(1)).await;
-    first
-        .transaction(first.grain::<Order>(0).add())
-        .await
-        .unwrap();
+    run_task_from_transaction(&first).await;
     memory.inject(Fault::Full);
     first.grain::<Order>(99).add().await.unwrap_err();
     first

@@ -1,4 +1,4 @@
-//! Counts the reminders, durable sends and suspended sagas that wait in the store.
+//! Counts the reminders, durable sends, tasks and suspended sagas that wait in the store.
 //!
 //! Only the store knows them, so they are read on demand, and the result is shared for a while.
 //! One count reads a bounded number of calls. In a kind that has more, the next one continues.
@@ -13,7 +13,9 @@ use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::grain::Grains;
+use crate::persistence::data::tasks::{TaskState, TaskSummary};
 use crate::persistence::data::{DataError, StoredKind, WaitingCall};
+use crate::persistence::journal::unix_millis;
 use crate::persistence::store::RecordId;
 use crate::system::ActorSystem;
 
@@ -30,6 +32,8 @@ pub(crate) struct Backlog {
     pub(crate) failing: u64,
     /// How long the oldest send has waited, or the earliest reminder has been due.
     pub(crate) age: Duration,
+    /// By the names of their types.
+    pub(crate) tasks: OrderedMap<String, TaskCounts>,
     /// `None` unless the kind is a saga.
     #[cfg_attr(not(feature = "saga"), allow(dead_code))]
     pub(crate) suspended: Option<u64>,
@@ -38,13 +42,57 @@ pub(crate) struct Backlog {
     pub(crate) is_partial: bool,
 }
 
+/// The stored tasks of one type.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct TaskCounts {
+    pub(crate) delayed: u64,
+    pub(crate) waiting: u64,
+    pub(crate) running: u64,
+    /// These are also counted by their state.
+    pub(crate) failing: u64,
+    pub(crate) isolated: u64,
+    /// The longest wait for capacity.
+    pub(crate) age: Duration,
+}
+
+impl TaskCounts {
+    fn add(&mut self, task: &TaskSummary, is_failing: bool, now: u64) {
+        match task.state {
+            TaskState::Delayed => self.delayed += 1,
+            TaskState::Running => self.running += 1,
+            TaskState::Waiting => {
+                self.waiting += 1;
+                let age = now.saturating_sub(task.since.unwrap_or(now));
+                self.age = self.age.max(Duration::from_millis(age));
+            }
+        }
+        self.failing += u64::from(is_failing);
+        self.isolated += u64::from(task.is_isolated);
+    }
+
+    fn raise_to(&mut self, other: &Self) {
+        self.delayed = self.delayed.max(other.delayed);
+        self.waiting = self.waiting.max(other.waiting);
+        self.running = self.running.max(other.running);
+        self.failing = self.failing.max(other.failing);
+        self.isolated = self.isolated.max(other.isolated);
+        self.age = self.age.max(other.age);
+    }
+}
+
 impl Backlog {
     fn add(&mut self, call: &WaitingCall, now: SystemTime) {
-        match call.reminder {
-            Some(_) => self.reminders += 1,
-            None => self.sends += 1,
+        if let Some(task) = &call.summary {
+            let counts = self.tasks.entry(task.kind.clone()).or_default();
+            counts.add(task, call.is_failing(), unix_millis(now));
+        } else {
+            match call.reminder {
+                Some(_) => self.reminders += 1,
+                None => self.sends += 1,
+            }
+            self.failing += u64::from(call.is_failing());
         }
-        self.failing += u64::from(call.is_failing());
+        // This includes the check of a task, which is overdue if its grain cannot be activated.
         let since = call.sent.or(call.due);
         let age = since.and_then(|since| now.duration_since(since).ok());
         self.age = self.age.max(age.unwrap_or_default());
@@ -178,6 +226,13 @@ async fn count_kind(
     let Pass {
         current, complete, ..
     } = pass;
+    let mut tasks = complete.tasks.clone();
+    for name in kind.task_types().into_keys() {
+        tasks.entry(name.to_owned()).or_default();
+    }
+    for (name, counts) in &current.tasks {
+        tasks.entry(name.clone()).or_default().raise_to(counts);
+    }
     #[cfg_attr(not(feature = "saga"), allow(unused_mut))]
     let mut backlog = Backlog {
         kind: kind.types.name(),
@@ -185,6 +240,7 @@ async fn count_kind(
         sends: current.sends.max(complete.sends),
         failing: current.failing.max(complete.failing),
         age: current.age.max(complete.age),
+        tasks,
         suspended: None,
         is_partial: is_continued || !has_ended,
     };

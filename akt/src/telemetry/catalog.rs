@@ -283,6 +283,30 @@ const BACKLOG: &[Definition] = metrics! {
         => |s| backlogs(s, |b| b.failing as f64);
     Gauge akt_durable_call_wait_seconds(kind) "How long the oldest of them has been due."
         => |s| backlogs(s, |b| b.age.as_secs_f64());
+    Gauge akt_tasks_delayed(kind, task)
+        "Tasks that wait for their start time or a retry."
+        => |s| tasks(s, |t| t.delayed as f64);
+    Gauge akt_tasks_waiting(kind, task)
+        "Tasks that wait for capacity."
+        => |s| tasks(s, |t| t.waiting as f64);
+    Gauge akt_tasks_running(kind, task)
+        "Tasks that run on any node."
+        => |s| tasks(s, |t| t.running as f64);
+    Gauge akt_tasks_failing(kind, task)
+        "Tasks in any of these states that have failed since their last checkpoint, are isolated, or have an unknown type."
+        => |s| tasks(s, |t| t.failing as f64);
+    Gauge akt_task_wait_seconds(kind, task)
+        "How long the oldest waiting task has waited for capacity."
+        => |s| tasks(s, |t| t.age.as_secs_f64());
+    Histogram akt_task_duration_seconds(task)
+        "The duration of the attempts on this node, except canceled ones."
+        => |s| s.durations(Measure::TASK_ATTEMPT);
+    Counter akt_task_retries_total(task)
+        "Attempts that failed or crashed, and are retried."
+        => |s| count_by_task(s, Measure::TASK_RETRY);
+    Counter akt_tasks_failed_total(task)
+        "Tasks that reached their limit of failures, or whose result was refused."
+        => |s| count_by_task(s, Measure::TASK_FAILURE);
     Gauge akt_store_shared_kinds() "Durable kinds of this node that another cluster also hosts on the same store."
         => |s| single(crate::grain::durable::hosts::conflicts(s.system).len() as f64);
 };
@@ -486,6 +510,28 @@ fn projections(scrape: &Scrape<'_>, read: fn(crate::projection::Stats) -> u64) -
 fn backlogs(scrape: &Scrape<'_>, read: fn(&super::backlog::Backlog) -> f64) -> Rows {
     let all = super::backlog::previous(scrape.system);
     labeled(all.iter().map(|backlog| (backlog.kind, read(backlog))))
+}
+
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+fn tasks(scrape: &Scrape<'_>, read: fn(&super::backlog::TaskCounts) -> f64) -> Rows {
+    let mut rows = Vec::new();
+    for backlog in super::backlog::previous(scrape.system).iter() {
+        for (name, counts) in &backlog.tasks {
+            let labels = [Cow::Borrowed(backlog.kind), Cow::Owned(name.clone())];
+            rows.push((labels, Value::Number(read(counts))));
+        }
+    }
+    rows
+}
+
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+fn count_by_task(scrape: &Scrape<'_>, measure: Measure) -> Rows {
+    let kinds = Grains::of(scrape.system).map(|grains| grains.hosted_stored_kinds());
+    let kinds = kinds.unwrap_or_default();
+    scrape.counts(
+        measure,
+        kinds.iter().flat_map(|kind| kind.task_types().into_keys()),
+    )
 }
 
 /// Has no row while the number is unknown.

@@ -208,6 +208,7 @@ fn move_store(akt: &mut Akt<'_>, target: &str) {
     assert_eq!(akt.run("data keys bank.Account --prefix b").1, "bob\n");
     akt.expect("data calls bank.Account", 0, "deposit(amount: 5)");
     akt.expect("get backlog", 0, "bank.Account");
+    assert_eq!(akt.run("data tasks bank.Account"), (0, String::new()));
     akt.expect("store export sqlite:old.db live.akt", 0, "8 entities");
     akt.expect("store export sqlite:old.db live.akt", 1, "exists");
     akt.expect("store check live.akt", 0, "5 events");

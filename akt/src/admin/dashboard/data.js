@@ -19,7 +19,7 @@ export function href(view, params) {
 }
 
 /** @type {(kind: string, row: Row) => HTMLElement} */
-const keyLink = (kind, row) => h("a.path.wrap", { href: href("data", { kind, key_hex: row.key_hex }) }, row.key || '""');
+export const keyLink = (kind, row) => h("a.path.wrap", { href: href("data", { kind, key_hex: row.key_hex }) }, row.key || '""');
 
 /**
  * Returns a function that runs `load` and shows its result in `body`. Without a valid data token, it asks for one.
@@ -172,11 +172,28 @@ function state(grain) {
 }
 
 /** @type {(row: Row, column: Column) => Child} */
-function callCell(row, { key, format }) {
+export function callCell(row, { key, format }) {
   if (row[key] == null) return null;
   if (format === "time") return dateTime(row[key]) + (key === "due" && row.repeat ? `, repeats ${row.repeat}` : "");
   if (key === "call" || key === "error") return h("span.path.wrap", {}, row[key]);
   return key === "id" && h("span.path.faint", {}, row.id);
+}
+
+/**
+ * Changes stored data and reloads the view, or shows in `report` why that failed.
+ * @param {Element} report
+ * @param {Row} change
+ */
+export async function repair(report, change) {
+  try {
+    await post("data/repair", change);
+    dispatchEvent(new HashChangeEvent("hashchange"));
+  } catch (error) {
+    const needsToken = error instanceof ApiError && [401, 403].includes(error.status);
+    render(report, h("p.error", {}, error instanceof ApiError ? error.message : "Cannot reach the admin server."));
+    if (needsToken) report.append(tokenForm("This changes stored data. Enter the token that the node has in AKT_DATA_WRITE_TOKEN."));
+    report.scrollIntoView({ block: "nearest" });
+  }
 }
 
 /**
@@ -189,14 +206,7 @@ function failedCalls({ kind, key_hex, failed_calls: page }) {
   /** @param {Row} row */
   const retry = async (row) => {
     if (!confirm(`Send ${row.call} again? Its handler repeats any changes that it made before it failed.`)) return;
-    try {
-      await post("data/repair", { kind, key_hex, action: "retry", call: row.id });
-      dispatchEvent(new HashChangeEvent("hashchange"));
-    } catch (error) {
-      const needsToken = error instanceof ApiError && [401, 403].includes(error.status);
-      render(report, h("p.error", {}, error instanceof ApiError ? error.message : "Cannot reach the admin server."));
-      if (needsToken) report.append(tokenForm("A retry changes stored data. Enter the token that the node has in AKT_DATA_WRITE_TOKEN."));
-    }
+    await repair(report, { kind, key_hex, action: "retry", call: row.id });
   };
   /** @type {(row: Row, column: Column) => Child} */
   const custom = (row, column) => (column.key === "retry" ? h("button", { onclick: () => retry(row) }, "Retry") : callCell(row, column));
@@ -346,6 +356,7 @@ export function attention(main, signal) {
   /** @type {(row: Row) => string | undefined} */
   const target = ({ topic, subject: kind, status: word }) => ({
     calls: href("calls", { kind, failing: word === "failing" ? true : null }),
+    tasks: href("tasks", { kind, failing: true }),
     sagas: href("sagas", { kind, status: "suspended" }),
     projections: "#table/projections",
     indexes: "#table/indexes",

@@ -9,13 +9,14 @@ import { grainsView } from "./grains.js";
 import { overview } from "./overview.js";
 import { sagasView } from "./sagas.js";
 import { tableView } from "./table.js";
+import { tasksView } from "./tasks.js";
 
 /** @import { Table } from "./api.js" */
 
 const THEME_KEY = "akt.theme";
 
 /** These tables are part of another view. Every other table gets a link. */
-const SHOWN_ELSEWHERE = ["members", "grains", "backlog", "attention"];
+const SHOWN_ELSEWHERE = ["members", "grains", "backlog", "tasks", "attention"];
 
 /**
  * The group of each table that is not about actors.
@@ -57,7 +58,7 @@ function navigation(all, current) {
   const groups = {
     Cluster: [["overview", "Overview"]],
     Actors: [["grains", "Grains"], ["actors", "Actor tree"]],
-    Data: hasStore ? [["data", "Stored grains"], ["calls", "Reminders and sends"], ...(hasSagas ? [["sagas", "Sagas"]] : [])] : [],
+    Data: hasStore ? [["data", "Stored grains"], ["calls", "Reminders and sends"], ["tasks", "Tasks"], ...(hasSagas ? [["sagas", "Sagas"]] : [])] : [],
   };
   for (const { name, title } of all) {
     if (!SHOWN_ELSEWHERE.includes(name)) groups[GROUPS[name] ?? "Actors"].push([`table/${name}`, title]);
@@ -83,6 +84,7 @@ function route() {
   else if (name === "grains") (locate ??= grainsView(...clear()))(params);
   else if (name === "data") dataView(...clear(), params);
   else if (name === "calls") callsView(...clear(), params);
+  else if (name === "tasks") tasksView(...clear(), params);
   else if (name === "sagas") sagasView(...clear(), params);
   else if (name === "actors") actorTree(...clear(), { id: "actors", title: "Actor tree", grains: false });
   else overview(...clear(), tables);

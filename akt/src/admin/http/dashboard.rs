@@ -37,6 +37,7 @@ const FILES: &[(&str, &str, &str)] = &[
     asset!("overview.js", SCRIPT),
     asset!("sagas.js", SCRIPT),
     asset!("table.js", SCRIPT),
+    asset!("tasks.js", SCRIPT),
 ];
 
 pub(super) fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {

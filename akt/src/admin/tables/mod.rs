@@ -39,6 +39,8 @@ pub(super) const TABLES: &[&Table] = &[
     #[cfg(feature = "persistence")]
     &stored::BACKLOG,
     #[cfg(feature = "persistence")]
+    &stored::TASKS,
+    #[cfg(feature = "persistence")]
     &stored::ATTENTION,
 ];
 

@@ -1,4 +1,4 @@
-//! The tables of waiting calls, and of everything in the store that needs an operator.
+//! The tables of waiting calls and tasks, and of everything in the store that needs an operator.
 //!
 //! The admin token may read them, so they hold counts and no stored values.
 
@@ -45,11 +45,35 @@ pub(super) const BACKLOG: Table = Table {
     rows: |state| {
         Box::pin(async move {
             let backlogs = backlogs(state).await?;
-            let is_partial = backlogs.iter().any(|backlog| backlog.is_partial);
             Ok(Rows {
                 rows: backlogs.iter().map(backlog_row).collect(),
-                note: is_partial
-                    .then(|| format!("each refresh counts {BACKLOG_CALLS} calls of a kind, so the numbers of a larger one lag")),
+                note: lag_note(&backlogs),
+            })
+        })
+    },
+};
+
+pub(super) const TASKS: Table = Table {
+    name: "tasks",
+    title: "Tasks",
+    description: "Unfinished durable tasks by type, for the kinds that this node hosts.",
+    columns: &[
+        Column::new("kind", "Kind", Format::Text),
+        Column::new("task", "Task", Format::Text),
+        Column::new("delayed", "Delayed", Format::Count),
+        Column::new("waiting", "Waiting", Format::Count),
+        Column::new("running", "Running", Format::Count),
+        Column::new("failing", "Failing", Format::Count),
+        Column::new("age", "Longest wait", Format::Seconds),
+    ],
+    sort: "kind",
+    scope: Scope::Cluster,
+    rows: |state| {
+        Box::pin(async move {
+            let backlogs = backlogs(state).await?;
+            Ok(Rows {
+                rows: backlogs.iter().flat_map(task_rows).collect(),
+                note: lag_note(&backlogs),
             })
         })
     },
@@ -58,7 +82,7 @@ pub(super) const BACKLOG: Table = Table {
 pub(super) const ATTENTION: Table = Table {
     name: "attention",
     title: "Needs attention",
-    description: "A failing or shared store, wrong settings or clocks, failing calls, suspended sagas and stuck projections or indexes.",
+    description: "A failing or shared store, wrong settings or clocks, failing calls or tasks, suspended sagas and stuck projections or indexes.",
     columns: &[
         Column::new("status", "Status", Format::Status),
         Column::new("subject", "Subject", Format::Text),
@@ -89,6 +113,44 @@ async fn backlogs(state: &State) -> ApiResult<Arc<[Backlog]>> {
         Some(Err(error)) => Err(ApiError::unavailable(error)),
         None => Err(ApiError::unavailable("the store did not respond in time")),
     }
+}
+
+fn lag_note(backlogs: &[Backlog]) -> Option<String> {
+    backlogs.iter().any(|backlog| backlog.is_partial).then(|| {
+        format!("each refresh counts {BACKLOG_CALLS} calls of a kind, so the numbers of a larger one lag")
+    })
+}
+
+fn task_rows(backlog: &Backlog) -> impl Iterator<Item = Value> {
+    backlog.tasks.iter().map(|(name, counts)| {
+        json!({
+            "kind": backlog.kind,
+            "task": name,
+            "delayed": counts.delayed,
+            "waiting": counts.waiting,
+            "running": counts.running,
+            "failing": counts.failing,
+            "age": counts.age.as_secs_f64(),
+        })
+    })
+}
+
+fn task_problems(backlog: &Backlog) -> Vec<Value> {
+    let mut rows = Vec::new();
+    for (name, counts) in &backlog.tasks {
+        if counts.isolated > 0 {
+            let text = format!(
+                "{name} tasks whose nodes keep crashing: {}",
+                counts.isolated
+            );
+            rows.push(problem("tasks", "crashing", backlog.kind, &text));
+        }
+        if let count @ 1.. = counts.failing.saturating_sub(counts.isolated) {
+            let text = format!("{name} tasks that are failing: {count}");
+            rows.push(problem("tasks", "failing", backlog.kind, &text));
+        }
+    }
+    rows
 }
 
 fn backlog_row(backlog: &Backlog) -> Value {
@@ -161,16 +223,14 @@ async fn problems(state: &State) -> ApiResult<Vec<Value>> {
     }
     for backlog in backlogs(state).await?.iter() {
         if backlog.failing > 0 {
-            let text = format!(
-                "Reminders, sends or tasks that keep failing: {}",
-                backlog.failing
-            );
+            let text = format!("Reminders or sends that keep failing: {}", backlog.failing);
             rows.push(problem("calls", "failing", backlog.kind, &text));
         } else if backlog.age >= OVERDUE {
             let age = humantime::format_duration(Duration::from_secs(backlog.age.as_secs()));
             let text = format!("A reminder or send has waited for {age}");
             rows.push(problem("calls", "overdue", backlog.kind, &text));
         }
+        rows.extend(task_problems(backlog));
         if let Some(count @ 1..) = backlog.suspended {
             let text = format!("Suspended sagas: {count}");
             rows.push(problem("sagas", "suspended", backlog.kind, &text));

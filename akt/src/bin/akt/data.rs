@@ -64,6 +64,14 @@ pub(crate) enum DataCommand {
         #[arg(long)]
         failing: bool,
     },
+    /// List the unfinished tasks of a kind, with their last errors. With --json, print one object per task.
+    Tasks {
+        /// The name of the kind that starts them, as `akt get tasks` prints it.
+        kind: String,
+        /// List only the tasks that are failing or crashing.
+        #[arg(long)]
+        failing: bool,
+    },
     /// Replace a grain's state, unless it has changed since it was shown.
     Replace {
         #[command(flatten)]
@@ -83,9 +91,9 @@ pub(crate) enum DataCommand {
         /// The event's number.
         event: u64,
     },
-    /// Deliver a waiting reminder or durable send now, or send a failed call again.
+    /// Deliver a waiting reminder or durable send now, end the delay of a task, or send a failed call again.
     Retry(CallTarget),
-    /// Delete a reminder, a durable send or the record of a failed call.
+    /// Delete a reminder, a durable send or the record of a failed call, or cancel a task.
     Drop(CallTarget),
     /// Delete a grain's state, events, reminders, waiting sends and idempotency keys.
     Purge(Target),
@@ -168,9 +176,10 @@ pub(crate) async fn run(client: &Client, command: DataCommand, output: Output) -
             reverse,
         } => return entries(client, &grain, &field, reverse, output).await,
         DataCommand::Calls { kind, failing } => {
-            let failing = failing.then_some("true");
-            let params = [("kind", Some(&*kind)), ("failing", failing)];
-            return print_pages(client, "data/calls", &params, None, output, output::table).await;
+            return calls(client, "data/calls", &kind, failing, output).await;
+        }
+        DataCommand::Tasks { kind, failing } => {
+            return calls(client, "data/tasks", &kind, failing, output).await;
         }
         DataCommand::Replace {
             grain,
@@ -190,6 +199,11 @@ pub(crate) async fn run(client: &Client, command: DataCommand, output: Output) -
         DataCommand::Purge(grain) => (grain, json!({ "action": "purge" })),
     };
     repair(client, &grain, change, output).await
+}
+
+async fn calls(client: &Client, path: &str, kind: &str, failing: bool, output: Output) -> Result {
+    let params = [("kind", Some(kind)), ("failing", failing.then_some("true"))];
+    print_pages(client, path, &params, None, output, output::table).await
 }
 
 async fn entries(

@@ -104,6 +104,7 @@ impl Attempt {
             runner.stopping().await;
             time::sleep(self.kind.grace_period).await;
         };
+        let start = time::now();
         let action = match select(self.work_with_timeout(task).boxed(), grace_period.boxed()).await
         {
             Either::Left((Ok(StoredCall { method, body, .. }), _)) => {
@@ -119,6 +120,8 @@ impl Attempt {
                 Action::Release
             }
         };
+        self.system()
+            .time(Measure::TASK_ATTEMPT, self.kind.policy.name, start);
         self.commit(action).await;
     }
 

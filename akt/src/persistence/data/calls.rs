@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::tasks::TaskSummary;
 use super::{DataError, DataStream, Page, StoredEntity, StoredKind, paged, read};
 use crate::base::limits::STORE_PAGE;
 use crate::base::panic::{catch, discard};
@@ -69,15 +70,18 @@ pub struct WaitingCall {
     pub failures: u32,
     /// Why this node cannot decode the call.
     pub error: Option<String>,
+    pub(crate) summary: Option<TaskSummary>,
 }
 
 impl WaitingCall {
-    /// Returns `true` if the call cannot be decoded, or failed when it was last delivered.
+    /// Returns `true` if the call cannot be decoded, or failed when it was last delivered. A task also
+    /// counts if its node has crashed twice in a row.
     #[must_use]
     pub fn is_failing(&self) -> bool {
         // akt 0.1.1 postpones a send without counting the failure.
         let is_postponed_send = self.reminder.is_none() && self.due.is_some();
-        self.failures > 0 || self.error.is_some() || is_postponed_send
+        let is_isolated = self.summary.as_ref().is_some_and(|task| task.is_isolated);
+        self.failures > 0 || is_isolated || self.error.is_some() || is_postponed_send
     }
 }
 
@@ -99,6 +103,7 @@ impl StoredKind {
             sent: None,
             failures: 0,
             error: None,
+            summary: None,
         };
         waiting.error = self.describe_call(record, &mut waiting).err();
         waiting
@@ -111,6 +116,7 @@ impl StoredKind {
         if call.method == task::METHOD {
             let task = StoredTask::from_call(&call)?;
             waiting.task = Some(task.to_string());
+            waiting.summary = Some(TaskSummary::new(record, &task, self.now()));
             // Only the hosts of a kind register its task types.
             if self.types.is_hosted() && !self.task_types().contains_key(task.kind.as_str()) {
                 return Err(task.not_registered());

@@ -25,6 +25,7 @@ mod load;
 mod redacted;
 mod repair;
 pub(crate) mod schema;
+pub(crate) mod tasks;
 
 use std::fmt;
 use std::future::poll_fn;

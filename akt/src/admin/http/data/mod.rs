@@ -34,6 +34,7 @@ pub(super) fn routes(state: &Arc<State>) -> Router<Arc<State>> {
         .route("/events", get(read::events))
         .route("/entries", get(entries::list))
         .route("/calls", get(read::calls))
+        .route("/tasks", get(read::tasks))
         .route("/check", get(read::check))
         .route_layer(reader);
     #[cfg(feature = "saga")]

@@ -17,6 +17,7 @@ use crate::base::limits::{ADMIN_PAGE_ROWS, ADMIN_RECENT_ROWS};
 use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::persistence::FailedCall;
+use crate::persistence::data::tasks::TaskState;
 use crate::persistence::data::{CallId, StoredEntity, WaitingCall};
 use crate::persistence::journal::unix_millis;
 use crate::persistence::store::{EntityId, RecordId};
@@ -55,6 +56,19 @@ const CALL_COLUMNS: &[Column] = &[
     Column::new("due", "Due", Format::Time),
     Column::new("failures", "Failures", Format::Count),
     Column::new("error", "Error", Format::Text),
+];
+
+const TASK_COLUMNS: &[Column] = &[
+    KEY,
+    Column::new("id", "ID", Format::Text),
+    Column::new("task", "Task", Format::Text),
+    Column::new("name", "Name", Format::Text),
+    Column::new("status", "Status", Format::Status),
+    Column::new("start", "Start", Format::Time),
+    Column::new("node", "Node", Format::Text),
+    Column::new("attempts", "Attempts", Format::Count),
+    Column::new("failures", "Failures", Format::Count),
+    Column::new("error", "Last error", Format::Text),
 ];
 
 const FAILED_CALL_COLUMNS: &[Column] = &[
@@ -180,12 +194,42 @@ pub(super) async fn keys(state: Shared, query: Params<KindQuery>) -> Reply {
     })))
 }
 
+fn status(call: &WaitingCall) -> &'static str {
+    match call.summary.as_ref().map(|task| task.state) {
+        _ if call.is_failing() => "failing",
+        Some(TaskState::Running) => "running",
+        Some(TaskState::Delayed) => "delayed",
+        Some(TaskState::Waiting) | None => "waiting",
+    }
+}
+
+fn last_error(call: &WaitingCall) -> Option<&str> {
+    call.error
+        .as_deref()
+        .or_else(|| call.summary.as_ref()?.error.as_deref())
+}
+
+fn task_row(call: &WaitingCall) -> Option<Value> {
+    let task = call.summary.as_ref()?;
+    Some(json!({
+        "id": call.id.to_string(),
+        "task": task.kind,
+        "name": task.name,
+        "status": if task.is_isolated { "crashing" } else { status(call) },
+        "start": task.since,
+        "node": task.node,
+        "attempts": task.attempt,
+        "failures": call.failures,
+        "error": last_error(call),
+    }))
+}
+
 fn call_row(call: &WaitingCall) -> Value {
     let arguments = call.arguments.as_deref().unwrap_or("…");
     let text = call.method.map(|method| format!("{method}({arguments})"));
     json!({
         "id": call.id.to_string(),
-        "status": if call.is_failing() { "failing" } else { "waiting" },
+        "status": status(call),
         "reminder": call.reminder,
         "method": call.method,
         "arguments": call.arguments,
@@ -194,7 +238,7 @@ fn call_row(call: &WaitingCall) -> Value {
         "sent": call.sent.map(unix_millis),
         "due": call.due.map(unix_millis),
         "failures": call.failures,
-        "error": call.error,
+        "error": last_error(call),
     })
 }
 
@@ -277,9 +321,21 @@ pub(super) async fn events(state: Shared, query: Params<EntityQuery>) -> Reply {
     })))
 }
 
-/// A page has all matching calls of the records that it read, so it can exceed the limit.
 pub(super) async fn calls(state: Shared, query: Params<KindQuery>) -> Reply {
-    let query = query?.0;
+    call_page(state, query?.0, CALL_COLUMNS, |call| Some(call_row(call))).await
+}
+
+pub(super) async fn tasks(state: Shared, query: Params<KindQuery>) -> Reply {
+    call_page(state, query?.0, TASK_COLUMNS, task_row).await
+}
+
+/// A page has all matching calls of the records that it read, so it can exceed the limit.
+async fn call_page(
+    state: Shared,
+    query: KindQuery,
+    columns: &'static [Column],
+    row: fn(&WaitingCall) -> Option<Value>,
+) -> Reply {
     let kind = find_kind(&state, &query.kind)?;
     let (key, name) = query.cursor.split_once('.').unwrap_or((&query.cursor, ""));
     let mut next = Some(RecordId {
@@ -293,14 +349,14 @@ pub(super) async fn calls(state: Shared, query: Params<KindQuery>) -> Reply {
         let page = kind.calls(&after).await?;
         for (key, call) in page.items {
             if call.is_failing() || !query.failing {
-                rows.push(with_key(&kind.entity(key), call_row(&call)));
+                rows.extend(row(&call).map(|row| with_key(&kind.entity(key), row)));
             }
         }
         next = page.next;
     }
     let next = next.map(|last| format!("{}.{}", hex(&last.entity.key), hex(&last.name)));
     Ok(Json(
-        json!({ "columns": CALL_COLUMNS, "rows": rows, "next": next }),
+        json!({ "columns": columns, "rows": rows, "next": next }),
     ))
 }
 

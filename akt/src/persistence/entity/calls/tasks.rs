@@ -152,6 +152,7 @@ fn attempt_failed(entity: &Entity, name: &Bytes, mut task: StoredTask, failure: 
         Some(Ok(None)) if is_exhausted => entity.core().cancel_reminder(name.clone()),
         // This includes a task whose grain cannot be told, so that a deploy can still fix it.
         _ => {
+            entity.system.count(Measure::TASK_RETRY, policy.name, 1);
             report_retry(entity, name, &task, failure, delay);
             let record = delayed_task_record(&cx, name, task, delay);
             return entity.core().put_task_record(record);
@@ -204,4 +205,5 @@ fn report_end(entity: &Env, name: &[u8], policy: &Policy, failure: &Failure) {
         error = %Sanitized(&failure.message),
         "giving up on a task"
     );
+    entity.system.count(Measure::TASK_FAILURE, policy.name, 1);
 }
