@@ -22,11 +22,19 @@ enum Job {
     OutlastsThreeStops,
     ClaimsTakenTitle,
     HasLargeResult,
+    ResultHandlerPanics,
+    RestartHandlerPanics,
+    FailureHookPanics,
+    HasNoFailureCall,
     Streams,
     CanceledByOperator,
 }
 
 const TAKEN: &str = "taken";
+
+/// The errors for which `on_failure` returns no call.
+const BREAKS_HOOK: &str = "breaks the hook";
+const IGNORED: &str = "ignored";
 
 /// The log entries by which a job asks the test to act.
 const CRASH: &str = "crash";
@@ -55,6 +63,10 @@ impl Task for Job {
             Self::OutlastsThreeStops if attempt <= 3 => request(&log, STOP).await,
             Self::ClaimsTakenTitle => return task.finish(|desk| desk.set_title(TAKEN.into())),
             Self::HasLargeResult => return task.finish(|desk| desk.ended("x".repeat(300_000))),
+            Self::ResultHandlerPanics => return task.finish(|desk| desk.explode()),
+            Self::RestartHandlerPanics => return task.retry("again"),
+            Self::FailureHookPanics if attempt <= 2 => return task.retry(BREAKS_HOOK),
+            Self::HasNoFailureCall => return task.retry(IGNORED),
             Self::Streams => {
                 for number in 0..=attempt {
                     task.progress(|desk| desk.streamed(number)).await;
@@ -64,7 +76,7 @@ impl Task for Job {
                 }
             }
             Self::CanceledByOperator => request(&log, CANCEL).await,
-            Self::Throttled | Self::OutlastsThreeStops => {}
+            Self::Throttled | Self::OutlastsThreeStops | Self::FailureHookPanics => {}
         }
         let outcome = format!("attempt {attempt}, {} failed", task.failures());
         task.finish(|desk| desk.ended(outcome))
@@ -72,11 +84,15 @@ impl Task for Job {
 
     fn on_failure(desk: &DeskRef, error: TaskError) -> Option<TaskCall<Self>> {
         let outcome = format!("{} {:?}: {error}", error.name(), error.kind());
-        Some(desk.ended(outcome).into())
+        assert!(error.to_string() != BREAKS_HOOK, "planned");
+        (error.to_string() != IGNORED).then(|| desk.ended(outcome).into())
     }
 
     fn on_restart(&self, desk: &DeskRef) -> Option<TaskCall<Self>> {
-        Some(desk.restarted().into())
+        Some(match self {
+            Self::RestartHandlerPanics => desk.explode().into(),
+            _ => desk.restarted().into(),
+        })
     }
 }
 
@@ -107,6 +123,11 @@ impl Desk {
     #[handler]
     pub fn set_title(&mut self, title: String) {
         self.title = Some(title);
+    }
+
+    #[handler]
+    pub fn explode(&mut self) {
+        panic!("planned");
     }
 
     #[handler]
@@ -200,6 +221,13 @@ fn every_task_ends_and_its_grain_learns_how() {
         (&[Job::OutlastsThreeStops], &["attempt 4, 0 failed"]),
         (&[Job::ClaimsTakenTitle], &["t0 ResultRefused"]),
         (&[Job::HasLargeResult], &["t0 ResultRefused"]),
+        (
+            &[Job::ResultHandlerPanics],
+            &["t0 ResultRefused: the handler `explode`"],
+        ),
+        (&[Job::RestartHandlerPanics], &["t0 TimedOut"]),
+        (&[Job::FailureHookPanics], &["attempt 3, 2 failed"]),
+        (&[Job::HasNoFailureCall], &[]),
         (&[Job::Streams], &["attempt 2, 1 failed [0, 1, 2]"]),
         (&[Job::CanceledByOperator], &["t0 Canceled"]),
     ];

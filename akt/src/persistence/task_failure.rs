@@ -56,7 +56,7 @@ pub enum TaskErrorKind {
     Crashed = 3,
     /// The task's stored value does not fit its type.
     Undecodable = 4,
-    /// The result cannot be stored, or its handler has claimed a unique value that is taken.
+    /// The result cannot be stored, or its handler keeps panicking or has claimed a unique value that is taken.
     ResultRefused = 5,
     /// An operator has canceled the task.
     Canceled = 6,
@@ -147,8 +147,8 @@ impl Policy {
         }
     }
 
-    pub(super) fn is_exhausted(&self, task: &StoredTask) -> bool {
-        self.max_failures.is_some_and(|max| task.failures >= max)
+    pub(super) fn is_exhausted(&self, failures: u32) -> bool {
+        self.max_failures.is_some_and(|max| failures >= max)
     }
 
     /// This runs user code, so the entity must not be locked.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::CallStep;
 use super::failures::{ErrorSink, postponed};
-use super::tasks::check_task;
+use super::tasks::{check_task, result_exhausted};
 use crate::actor::durable::StepNumber;
 use crate::actor::reply::Handover;
 use crate::actor::{AskFault, InboundCall, ReplySink};
@@ -89,6 +89,9 @@ fn open_due(
     let mut call = StoredCall::decode(&record.data)?;
     if call.method == crate::persistence::task::METHOD {
         return check_task(entity, record, &call).map(Some);
+    }
+    if let Some(instead) = result_exhausted(entity, &record.name, &call) {
+        return Ok(Some(instead));
     }
     let next = next_tick(record, &mut call, entity.now())?;
     let tracker = ReplyTracker {

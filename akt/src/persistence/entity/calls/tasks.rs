@@ -1,5 +1,6 @@
 //! Passes the reports of durable tasks to their grain, and its changes to the node that runs them.
 
+use std::fmt::Display;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -7,7 +8,7 @@ use bytes::Bytes;
 use super::{probe, reply_with};
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
-use crate::actor::{AskFault, InboundCall, SendFault, StoreError};
+use crate::actor::{AskFault, InboundCall, SendFault};
 use crate::base::limits::{TASK_CHECK_INTERVAL, TASK_WAITING_CHECK_INTERVAL};
 use crate::base::rng::Rng;
 use crate::base::text::Sanitized;
@@ -142,7 +143,7 @@ fn attempt_failed(entity: &Entity, name: &Bytes, mut task: StoredTask, failure: 
     let cx = entity.context();
     let policy = Policy::of(&entity.journal, &entity.id, &task.kind);
     let delay = policy.count(&mut task, failure, Rng::fresh().next_u64());
-    let is_exhausted = policy.is_exhausted(&task);
+    let is_exhausted = policy.is_exhausted(task.failures);
     let call = (is_exhausted || failure.kind == TaskErrorKind::ResultRefused)
         .then(|| policy.failure_call(&entity.system, &entity.id, name, failure));
     match call {
@@ -161,18 +162,30 @@ fn attempt_failed(entity: &Entity, name: &Bytes, mut task: StoredTask, failure: 
     report_end(entity, name, &policy, failure);
 }
 
-/// If `call` is a task's result, returns the record that tells the grain that its claim was refused.
+/// If `call` is a task's result, returns the record that tells the grain that it was refused.
 pub(super) fn result_refused(
     entity: &Entity,
     name: &Bytes,
     call: &StoredCall,
-    error: &StoreError,
+    error: &dyn Display,
 ) -> Option<Record> {
     let policy = Policy::of(&entity.journal, &entity.id, call.result_of.as_ref()?);
     let failure = Failure::new(TaskErrorKind::ResultRefused, error);
-    report_end(entity, name, &policy, &failure);
     let call = policy.failure_call(&entity.system, &entity.id, name, &failure);
-    result_record(&entity.context(), name, call.ok()??).ok()
+    let record = result_record(&entity.context(), name, call.ok()??).ok()?;
+    report_end(entity, name, &policy, &failure);
+    Some(record)
+}
+
+/// The same for a result that was postponed as often as its task may fail.
+pub(super) fn result_exhausted(entity: &Entity, name: &Bytes, call: &StoredCall) -> Option<Record> {
+    let kind = call.result_of.as_ref().filter(|_| call.failures > 0)?;
+    if !Policy::of(&entity.journal, &entity.id, kind).is_exhausted(call.failures) {
+        return None;
+    }
+    let method = entity.method_name(call.method);
+    let error = format!("the handler `{method}` keeps failing on the task's result");
+    result_refused(entity, name, call, &error)
 }
 
 fn report_retry(entity: &Env, name: &[u8], task: &StoredTask, failure: &Failure, delay: Duration) {
