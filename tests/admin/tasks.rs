@@ -160,7 +160,7 @@ fn tasks_are_listed_and_counted_by_status() {
         r#"akt_task_duration_seconds_count{task="Export"} 1"#,
         r#"akt_task_retries_total{task="Export"} 1"#,
         r#"akt_tasks_failed_total{task="Export"} 0"#,
-        r#"akt_durable_calls_waiting{kind="crm.Tenant"} 0"#,
+        r#"akt_durable_calls_waiting{kind="crm.Tenant"} 4"#,
     ] {
         assert!(
             metrics.lines().any(|line| line == expected),

@@ -85,13 +85,13 @@ impl Backlog {
         if let Some(task) = &call.summary {
             let counts = self.tasks.entry(task.kind.clone()).or_default();
             counts.add(task, call.is_failing(), unix_millis(now));
-        } else {
-            match call.reminder {
-                Some(_) => self.reminders += 1,
-                None => self.sends += 1,
-            }
-            self.failing += u64::from(call.is_failing());
         }
+        // A task also counts as a reminder, on which users' alerts may rely.
+        match call.reminder {
+            Some(_) => self.reminders += 1,
+            None => self.sends += 1,
+        }
+        self.failing += u64::from(call.is_failing());
         // This includes the check of a task, which is overdue if its grain cannot be activated.
         let since = call.sent.or(call.due);
         let age = since.and_then(|since| now.duration_since(since).ok());

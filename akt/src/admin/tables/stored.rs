@@ -222,8 +222,9 @@ async fn problems(state: &State) -> ApiResult<Vec<Value>> {
         rows.push(problem("store", "failing", conflict.kind, &text));
     }
     for backlog in backlogs(state).await?.iter() {
-        if backlog.failing > 0 {
-            let text = format!("Reminders or sends that keep failing: {}", backlog.failing);
+        let failing_tasks: u64 = backlog.tasks.values().map(|counts| counts.failing).sum();
+        if let count @ 1.. = backlog.failing.saturating_sub(failing_tasks) {
+            let text = format!("Reminders or sends that keep failing: {count}");
             rows.push(problem("calls", "failing", backlog.kind, &text));
         } else if backlog.age >= OVERDUE {
             let age = humantime::format_duration(Duration::from_secs(backlog.age.as_secs()));
