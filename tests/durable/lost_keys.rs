@@ -1,7 +1,10 @@
 //! Nothing is committed under a data key that the key store has lost.
 
-use akt::persistence::encryption::{Encryption, MasterKey, PostgresKeyStore, SqliteKeyStore};
-use akt_tests::support::eventually;
+use akt::persistence::encryption::{
+    Encryption, KeyStore, MasterKey, MemoryKeyStore, PostgresKeyStore, SqliteKeyStore,
+};
+use akt::persistence::store::EntityId;
+use akt_tests::support::{Warnings, eventually};
 
 use crate::durable::aborts::pair;
 use crate::durable::fixtures::*;
@@ -108,4 +111,43 @@ async fn active_grain_cannot_write_once_the_key_store_alone_has_gone_back() {
     }
     assert_eq!(kind(accounts[0].emit(change()).await), Superseded);
     assert_eq!(kind(accounts[0].emit(change()).await), Corrupt);
+}
+
+#[tokio::test(start_paused = true)]
+async fn older_key_store_is_reported_and_can_be_completed() {
+    let warnings = Warnings::capture();
+    let store = MemoryStore::new();
+    let start = async |keys: &MemoryKeyStore| {
+        let encryption = Encryption::new(MasterKey::new([1; 32]), keys.clone());
+        let node = builder(store.clone()).grain::<List>().grain::<Account>();
+        node.encryption(encryption).start().await.unwrap()
+    };
+    let keys = MemoryKeyStore::new();
+    let backup = MemoryKeyStore::new();
+    let back_up = async || {
+        let rows = keys.list(EntityId::new("", Vec::new()), 1000).await;
+        backup.save(rows.unwrap()).await.unwrap();
+    };
+    let node = start(&keys).await;
+    back_up().await;
+    node.grain::<List>("a".into()).push(1).await.unwrap();
+    let account = node.grain::<Account>("a".into());
+    account.emit(vec![Change::Deposited(1)]).await.unwrap();
+    node.shutdown().await;
+
+    let node = start(&backup).await;
+    let list = node.grain::<List>("a".into());
+    let account = node.grain::<Account>("a".into());
+    assert_eq!(kind(list.items().await), Corrupt);
+    assert_eq!(kind(account.read().await), Corrupt);
+    let logged = warnings.take();
+    assert!(
+        logged.contains("restore a backup of the key store"),
+        "{logged}"
+    );
+
+    back_up().await;
+    tokio::time::sleep(secs(60)).await;
+    assert_eq!(list.items().await, Ok(vec![1]));
+    assert_eq!(account.read().await, Ok((1, 1)));
 }

@@ -196,7 +196,7 @@ impl Cipher {
         }
         let plain = open(&self.key, VALUE_HEADER, &place.to_bytes(), value);
         plain.map(Bytes::from).ok_or_else(|| {
-            "it was modified, or the key store has another key for this entity".to_owned()
+            "it was modified, or the key store has another key for this entity, as after a restore of an older key store".to_owned()
         })
     }
 

@@ -7,7 +7,6 @@ use bytes::Bytes;
 use super::cipher::Place;
 use super::keyring::Keys;
 use super::store::{Encrypted, Reader, generation_of, key_of, or_reason};
-use crate::base::ordered::OrderedSet;
 use crate::persistence::StoreError;
 use crate::persistence::journal::indexed;
 use crate::persistence::store::{
@@ -47,11 +46,10 @@ impl IndexedStore for Encrypted {
             // gets no key either.
             let mut found = indexed(&*self.inner)?.load(entities.clone()).await?;
             let pairs = entities.iter().zip(&found);
-            let existing: OrderedSet<_> = pairs
-                .filter(|(_, loaded)| loaded.is_some())
-                .map(|(entity, _)| entity.clone())
+            let existing = pairs
+                .filter_map(|(entity, loaded)| Some((entity, &loaded.as_ref()?.activation)))
                 .collect();
-            let keys = self.encryption.load_or_create(existing).await?;
+            let keys = self.keys_to_open(existing).await?;
             for (entity, loaded) in entities.iter().zip(&mut found) {
                 let Some(loaded) = loaded else { continue };
                 let key = key_of(&keys, entity);

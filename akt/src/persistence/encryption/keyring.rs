@@ -64,9 +64,17 @@ impl Encryption {
 
     pub(super) async fn load_or_create(
         &self,
-        mut entities: OrderedSet<EntityId>,
+        entities: OrderedSet<EntityId>,
     ) -> Result<Keys, StoreError> {
-        let mut keys = self.load(&entities).await?;
+        let keys = self.load(&entities).await?;
+        self.create_missing(entities, keys).await
+    }
+
+    pub(super) async fn create_missing(
+        &self,
+        mut entities: OrderedSet<EntityId>,
+        mut keys: Keys,
+    ) -> Result<Keys, StoreError> {
         entities.retain(|entity| !keys.contains_key(entity));
         if !entities.is_empty() {
             let new = |entity| self.row(entity, 1, &DataKey::generate(0)?);

@@ -42,6 +42,9 @@ pub(super) const EPOCH_BITS: u32 = ERASURES_MAX.leading_zeros() + 31;
 /// How often a write of this store is repeated after another activation superseded it.
 const ATTEMPTS: u32 = 32;
 
+const MISSING_KEY: &str = "the key store has no key for this entity; restore a backup of the key store \
+                           that was taken after that of the store";
+
 /// Waits before a retry. Without a random delay, two nodes can supersede each other indefinitely.
 async fn back_off(attempt: u32) {
     let backoff = Backoff::exponential(Duration::from_millis(5), Duration::from_millis(250));
@@ -201,13 +204,42 @@ impl Encrypted {
     ) -> Result<(Vec<Activation>, bool), StoreError> {
         // The keys are read second, so they are at least as new as the data.
         let mut found = self.inner.activate(entities.clone()).await?;
-        let distinct = entities.iter().cloned().collect();
-        let keys = self.encryption.load_or_create(distinct).await?;
+        let loaded = entities.iter().zip(&found).collect();
+        let keys = self.keys_to_open(loaded).await?;
         let mut is_current = true;
         for (entity, found) in entities.iter().zip(&mut found) {
             is_current &= self.open(entity, key_of(&keys, entity), found).await?;
         }
         Ok((found, is_current))
+    }
+
+    /// Reads the keys of loaded entities, and creates those of the ones without encrypted data.
+    ///
+    /// A new key for any other would hide the loss, and keep the right key from being saved again.
+    pub(super) async fn keys_to_open(
+        &self,
+        loaded: Vec<(&EntityId, &Activation)>,
+    ) -> Result<Keys, StoreError> {
+        let entities = loaded.iter().map(|&(entity, _)| entity.clone()).collect();
+        let mut keys = self.encryption.load(&entities).await?;
+        for (entity, found) in loaded {
+            if !keys.contains_key(entity) && self.has_encrypted_data(entity, found).await? {
+                keys.insert(entity.clone(), Err(MISSING_KEY.to_owned()));
+            }
+        }
+        self.encryption.create_missing(entities, keys).await
+    }
+
+    async fn has_encrypted_data(
+        &self,
+        entity: &EntityId,
+        found: &Activation,
+    ) -> Result<bool, StoreError> {
+        if found.last_event <= found.snapshot.event {
+            return Ok(found.snapshot.state.as_deref().is_some_and(is_encrypted));
+        }
+        let last = self.inner.events(entity, found.last_event - 1, 1).await?;
+        Ok(last.iter().any(|event| is_encrypted(&event.data)))
     }
 
     /// Reads the keys of the writers and of their recipients.
@@ -323,7 +355,7 @@ pub(super) fn stored_generation(marker: &Record) -> u32 {
 }
 
 pub(super) fn key_of(keys: &Keys, entity: &EntityId) -> Result<DataKey, String> {
-    let missing = || Err("the key store has no key for this entity".to_owned());
+    let missing = || Err(MISSING_KEY.to_owned());
     keys.get(entity).cloned().unwrap_or_else(missing)
 }
 
