@@ -17,6 +17,8 @@
 //! A node's `/ready` reports `no store` if it has lost the store, and either another node still reaches the store or
 //! this one sees at most half of the members. In such a minority, a host of strict grains that has lost its lease
 //! reports `no quorum`.
+//!
+#![doc = include_str!("../../docs/admin-api.md")]
 
 mod builder;
 mod dead_letters;

@@ -1,7 +1,9 @@
 //! Exports metrics and traces over OTLP/HTTP, configured by the standard `OTEL_*` variables.
 //!
 //! `NodeBuilder::opentelemetry` calls [`export`]. To keep your own `tracing` subscriber, add
-//! [`layer`] to it first. `docs/observability.md` lists the variables.
+//! [`layer`] to it first.
+//!
+#![doc = include_str!("../../../docs/otlp.md")]
 
 mod client;
 mod histograms;

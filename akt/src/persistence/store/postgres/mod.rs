@@ -84,6 +84,8 @@ const SCHEMA: Schema = Schema {
 /// A batch waits 100 ms for an entity's row, 250 ms for one of a kind's 1,024 advisory locks for unique values, and
 /// 1 s for a row of `akt_slices` that no commit holds. It is then halved until the blocked writes are alone, which
 /// delays the others by up to 250 ms per step.
+///
+#[doc = include_str!("../../../../docs/postgres.md")]
 #[derive(Clone)]
 pub struct PostgresStore {
     id: u64,
