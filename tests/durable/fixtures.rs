@@ -159,6 +159,12 @@ impl Account {
     }
 
     #[handler]
+    pub fn deposit_and_err(&self, ctx: &mut Ctx<Self>) -> Result<(), String> {
+        ctx.emit(Change::Deposited(1));
+        Err("no".to_owned())
+    }
+
+    #[handler]
     pub fn close(&self, ctx: &mut Ctx<Self>) {
         ctx.delete_state();
     }

@@ -9,6 +9,7 @@ mod coded_arguments;
 mod collection_changes;
 mod collection_upgrades;
 mod collections;
+mod committed_errors;
 mod concurrent_commits;
 mod data;
 mod deleted_mailboxes;

@@ -116,6 +116,7 @@ pub(crate) struct DispatchOptions {
     pub(crate) boxed: Option<Ident>,
     /// The `inline` token.
     pub(crate) inline: Option<Ident>,
+    pub(crate) commits_on_error: bool,
     /// The `transient` token.
     pub(crate) transient: Option<Ident>,
 }

@@ -44,6 +44,7 @@ const HANDLER: Spec = Spec {
         "local",
         "http",
         "transient",
+        "commit_on_error",
     ],
     foreign: &[(
         "states",

@@ -36,6 +36,7 @@ pub(crate) fn dispatch_options(
             .map(period),
         boxed: options.marked("boxed", diagnostics),
         inline: options.marked("inline", diagnostics),
+        commits_on_error: options.flag("commit_on_error", diagnostics),
         transient: options.marked("transient", diagnostics),
     }
 }

@@ -25,6 +25,7 @@
 pub mod backup;
 mod batch;
 pub(crate) mod collections;
+mod committed_error;
 #[cfg(feature = "cluster")]
 pub mod data;
 pub(crate) mod digest;

@@ -83,6 +83,9 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let answer = to_result(akt, &handler.reply, quote!(__answer));
     let send = match handler.reply {
         Reply::Nothing | Reply::Plain(_) => quote!(#disarm __reply.send(#answer);),
+        _ if handler.dispatch_options.commits_on_error => {
+            quote!(__errors.reply_and_commit::<Self, _, _>(__reply, #answer);)
+        }
         Reply::Sides { .. } | Reply::Alias(_) => quote!(__errors.reply(__reply, #answer);),
     };
     // The handler may store or forward the `Reply`, so the runtime must track who holds it.

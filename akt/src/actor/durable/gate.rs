@@ -157,6 +157,8 @@ pub(crate) enum Fact {
     /// The handler has returned `Err`. If that discards the step, only the outputs that are held without
     /// its flag are sent.
     HandlerError,
+    /// This handler is returning `Err`, and does not declare that its changes should be committed.
+    FailedHandler(&'static str),
     /// A stored call waits for a behavior state, so later ones can overtake it.
     DeferredStoredCall,
     /// The handler of a stored call stashes a message that cannot be serialized.

@@ -2,6 +2,7 @@
 //!
 //! Generated code names the method, so that an actor need not store which one it is running.
 
+use crate::actor::Actor;
 use crate::actor::cell::current;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::reply::Reply;
@@ -20,6 +21,24 @@ impl ErrorCounter {
     /// Ends a call by sending its result, and counts it if that is an error.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn reply<T, E>(self, reply: Reply<T, E>, result: Result<T, E>) {
+        if result.is_err() {
+            note_error(self.0, reply.is_tell());
+            #[cfg(feature = "persistence")]
+            note_failed_step(self.0);
+        }
+        self.disarm();
+        reply.send(result);
+    }
+
+    /// Like [`reply`](Self::reply), for a handler with `commit_on_error`.
+    pub fn reply_and_commit<A: Actor, T, E>(self, reply: Reply<T, E>, result: Result<T, E>) {
+        #[cfg(feature = "persistence")]
+        const {
+            assert!(
+                !matches!(A::DURABILITY, Some(durability) if durability.discards_on_error),
+                "`commit_on_error` cannot override `discard_on_error`; return the failure inside `Ok`"
+            );
+        }
         if result.is_err() {
             note_error(self.0, reply.is_tell());
         }
@@ -61,6 +80,16 @@ fn note_error(method: &'static str, is_tell: bool) {
     count(method);
     if is_tell && let Some(actor) = current::actor() {
         actor.base().report_lost_error(method);
+    }
+}
+
+#[cfg(feature = "persistence")]
+#[cold]
+fn note_failed_step(method: &'static str) {
+    if let Some(ticket) = crate::actor::Ticket::current() {
+        ticket
+            .gate
+            .note(crate::actor::durable::Fact::FailedHandler(method));
     }
 }
 

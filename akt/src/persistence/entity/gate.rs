@@ -195,6 +195,7 @@ impl OutputGate for Entity {
         match fact {
             Fact::ChangedCell => self.core().force_write(),
             Fact::HandlerError => self.core().note_handler_error(),
+            Fact::FailedHandler(method) => self.core().note_failed_handler(method),
             Fact::DeferredStoredCall => self.core().note_deferred(),
             Fact::LeftQueue => self.core().waits().turn.abandon(),
             Fact::UnstoredStash => {

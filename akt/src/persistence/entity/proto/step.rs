@@ -27,6 +27,7 @@ use crate::persistence::store::Record;
 pub(super) struct Step {
     pub(super) origin: StepOrigin,
     prospect: Prospect,
+    failed_handler: Option<&'static str>,
     pub(super) changes: Changes,
     /// If its handler's error may discard the step, what it then commits: the idempotency key, the
     /// deletion or next tick of its record, and its response or failure.
@@ -115,6 +116,8 @@ pub(crate) struct Draft {
     pub(crate) baseline: Baseline,
     pub(crate) needs_undo: Option<ChangedBy>,
     pub(crate) can_be_undone: bool,
+    /// Its handler, if that has returned `Err` without `commit_on_error`.
+    pub(crate) failed_handler: Option<&'static str>,
 }
 
 /// What the fields add to a [`Draft`].
@@ -142,6 +145,7 @@ impl Step {
         let Self {
             origin: StepOrigin::Plain,
             prospect: Prospect::Commit,
+            failed_handler: None,
             changes,
             call_changes: None,
             deleted_after: None,
@@ -256,6 +260,10 @@ impl Core {
         }
     }
 
+    pub(crate) fn note_failed_handler(&mut self, method: &'static str) {
+        self.step.failed_handler = self.step.transaction().is_none().then_some(method);
+    }
+
     /// Returns what the reply to the running step's call must check before it is sent.
     pub(crate) fn claim_outcome(&mut self, options: &DurableOptions) -> ClaimOutcome {
         if options.has_unique_index() {
@@ -340,6 +348,7 @@ impl Core {
     pub(crate) fn draft(&self, access: Access) -> Draft {
         let step = &self.step;
         Draft {
+            failed_handler: self.step.failed_handler,
             number: self.current(),
             access,
             events: step.changes.events().into(),
