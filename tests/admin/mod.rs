@@ -5,7 +5,7 @@ mod actors;
 mod browser;
 mod cluster;
 mod data;
-mod fixtures;
+pub mod fixtures;
 mod health;
 pub mod http;
 mod indexes;

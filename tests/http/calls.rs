@@ -166,6 +166,19 @@ fn requests_have_limits() {
     };
     assert_eq!(reply(balance(&[])), "0");
     problem(&balance(&["Origin: http://127.0.0.1:1"]), 415, "not-json");
+    for (origin, other, status) in [
+        ("http://shop.test", "Accept: */*", 200),
+        ("https://shop.test", "X-Forwarded-Proto: https", 200),
+        ("https://proxy.test", "Sec-Fetch-Site: same-origin", 200),
+        ("http://shop.test", "Sec-Fetch-Site: cross-site", 415),
+        ("http://shop.test", "X-Forwarded-Proto: https", 415),
+        ("http://shop.test:81", "Accept: */*", 415),
+        ("http://a.shop.test", "Accept: */*", 415),
+        ("null", "Accept: */*", 415),
+    ] {
+        let response = balance(&["Host: shop.test", &format!("Origin: {origin}"), other]);
+        assert_eq!(response.status, status, "{origin}, {other}");
+    }
 }
 
 #[test]

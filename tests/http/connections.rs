@@ -1,10 +1,13 @@
 //! Early refusals, and the limits on files and memory, with each kind of server.
 
+use std::io::Read;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use akt::admin::Admin;
+use akt_tests::nodes::PATIENCE;
 use akt_tests::support::{Wait, threads};
 use axum::Extension;
 use axum::Router;
@@ -110,4 +113,13 @@ fn serve_applies_layers_once() {
     // The first count includes the server's start.
     clones_for("/plain");
     assert_eq!(clones_for("/plain"), clones_for("/prebuilt"));
+}
+
+#[test]
+fn idle_timeout_can_be_set() {
+    let server = Server::single(|api| api.idle_timeout(Duration::MAX).public());
+    drop(api(&server.system).idle_timeout(Duration::from_millis(50)));
+    let mut idle = std::net::TcpStream::connect(server.address).unwrap();
+    idle.set_read_timeout(Some(PATIENCE)).unwrap();
+    idle.read_to_end(&mut Vec::new()).unwrap();
 }

@@ -11,6 +11,8 @@ mod files;
 mod fixtures;
 mod logs;
 mod memory;
+mod metrics;
+mod middleware;
 pub mod nginx;
 mod releases;
 mod requests;

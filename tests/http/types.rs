@@ -190,6 +190,10 @@ fn values_have_formats_and_are_checked() {
     let document = reply(office.server.get("/openapi.json"));
     let properties = &document["components"]["schemas"]["Booking"]["properties"];
     assert_eq!(properties["extra"], json!({}));
+    assert_eq!(
+        properties["price"]["pattern"],
+        r"^-?[0-9]{1,29}(\.[0-9]{1,28})?$"
+    );
     for (field, format) in [
         ("id", "uuid"),
         ("made", "date-time"),

@@ -113,6 +113,7 @@ pub async fn exercised_node() -> Node {
 async fn every_subsystem_reports_without_naming_instances() {
     let node = exercised_node().await;
     let metrics = Metrics::of(node.system());
+    drop(akt::http::Api::new(node.system()).public::<()>());
     for family in metrics.collect() {
         assert!(!family.samples.is_empty(), "{}", family.name);
     }

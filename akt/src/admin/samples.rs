@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde::Serialize;
-use serde_json::{Value as Json, json};
+use serde_json::{Map, Value as Json, json};
 
 use crate::base::limits;
 use crate::base::ordered::OrderedMap;
@@ -56,11 +56,17 @@ impl Totals {
     }
 }
 
+type ByLabels = OrderedMap<(String, String), Totals>;
+
 /// The metrics at one instant.
 pub(super) struct Reading {
     at: Instant,
     /// By kind and method.
-    handlers: OrderedMap<(String, String), Totals>,
+    handlers: ByLabels,
+    /// HTTP requests, by kind and status.
+    requests: ByLabels,
+    /// The columns of each type of connection and subscription.
+    connections: OrderedMap<String, Map<String, Json>>,
     /// The live actors and the restarts of each kind.
     kinds: OrderedMap<String, (f64, f64)>,
 }
@@ -69,6 +75,8 @@ impl Reading {
     pub(super) fn new(at: Instant, families: &[Family]) -> Self {
         let mut handlers = OrderedMap::<_, Totals>::new();
         let mut kinds = OrderedMap::<_, (f64, f64)>::new();
+        let mut requests = ByLabels::new();
+        let mut connections = OrderedMap::<_, Map<_, _>>::new();
         for family in families {
             for sample in &family.samples {
                 let kind = || label(sample, "kind");
@@ -91,6 +99,24 @@ impl Reading {
                     ("akt_actor_restarts_total", Value::Number(count)) => {
                         kinds.entry(kind()).or_default().1 += count;
                     }
+                    (
+                        "akt_http_request_duration_seconds",
+                        Value::Histogram { buckets, count, .. },
+                    ) => {
+                        let totals = requests
+                            .entry((kind(), label(sample, "status")))
+                            .or_default();
+                        totals.messages = *count as f64;
+                        totals.buckets = buckets.clone();
+                        totals.timed = *count;
+                    }
+                    (name, Value::Number(count)) => {
+                        if let Some(column) = name.strip_prefix("akt_http_") {
+                            let row = connections.entry(label(sample, "type")).or_default();
+                            row.insert("type".into(), label(sample, "type").into());
+                            row.insert(column.into(), whole(*count).into());
+                        }
+                    }
                     _ => {}
                 }
             }
@@ -98,6 +124,8 @@ impl Reading {
         Self {
             at,
             handlers,
+            requests,
+            connections,
             kinds,
         }
     }
@@ -107,9 +135,9 @@ impl Reading {
     }
 
     /// Returns how a handler's totals have grown since `earlier`, with messages and errors per second.
-    fn growth(&self, earlier: &Self, key: &(String, String), totals: &Totals) -> Totals {
+    fn growth(&self, earlier: &Self, before: Option<&Totals>, totals: &Totals) -> Totals {
         let mut grown = totals.clone();
-        if let Some(before) = earlier.handlers.get(key) {
+        if let Some(before) = before {
             grown.messages -= before.messages;
             grown.errors -= before.errors;
             grown.combine(before, u64::saturating_sub);
@@ -154,7 +182,8 @@ impl Samples {
         if let (Some(first), Some(last)) = (self.readings.front(), self.readings.back()) {
             let mut all = Totals::default();
             for (key, totals) in &reading.handlers {
-                all.combine(&reading.growth(first, key, totals), u64::saturating_add);
+                let grown = reading.growth(first, first.handlers.get(key), totals);
+                all.combine(&grown, u64::saturating_add);
             }
             if self.points.len() == limits::ADMIN_HISTORY_SAMPLES {
                 self.points.pop_front();
@@ -188,18 +217,32 @@ impl Samples {
     }
 
     pub(super) fn handlers(&self) -> Vec<Json> {
+        self.rates("method", |reading| &reading.handlers)
+    }
+
+    pub(super) fn requests(&self) -> Vec<Json> {
+        self.rates("status", |reading| &reading.requests)
+    }
+
+    pub(super) fn connections(&self) -> Vec<Json> {
+        let last = self.readings.back().into_iter();
+        let rows = last.flat_map(|last| last.connections.values());
+        rows.cloned().map(Json::Object).collect()
+    }
+
+    /// `column` names the second label of the series.
+    fn rates(&self, column: &str, series: fn(&Reading) -> &ByLabels) -> Vec<Json> {
         let (Some(first), Some(last)) = (self.readings.front(), self.readings.back()) else {
             return Vec::new();
         };
-        let used = last
-            .handlers
+        let used = series(last)
             .iter()
             .filter(|(_, totals)| totals.messages > 0.0);
         let rows = used.map(|(key, totals)| {
-            let grown = last.growth(first, key, totals);
+            let grown = last.growth(first, series(first).get(key), totals);
             json!({
                 "kind": key.0,
-                "method": key.1,
+                column: key.1,
                 "rate": grown.messages,
                 "error_rate": grown.errors,
                 "p50": grown.quantile(0.5),

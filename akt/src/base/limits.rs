@@ -1297,6 +1297,10 @@ pub const HTTP_CONNECTIONS: usize = 16_384;
 /// idle timeout of a load balancer, 60 seconds, so that the balancer closes first.
 pub const HTTP_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
+/// The longest idle timeout that can be set. hyper adds it to an instant, which must not overflow.
+#[cfg(feature = "http")]
+pub(crate) const HTTP_IDLE_TIMEOUT_MAX: Duration = Duration::from_hours(24);
+
 /// How long an idle connection stays open after shutdown has begun. A request that is already on its
 /// way gets a response that closes the connection, instead of a reset.
 pub const HTTP_IDLE_GRACE: Duration = Duration::from_millis(500);

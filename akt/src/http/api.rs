@@ -1,6 +1,7 @@
 //! [`Api`], the builder of the generated router.
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -12,11 +13,12 @@ use super::capacity::Budget;
 use super::cors::Origins;
 use super::operation::{EVENTS, Kind, Operation};
 use super::route::{self, Access, Authenticate};
+use super::serve::IdleTimeout;
 use super::socket::{self, View};
 use super::versions::Versions;
 use super::{HttpHandlers, Problem, client, events, grain, openapi};
 use crate::actor::{CallInfo, Caller, WireProtocol};
-use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
+use crate::base::limits::{HTTP_BODY_BYTES, HTTP_IDLE_TIMEOUT_MAX, HTTP_TIMEOUT};
 use crate::base::ordered::OrderedMap;
 use crate::grain::Grain;
 use crate::persistence::EventSourced;
@@ -41,6 +43,8 @@ pub struct Api {
     pub(super) has_query_keys: bool,
     pub(super) has_websocket: bool,
     pub(super) reauthenticate_after: Duration,
+    /// `None` until the program has chosen.
+    pub(super) socket_middleware: Option<bool>,
     pub(super) origins: Origins,
     pub(super) client_files: client::Files,
     pub(super) body_limit: usize,
@@ -62,6 +66,7 @@ impl Api {
             has_query_keys: false,
             has_websocket: false,
             reauthenticate_after: socket::REAUTHENTICATE_AFTER,
+            socket_middleware: None,
             origins: Origins::default(),
             client_files: client::Files::default(),
             body_limit: HTTP_BODY_BYTES,
@@ -149,6 +154,17 @@ impl Api {
     /// handler's own `timeout` replaces it.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
+        self
+    }
+
+    /// Sets how long [`serve`](super::serve) waits for the head of a connection's next request, up to a
+    /// day. Defaults to 75 seconds. All APIs of a system share it, so the last call wins.
+    ///
+    /// It must exceed the idle timeout of the load balancer, which otherwise sends requests on
+    /// connections that are closing. Google Cloud's load balancers need more than 600 seconds.
+    pub fn idle_timeout(self, timeout: Duration) -> Self {
+        let timeout = IdleTimeout(timeout.min(HTTP_IDLE_TIMEOUT_MAX));
+        self.system.insert_extension(Arc::new(timeout));
         self
     }
 

@@ -7,7 +7,7 @@ use axum::extract::{Request, State};
 use axum::http::header::{
     ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS,
     ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, ACCESS_CONTROL_MAX_AGE,
-    ACCESS_CONTROL_REQUEST_HEADERS, ACCESS_CONTROL_REQUEST_METHOD, ORIGIN, VARY,
+    ACCESS_CONTROL_REQUEST_HEADERS, ACCESS_CONTROL_REQUEST_METHOD, HOST, ORIGIN, VARY,
 };
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::middleware::{self, Next};
@@ -49,6 +49,19 @@ impl Api {
     pub(super) fn allows_origin(&self, origin: &HeaderValue) -> bool {
         self.origins.is_listed(origin)
     }
+}
+
+/// Returns `true` if `origin` is the one that the request was sent to.
+pub(super) fn is_own_origin(origin: &HeaderValue, headers: &HeaderMap) -> bool {
+    // Only the proxy that terminates TLS knows the request's scheme.
+    let is_secure = headers
+        .get("x-forwarded-proto")
+        .is_some_and(|value| value.as_bytes().starts_with(b"https"));
+    let Some((scheme, authority)) = origin.to_str().unwrap_or_default().split_once("://") else {
+        return false;
+    };
+    let is_same = |host: &HeaderValue| host.as_bytes().eq_ignore_ascii_case(authority.as_bytes());
+    (scheme == "https" || !is_secure) && headers.get(HOST).is_some_and(is_same)
 }
 
 /// Returns an origin as browsers write it: in lowercase, without a default port or a final slash.

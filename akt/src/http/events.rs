@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::capacity::{self, Budget, Query};
 use super::grain::authorize_events;
+use super::measures::Open;
 use super::operation::{
     Answer, Input, Invocation, Item, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs, encode,
 };
@@ -139,11 +140,13 @@ pub(super) fn respond(
     render: Render,
     mut last_id: Option<u64>,
 ) -> Response {
+    let open = Open::new(system, "event_stream");
     let values = items.map(move |item| {
         let (id, value) = match item? {
             Item::Value { id, value } => (id, value),
             Item::Gap { first, last } => return Ok(gap_event(first, last)),
         };
+        open.iter().for_each(Open::count_item);
         let mut event = Event::default();
         if let Some(last) = &mut last_id {
             *last = id.unwrap_or(last.saturating_add(1));
@@ -166,7 +169,11 @@ pub(super) fn respond(
 /// Reports a transient problem inside a stream. A browser reconnects after that, but never after an
 /// error status.
 pub(super) fn respond_with_failure(problem: Problem) -> Response {
-    event_stream(stream::once(ready(failure(problem))))
+    let status = problem.status();
+    let mut response = event_stream(stream::once(ready(failure(problem))));
+    // The metrics count it as the error that it is.
+    response.extensions_mut().insert(status);
+    response
 }
 
 /// The event has an ID, so that a browser that reconnects is not told again.

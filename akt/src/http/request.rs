@@ -5,6 +5,7 @@ use axum::http::header::{CONTENT_ENCODING, CONTENT_TYPE, ORIGIN};
 use ring::digest::{Context, SHA256};
 use serde_json::Value;
 
+use super::cors::is_own_origin;
 use super::operation::{KeyUse, LAST_EVENT_ID, StoredKey};
 use super::problem::{Class, Problem};
 use super::unique_fields::UniqueFields;
@@ -32,8 +33,14 @@ pub(super) fn parse_body<'a>(
 ) -> Result<Option<Json<'a>>, Problem> {
     let media_type = header(headers, CONTENT_TYPE.as_str()).and_then(|text| text.split(';').next());
     if !media_type.is_some_and(|text| text.trim().eq_ignore_ascii_case("application/json")) {
-        let is_cross_origin = headers.contains_key(ORIGIN)
-            && header(headers, "sec-fetch-site") != Some("same-origin");
+        let is_cross_origin = headers.get(ORIGIN).is_some_and(|origin| {
+            // Browsers send this header only over HTTPS and to localhost.
+            let site = headers.get("sec-fetch-site");
+            site.map_or_else(
+                || !is_own_origin(origin, headers),
+                |site| site != "same-origin",
+            )
+        });
         if is_cross_origin || !body.is_empty() {
             return Err(Class::NOT_JSON.into());
         }

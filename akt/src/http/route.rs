@@ -18,12 +18,12 @@ use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs
 use super::path::RoutePath;
 use super::problem::{Class, Problem};
 use super::versions::VERSIONS_PARAMETER;
-use super::{Api, client, events, query, request, socket};
+use super::{Api, client, events, measures, middleware, query, request, socket};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
 use crate::wire::json::{Json, Shape};
 
-static FINGERPRINT: HeaderName = HeaderName::from_static("akt-fingerprint");
+pub(super) static FINGERPRINT: HeaderName = HeaderName::from_static("akt-fingerprint");
 
 type FromRequest<T> = Box<dyn Fn(&Parts) -> T + Send + Sync>;
 
@@ -55,14 +55,14 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
     access: Access,
     document: Value,
 ) -> Router<S> {
-    let budget = Budget::of(&api.system);
+    measures::declare(&api.system, api.kinds.keys().copied());
     let origins = api.origins.clone();
     let service = Arc::new(Service {
         fingerprint: client::fingerprint(&api).into(),
+        budget: Budget::of(&api.system),
         api,
         access,
         document,
-        budget: Arc::clone(&budget),
     });
     let mut router: Router<S> = client::router(&service.api);
     if service.api.has_websocket {
@@ -72,8 +72,14 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
         let path = format!("/{}/{{key}}/{{*operation}}", path_segment(kind));
         let service = Arc::clone(&service);
         let handler = move |request: Request| async move {
+            let start = time::now();
             let response = service.call(kind, request).await;
             let mut response = response.unwrap_or_else(Problem::into_response);
+            let status = response
+                .extensions_mut()
+                .remove()
+                .unwrap_or(response.status());
+            measures::time_response(&service.api.system, kind, status, start);
             response
                 .headers_mut()
                 .insert(&FINGERPRINT, service.fingerprint.clone());
@@ -81,13 +87,15 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
         };
         router = router.route(&path, any(handler));
     }
+    let described = Arc::clone(&service);
     let describe = move |request: Request| async move {
         let parts = request.into_parts().0;
-        let response = service.describe(&parts).await;
+        let response = described.describe(&parts).await;
         response.unwrap_or_else(Problem::into_response)
     };
     let router = router.route("/openapi.json", any(describe));
-    origins.apply(capacity::limit(router, budget))
+    let router = origins.apply(capacity::limit(router, Arc::clone(&service)));
+    middleware::apply(router, &service)
 }
 
 /// What an authorized request is addressed to.

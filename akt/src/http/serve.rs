@@ -10,8 +10,8 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
-use axum::http::HeaderValue;
 use axum::http::header::CONNECTION;
+use axum::http::{HeaderValue, Method};
 use futures_util::FutureExt;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -23,6 +23,8 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
 use super::capacity::{self, Activity, CONNECTIONS, OpenConnections, Socket};
+use super::measures::Open;
+use super::middleware;
 use crate::base::limits::{HTTP_CONNECTIONS, HTTP_DRAIN, HTTP_IDLE_GRACE, HTTP_IDLE_TIMEOUT};
 use crate::base::time;
 use crate::server::unread::{self, UnreadBody};
@@ -37,6 +39,8 @@ const BUFFER_BYTES: usize = 64 << 10;
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a new connection waits for an idle one to close, which may still have data to send.
 const EVICTION_TIMEOUT: Duration = Duration::from_millis(100);
+
+pub(super) struct IdleTimeout(pub(super) Duration);
 
 /// Serves `app` over HTTP/1.1 until `system` has shut down, and returns the report of the shutdown.
 ///
@@ -113,7 +117,7 @@ async fn accept_until_shutdown(
     listener: &TcpListener,
     app: &Router,
 ) -> JoinSet<()> {
-    let refuse_all = capacity::refuse_all();
+    let refuse_all = capacity::refuse_all(system.clone());
     let mut connections = JoinSet::new();
     let mut open = OpenConnections::default();
     let mut refusals = JoinSet::<Option<()>>::new();
@@ -168,6 +172,8 @@ async fn connection(
     activity: Arc<Activity>,
 ) {
     let shutting_down = system.shutting_down();
+    let idle_timeout = system.extension::<IdleTimeout>();
+    let _open = Open::new(&system, "connection");
     let app = TowerToHyperService::new(app);
     let requests = Arc::clone(&activity);
     let service = service_fn(move |request: hyper::Request<Incoming>| {
@@ -175,10 +181,16 @@ async fn connection(
         let mut request = request.map(Body::new);
         let unread = UnreadBody::watch(&mut request);
         request.extensions_mut().insert(ConnectInfo(peer));
+        middleware::record_handshake(&system, &app, &mut request);
+        // The API itself may refuse a CORS preflight.
+        let uri = (request.method() != Method::OPTIONS).then(|| request.uri().clone());
         let system = system.clone();
         let response = app.call(request);
         async move {
             let mut response = unread.drain(response.await?).await;
+            if let Some(uri) = uri {
+                middleware::check_refusal(&system, &uri, &response);
+            }
             capacity::disable_proxy_buffering(&mut response);
             // The client then sends nothing more, so closing the connection loses no request.
             if system.is_shutting_down() && !response.status().is_informational() {
@@ -191,7 +203,7 @@ async fn connection(
     });
     let mut connection = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(HTTP_IDLE_TIMEOUT)
+        .header_read_timeout(idle_timeout.map_or(HTTP_IDLE_TIMEOUT, |timeout| timeout.0))
         .max_buf_size(BUFFER_BYTES)
         .serve_connection(TokioIo::new(socket), service)
         .with_upgrades();

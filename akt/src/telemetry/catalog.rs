@@ -81,6 +81,8 @@ pub fn catalog() -> impl Iterator<Item = &'static Definition> {
         DATACENTERS,
         #[cfg(feature = "stream")]
         STREAMS,
+        #[cfg(feature = "http")]
+        HTTP,
     ];
     ALL.iter().copied().flatten()
 }
@@ -310,6 +312,30 @@ const BACKLOG: &[Definition] = metrics! {
     Gauge akt_store_shared_kinds() "Durable kinds of this node that another cluster also hosts on the same store."
         => |s| single(crate::grain::durable::hosts::conflicts(s.system).len() as f64);
 };
+
+#[cfg(feature = "http")]
+const HTTP: &[Definition] = metrics! {
+    Histogram akt_http_request_duration_seconds(kind, status)
+        "Time to respond to a generated route or a socket's call, with `2xx`, `4xx` or `5xx`. Early refusals have the kind `<none>`."
+        => http_requests;
+    Gauge akt_http_open(type)
+        "Open connections, sockets, event streams, and subscriptions to views, broadcasts and streams."
+        => |s| s.unfinished(Measure::HTTP_OPENED, Measure::HTTP_CLOSED, HTTP_TYPES);
+    Counter akt_http_opened_total(type) "Those opened so far."
+        => |s| s.counts(Measure::HTTP_OPENED, HTTP_TYPES);
+    Counter akt_http_items_total(type) "Values sent to event streams and subscriptions."
+        => |s| s.counts(Measure::HTTP_ITEM, ["event_stream", "view", "broadcast", "stream"]);
+};
+
+#[cfg(feature = "http")]
+const HTTP_TYPES: [&str; 6] = [
+    "connection",
+    "socket",
+    "event_stream",
+    "view",
+    "broadcast",
+    "stream",
+];
 
 #[cfg(feature = "saga")]
 const SAGA: &[Definition] = metrics! {
@@ -546,4 +572,19 @@ fn suspended_sagas(scrape: &Scrape<'_>) -> Rows {
 fn stages(scrape: &Scrape<'_>, read: fn(crate::stream::StageMetrics) -> f64) -> Rows {
     let stages = scrape.system.stream_metrics().into_iter();
     labeled(stages.map(|(name, stage)| (name, read(stage))))
+}
+
+#[cfg(feature = "http")]
+fn http_requests(scrape: &Scrape<'_>) -> Rows {
+    let mut rows = Rows::new();
+    for (status, measure) in [
+        ("2xx", Measure::HTTP_2XX),
+        ("4xx", Measure::HTTP_4XX),
+        ("5xx", Measure::HTTP_5XX),
+    ] {
+        for ([kind, _], durations) in scrape.durations_like(measure, Measure::HTTP_5XX) {
+            rows.push(([kind, status.into()], durations));
+        }
+    }
+    rows
 }

@@ -90,6 +90,23 @@ impl<'a> Scrape<'a> {
         labeled(all.iter().map(|(label, all)| (*label, all.count as f64)))
     }
 
+    /// Returns how many have begun but not ended, for each label.
+    #[cfg(feature = "http")]
+    pub(super) fn unfinished(
+        &self,
+        begun: Measure,
+        ended: Measure,
+        labels: impl IntoIterator<Item = &'static str>,
+    ) -> Rows {
+        let totals = [ended, begun].map(|measure| self.totals(measure));
+        labeled(labels.into_iter().map(|label| {
+            let [ended, begun] = totals
+                .each_ref()
+                .map(|all| all.get(label).map_or(0, |it| it.count));
+            (label, begun.saturating_sub(ended) as f64)
+        }))
+    }
+
     /// Returns a histogram for each label.
     #[allow(dead_code, reason = "only used by optional subsystems")]
     pub(super) fn durations(&self, measure: Measure) -> Rows {

@@ -223,6 +223,20 @@ impl Site {
 pub struct Page(WebSocketStream<DuplexStream>);
 
 impl Page {
+    /// Opens `/api/socket` of a real server, with a session cookie.
+    pub async fn connect(address: std::net::SocketAddr, user: &str) -> Self {
+        let (client, mut near) = tokio::io::duplex(8 << 10);
+        let mut far = tokio::net::TcpStream::connect(address).await.unwrap();
+        tokio::spawn(async move { tokio::io::copy_bidirectional(&mut near, &mut far).await });
+        let mut request = "ws://site.test/api/socket".into_client_request().unwrap();
+        request
+            .headers_mut()
+            .insert("cookie", user.parse().unwrap());
+        let mut page = Self(client_async(request, client).await.unwrap().0);
+        assert_eq!(page.ask(hello(user)).await["type"], "ready");
+        page
+    }
+
     pub async fn send(&mut self, message: impl ToString) {
         soon(self.0.send(Message::text(message.to_string())))
             .await

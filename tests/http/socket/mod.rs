@@ -2,5 +2,5 @@
 
 mod access;
 mod calls;
-mod fixtures;
+pub mod fixtures;
 mod subscriptions;

@@ -16,7 +16,7 @@ import { tasksView } from "./tasks.js";
 const THEME_KEY = "akt.theme";
 
 /** These tables are part of another view. Every other table gets a link. */
-const SHOWN_ELSEWHERE = ["members", "grains", "backlog", "tasks", "attention"];
+const SHOWN_ELSEWHERE = ["members", "grains", "backlog", "tasks", "attention", "http-requests", "http-connections"];
 
 /**
  * The group of each table that is not about actors.
@@ -56,7 +56,7 @@ function navigation(all, current) {
   const hasStore = all.some(({ name }) => name === "backlog");
   /** @type {Record<string, string[][]>} */
   const groups = {
-    Cluster: [["overview", "Overview"]],
+    Cluster: [["overview", "Overview"], ["http", "HTTP"]],
     Actors: [["grains", "Grains"], ["actors", "Actor tree"]],
     Data: hasStore ? [["data", "Stored grains"], ["calls", "Reminders and sends"], ["tasks", "Tasks"], ...(hasSagas ? [["sagas", "Sagas"]] : [])] : [],
   };
@@ -67,6 +67,10 @@ function navigation(all, current) {
     h("div", { role: "group", "aria-label": group }, h("h3", {}, group),
       links.map(([target, title]) => h("a", { href: `#${target}`, "aria-current": target === current && "page" }, title))));
 }
+
+/** @type {(main: Element, signal: AbortSignal, all: Table[]) => void} */
+const httpView = (main, signal, all) =>
+  all.filter(({ name }) => name.startsWith("http-")).forEach((one) => tableView(main, signal, one));
 
 function route() {
   const [name, query] = location.hash.slice(1).split("?");
@@ -85,6 +89,7 @@ function route() {
   else if (name === "data") dataView(...clear(), params);
   else if (name === "calls") callsView(...clear(), params);
   else if (name === "tasks") tasksView(...clear(), params);
+  else if (name === "http") httpView(...clear(), tables);
   else if (name === "sagas") sagasView(...clear(), params);
   else if (name === "actors") actorTree(...clear(), { id: "actors", title: "Actor tree", grains: false });
   else overview(...clear(), tables);

@@ -62,3 +62,37 @@ pub(super) const KINDS: Table = Table {
     scope: Scope::EachMember,
     rows: |state| Rows::ready(state.samples.lock().kinds()),
 };
+
+pub(super) const HTTP_REQUESTS: Table = Table {
+    name: "http-requests",
+    title: "Requests",
+    description: "Requests to generated routes and calls on sockets, over the last five samples.",
+    columns: &[
+        KIND,
+        Column::new("status", "Status", Format::Status),
+        NODE,
+        Column::new("rate", "Req/s", Format::Rate),
+        Column::new("p50", "p50", Format::Seconds),
+        Column::new("p99", "p99", Format::Seconds),
+        Column::new("messages", "Total", Format::Count),
+    ],
+    sort: "rate",
+    scope: Scope::EachMember,
+    rows: |state| Rows::ready(state.samples.lock().requests()),
+};
+
+pub(super) const HTTP_CONNECTIONS: Table = Table {
+    name: "http-connections",
+    title: "Connections and subscriptions",
+    description: "HTTP connections, event streams, WebSockets and their subscriptions.",
+    columns: &[
+        Column::new("type", "Type", Format::Text),
+        NODE,
+        Column::new("open", "Open", Format::Count),
+        Column::new("opened_total", "Total", Format::Count),
+        Column::new("items_total", "Items sent", Format::Count),
+    ],
+    sort: "open",
+    scope: Scope::EachMember,
+    rows: |state| Rows::ready(state.samples.lock().connections()),
+};

@@ -29,6 +29,8 @@ pub(super) const TABLES: &[&Table] = &[
     &counters::GRAINS,
     &counters::HANDLERS,
     &counters::KINDS,
+    &counters::HTTP_REQUESTS,
+    &counters::HTTP_CONNECTIONS,
     &rankings::MAILBOXES,
     &rankings::RESTARTS,
     &dead_letters::DEAD_LETTERS,

@@ -29,9 +29,11 @@ pub(super) use self::idle::{Activity, OpenConnections};
 pub(super) use self::pages::{Query, paged};
 pub(super) use self::socket::Socket;
 pub(super) use self::upload::Upload;
-use super::events;
 use super::problem::{Class, Problem};
+use super::route::Service;
+use super::{events, measures};
 use crate::server::unread::UnreadBody;
+use crate::system::ActorSystem;
 
 /// Bodies up to this size are not counted. Like a connection's buffers, they are bounded by the number
 /// of connections.
@@ -43,18 +45,19 @@ const EVENT_STREAM: &str = "text/event-stream";
 /// Applies the limits to the routes of `router`.
 pub(super) fn limit<S: Clone + Send + Sync + 'static>(
     router: Router<S>,
-    budget: Arc<Budget>,
+    service: Arc<Service>,
 ) -> Router<S> {
     // This raises the file limit before the first connection.
     LazyLock::force(&STREAMS);
-    router.route_layer(middleware::from_fn_with_state(budget, handle))
+    router.route_layer(middleware::from_fn_with_state(service, handle))
 }
 
-async fn handle(State(budget): State<Arc<Budget>>, mut request: Request, next: Next) -> Response {
+async fn handle(State(service): State<Arc<Service>>, mut request: Request, next: Next) -> Response {
     let unread = UnreadBody::watch(&mut request);
     let is_event_source = is_event_source(&request);
-    let response = admit(budget, request, next).await;
-    let mut response = response.unwrap_or_else(|problem| refusal(problem, is_event_source));
+    let response = admit(Arc::clone(&service.budget), request, next).await;
+    let mut response =
+        response.unwrap_or_else(|problem| refusal(&service.api.system, problem, is_event_source));
     disable_proxy_buffering(&mut response);
     unread.drain(response).await
 }
@@ -72,15 +75,16 @@ async fn admit(budget: Arc<Budget>, request: Request, next: Next) -> Result<Resp
 }
 
 /// Returns the router for connections beyond the limit.
-pub(super) fn refuse_all() -> Router {
-    Router::new().fallback(|request: Request| {
+pub(super) fn refuse_all(system: ActorSystem) -> Router {
+    Router::new().fallback(move |request: Request| {
         let problem = Problem::new(Class::OVERLOADED, "the server has too many connections");
-        std::future::ready(refusal(problem, is_event_source(&request)))
+        std::future::ready(refusal(&system, problem, is_event_source(&request)))
     })
 }
 
 /// Closes the connection too, which frees its file descriptor and its buffers.
-fn refusal(problem: Problem, is_event_source: bool) -> Response {
+fn refusal(system: &ActorSystem, problem: Problem, is_event_source: bool) -> Response {
+    measures::count_refusal(system, problem.status());
     let mut response = if is_event_source {
         events::respond_with_failure(problem)
     } else {

@@ -224,6 +224,10 @@ fn scalar(shape: &Shape, direction: Direction) -> Value {
         Shape::Char => json!({ "type": "string", "minLength": 1, "maxLength": 1 }),
         Shape::Text(None) => json!({ "type": "string" }),
         Shape::Text(Some("ip")) => json!({ "anyOf": [formatted("ipv4"), formatted("ipv6")] }),
+        Shape::Text(Some("decimal")) => {
+            let pattern = r"^-?[0-9]{1,29}(\.[0-9]{1,28})?$";
+            json!({ "type": "string", "format": "decimal", "pattern": pattern, "examples": ["-12.50"] })
+        }
         Shape::Text(Some(format)) => match example(format) {
             Some(text) => json!({ "type": "string", "format": format, "examples": [text] }),
             None => formatted(format),
@@ -249,7 +253,6 @@ fn example(format: &str) -> Option<&'static str> {
         "time-local" => "12:00:00",
         "date-time-local" => "2030-01-31T12:00:00",
         "date-time-zoned" => "2030-01-31T12:00:00+01:00[Europe/Paris]",
-        "decimal" => "-12.50",
         _ => return None,
     })
 }

@@ -21,6 +21,7 @@ use crate::base::limits::HTTP_KEEP_ALIVE;
 use crate::base::time;
 use crate::http::problem::{Class, Problem};
 use crate::http::route::Service;
+use crate::http::{measures, middleware};
 
 /// How much a socket sends before it reads again, and before another subscription gets its turn.
 const BATCH_BYTES: usize = 32 << 10;
@@ -189,7 +190,10 @@ impl Connection {
                 }
                 match self.start(id, header.command, text).await {
                     Ok(()) => Ok(()),
-                    Err(problem) => self.transport.reply(id, &Reply::error(problem)).await,
+                    Err(problem) => {
+                        measures::count_refusal(&self.service.api.system, problem.status());
+                        self.transport.reply(id, &Reply::error(problem)).await
+                    }
                 }
             }
         }
@@ -207,6 +211,9 @@ impl Connection {
         // Waiting would keep this socket from sending the replies that hold the memory.
         self.service.budget.try_admit()?;
         let request = dispatch::Request::parse(&self.service, self.identity.caller(), text)?;
+        if let Some(handshake) = &self.identity.request {
+            middleware::check_call(&self.service.api, handshake, &request.route.call).await?;
+        }
         let is_call = command == Command::Call;
         let replies = if is_call {
             request.call()?

@@ -16,6 +16,7 @@ use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::grain::live;
 use crate::http::capacity::{self, Charge};
+use crate::http::measures::{self, Open};
 use crate::http::operation::{Answer, Invocation, Kind, LAST_EVENT_ID, Operation, Output};
 use crate::http::problem::{Class, Problem};
 use crate::http::request::parse_json;
@@ -57,6 +58,34 @@ impl Route {
         Ok(self.service.render(shape, encoded)?.to_string().into())
     }
 
+    /// Records a call in the metrics, as if it were a request.
+    async fn timed(
+        &self,
+        answer: impl Future<Output = Result<Answer, Problem>>,
+    ) -> Result<Answer, Problem> {
+        let start = time::now();
+        let answer = answer.await;
+        let status = match &answer {
+            Ok(Answer::Error(_)) => Class::HANDLER_ERROR.status,
+            Ok(_) => http::StatusCode::OK,
+            Err(problem) => problem.status(),
+        };
+        measures::time_response(&self.service.api.system, self.kind()?.name, status, start);
+        answer
+    }
+
+    /// Counts a subscription as open until its replies are dropped.
+    fn counted(&self, label: &'static str, replies: Replies) -> Replies {
+        let Some(open) = Open::new(&self.service.api.system, label) else {
+            return replies;
+        };
+        Box::pin(replies.inspect(move |reply| {
+            if !reply.is_last() && !reply.body().is_empty() {
+                open.count_item();
+            }
+        }))
+    }
+
     /// Returns the reply to a call. A handler's `Err` is a reply too.
     pub(super) fn reply(&self, answer: Answer) -> Result<Reply, Problem> {
         let operation = self.operation()?;
@@ -94,7 +123,7 @@ impl Unsent {
 
 /// A message that the policy has allowed.
 pub(super) struct Request<'a> {
-    route: Arc<Route>,
+    pub(super) route: Arc<Route>,
     fields: Object<'a>,
 }
 
@@ -143,7 +172,10 @@ impl<'a> Request<'a> {
         let route = self.route;
         // A task counts the reply even while the socket is blocked.
         let running = task::spawn(async move {
-            let reply = answer.await.and_then(|answer| route.reply(answer));
+            let reply = route
+                .timed(answer)
+                .await
+                .and_then(|answer| route.reply(answer));
             Unsent::new(&route, reply)
         });
         let handle = TaskHandle::new(&running);
@@ -163,11 +195,16 @@ impl<'a> Request<'a> {
         let method = self.route.call.method();
         let timeout = self.route.service.api.timeout;
         let replies = if let Some(broadcast) = kind.broadcasts.get(method) {
-            start_within(timeout, broadcast.subscribe(route)?)
+            self.route.counted(
+                "broadcast",
+                start_within(timeout, broadcast.subscribe(route)?),
+            )
         } else if let Some(view) = kind.views.get(method) {
-            start_within(timeout, view.subscribe(route, self.invocation()?.input)?)
+            let replies = view.subscribe(route, self.invocation()?.input)?;
+            self.route.counted("view", start_within(timeout, replies))
         } else if is_stream(self.route.operation()?) {
-            stream::subscribe(route, self.invocation()?)
+            self.route
+                .counted("stream", stream::subscribe(route, self.invocation()?))
         } else {
             let detail = "use `call`, or mark the handler with `http(watch)`";
             return Err(Problem::new(Class::WRONG_METHOD, detail));

@@ -8,12 +8,13 @@ use futures_util::FutureExt;
 use super::protocol::Close;
 use crate::actor::Caller;
 use crate::base::time::{self, Instant};
+use crate::http::middleware;
 use crate::http::route::Service;
 
 pub(super) struct Identity {
     caller: Caller,
-    /// The request that opened the socket. `None` if the API is public.
-    request: Option<Box<Parts>>,
+    /// The request that opened the socket. `None` if nothing checks it again.
+    pub(super) request: Option<Box<Parts>>,
     verified: Instant,
 }
 
@@ -28,12 +29,16 @@ impl Identity {
         if let Some(text) = authorization {
             let mut value = HeaderValue::try_from(text).map_err(|_| Close::UNAUTHENTICATED)?;
             value.set_sensitive(true);
+            request
+                .extensions
+                .insert(middleware::HelloAuthorization(value.clone()));
             request.headers.insert(AUTHORIZATION, value);
         }
         let caller = authenticate(service, &request).await?;
         Ok(Self {
             caller,
-            request: (!service.is_public()).then_some(request),
+            request: (!service.is_public() || service.api.socket_middleware == Some(true))
+                .then_some(request),
             verified: time::now(),
         })
     }
@@ -60,7 +65,7 @@ impl Identity {
 }
 
 async fn authenticate(service: &Service, request: &Parts) -> Result<Caller, Close> {
-    match service.authenticate(request).await {
+    match middleware::authenticate(service, request).await {
         Ok(caller) => Ok(caller),
         Err(problem) if problem.status().is_server_error() => Err(Close::TRY_LATER),
         Err(_) => Err(Close::UNAUTHENTICATED),

@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::Request;
 use axum::http::header::{
-    CONNECTION, HOST, ORIGIN, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION,
-    UPGRADE,
+    CONNECTION, ORIGIN, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION, UPGRADE,
 };
 use axum::http::{HeaderMap, HeaderName, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -21,10 +20,12 @@ use super::connection;
 use crate::base::limits::HTTP_DRAIN;
 use crate::base::time;
 use crate::dispatch::task;
-use crate::http::Api;
 use crate::http::capacity::STREAMS;
+use crate::http::cors::is_own_origin;
+use crate::http::measures::Open;
 use crate::http::problem::{Class, Problem};
 use crate::http::route::Service;
+use crate::http::{Api, middleware};
 use crate::system::{ActorSystem, Phase};
 
 /// The constant of the handshake, from section 1.3 of RFC 6455.
@@ -77,8 +78,10 @@ fn accept(
     }
     let too_many = || Problem::new(Class::OVERLOADED, "the server has too many sockets");
     let permit = STREAMS.try_acquire().ok_or_else(too_many)?;
+    middleware::check_handshake(&service.api, &request)?;
     let system = system.clone();
     task::spawn(async move {
+        let _counted = Open::new(&system, "socket");
         tokio::select! {
             biased;
             () = connection::run(service, upgrade, request) => {}
@@ -121,16 +124,5 @@ fn is_origin_allowed(api: &Api, headers: &HeaderMap) -> bool {
     let Some(origin) = headers.get(ORIGIN) else {
         return true;
     };
-    // Only the proxy that terminates TLS knows the request's scheme.
-    let is_secure = headers
-        .get("x-forwarded-proto")
-        .is_some_and(|value| value.as_bytes().starts_with(b"https"));
-    if let Some((scheme, authority)) = origin.to_str().unwrap_or_default().split_once("://")
-        && (scheme == "https" || !is_secure)
-        && let Some(host) = headers.get(HOST)
-        && host.as_bytes().eq_ignore_ascii_case(authority.as_bytes())
-    {
-        return true;
-    }
-    api.allows_origin(origin)
+    is_own_origin(origin, headers) || api.allows_origin(origin)
 }

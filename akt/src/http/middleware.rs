@@ -1,0 +1,246 @@
+//! Applies the application's middleware to a WebSocket, or warns that the socket bypasses it.
+//!
+//! A middleware sees only the handshake. To ask it again, a socket sends a probe through the router
+//! that `serve` runs: a copy of the handshake, which the API returns instead of handling it.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, Weak};
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{ConnectInfo, Request};
+use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONNECTION, UPGRADE};
+use axum::http::request::Parts;
+use axum::http::{Method, StatusCode, Uri};
+use axum::middleware::{Next, from_fn};
+use axum::response::{IntoResponse, Response};
+use hyper::service::Service as _;
+use hyper_util::service::TowerToHyperService;
+use parking_lot::Mutex;
+
+use super::Api;
+use super::operation::path_segment;
+use super::path::{KEY_PARAMETER, KEY_PLACEHOLDER};
+use super::problem::Problem;
+use super::route::{FINGERPRINT, Service};
+use crate::actor::{CallInfo, Caller};
+use crate::base::time;
+use crate::system::ActorSystem;
+
+const ADVICE: &str = "a WebSocket passes through middleware only when it opens; set \
+                      `Api::socket_middleware` to `true` if the middleware restricts access, or else to `false`";
+
+impl Api {
+    /// Sets whether the middleware around this API also checks the messages of its
+    /// [WebSocket](Self::websocket). By default it sees only the handshake, and akt logs a warning if
+    /// it adds an extension to that, or refuses a request under [`serve`](super::serve).
+    ///
+    /// With `true`, the socket sends these requests through the router, with the headers of its
+    /// handshake and without a body. The API responds with 204, and runs no handler.
+    ///
+    /// | When | Request | If it does not reach the API |
+    /// |---|---|---|
+    /// | Before a call or subscription | To its route: a `GET` if the route has one, and otherwise a `POST` | It is `forbidden` |
+    /// | At each [authentication](Self::reauthenticate_after) | The handshake, which `authenticate` then gets | The socket closes |
+    ///
+    /// After the status 429 or 5xx, the client retries. A route of your own with the same path would
+    /// handle the request. This needs `serve`; under another server, the handshake gets 500.
+    pub fn socket_middleware(mut self, applies: bool) -> Self {
+        self.socket_middleware = Some(applies);
+        self
+    }
+}
+
+/// The APIs of a system that have a socket, and have not set `socket_middleware`.
+#[derive(Default)]
+struct Undecided(Mutex<Vec<Weak<Service>>>);
+
+/// Marks a probe, and as an extension of a system, that its sockets send them.
+#[derive(Clone)]
+struct Probe;
+
+/// A handshake as it was before any middleware.
+struct Handshake {
+    app: TowerToHyperService<Router>,
+    request: Parts,
+}
+
+pub(super) fn apply<S: Clone + Send + Sync + 'static>(
+    router: Router<S>,
+    service: &Arc<Service>,
+) -> Router<S> {
+    let api = &service.api;
+    if api.socket_middleware == Some(true) {
+        api.system.insert_extension(Arc::new(Probe));
+        return router.route_layer(from_fn(return_probe));
+    }
+    if api.has_websocket && api.socket_middleware.is_none() {
+        let undecided = api.system.extension_or(Undecided::default);
+        undecided.0.lock().push(Arc::downgrade(service));
+    }
+    router
+}
+
+async fn return_probe(request: Request, next: Next) -> Response {
+    if request.extensions().get::<Probe>().is_none() {
+        return next.run(request).await;
+    }
+    let mut response = (StatusCode::NO_CONTENT, [(CACHE_CONTROL, "no-store")]).into_response();
+    response.extensions_mut().insert(request.into_parts().0);
+    response
+}
+
+pub(super) fn record_handshake(
+    system: &ActorSystem,
+    app: &TowerToHyperService<Router>,
+    original: &mut Request,
+) {
+    if !original.headers().contains_key(UPGRADE) || system.extension::<Probe>().is_none() {
+        return;
+    }
+    let mut request = Request::new(()).into_parts().0;
+    request.uri = original.uri().clone();
+    request.headers = original.headers().clone();
+    request.extensions.insert(Probe);
+    if let Some(&peer) = original.extensions().get::<ConnectInfo<SocketAddr>>() {
+        request.extensions.insert(peer);
+    }
+    let app = app.clone();
+    original
+        .extensions_mut()
+        .insert(Arc::new(Handshake { app, request }));
+}
+
+impl Handshake {
+    /// Returns `None` unless `api` applies its middleware to sockets.
+    fn of<'a>(api: &Api, opened: &'a Parts) -> Option<&'a Arc<Self>> {
+        opened
+            .extensions
+            .get()
+            .filter(|_| api.socket_middleware == Some(true))
+    }
+
+    /// Returns the request as the middleware has passed it on.
+    async fn probe(&self, api: &Api, opened: &Parts, mut request: Parts) -> Result<Parts, Problem> {
+        if let Some(value) = opened.extensions.get::<HelloAuthorization>() {
+            request.headers.insert(AUTHORIZATION, value.0.clone());
+        }
+        let response = self.app.call(Request::from_parts(request, Body::empty()));
+        let response = time::within(api.timeout, Box::pin(response)).await;
+        let Ok(mut response) = response.ok_or_else(Problem::unavailable)?;
+        match response.status().as_u16() {
+            429 | 500.. => Err(Problem::unavailable()),
+            _ => response
+                .extensions_mut()
+                .remove()
+                .ok_or_else(Problem::forbidden),
+        }
+    }
+}
+
+/// The header that a socket's first message has supplied, as opposed to one that a middleware has set.
+#[derive(Clone)]
+pub(super) struct HelloAuthorization(pub(super) axum::http::HeaderValue);
+
+pub(super) async fn authenticate(service: &Service, opened: &Parts) -> Result<Caller, Problem> {
+    let Some(handshake) = Handshake::of(&service.api, opened) else {
+        return service.authenticate(opened).await;
+    };
+    let request = handshake
+        .probe(&service.api, opened, handshake.request.clone())
+        .await?;
+    service.authenticate(&request).await
+}
+
+/// Fails if the middleware would refuse the call over HTTP.
+pub(super) async fn check_call(api: &Api, opened: &Parts, call: &CallInfo) -> Result<(), Problem> {
+    let Some(handshake) = Handshake::of(api, opened) else {
+        return Ok(());
+    };
+    let mut request = handshake.request.clone();
+    let prefix = request
+        .uri
+        .path()
+        .strip_suffix("/socket")
+        .ok_or_else(Problem::forbidden)?;
+    let kind = path_segment(call.kind());
+    let key = path_segment(call.key());
+    let method = call.method();
+    let uri = if api.has_query_keys {
+        format!("{prefix}/{kind}/{KEY_PLACEHOLDER}{method}?{KEY_PARAMETER}={key}")
+    } else {
+        format!("{prefix}/{kind}/{key}/{method}")
+    };
+    request.uri = uri.parse().map_err(Problem::internal)?;
+    let operation = api
+        .kinds
+        .get(call.kind())
+        .and_then(|kind| kind.operations.get(method));
+    if operation.is_some_and(|operation| !operation.verbs.has_get()) {
+        request.method = Method::POST;
+    }
+    // A middleware may let every handshake pass.
+    request.headers.remove(UPGRADE);
+    request.headers.remove(CONNECTION);
+    handshake.probe(api, opened, request).await.map(drop)
+}
+
+/// Refuses a socket that could not send its probes, and reports one that may outlive a session.
+pub(super) fn check_handshake(api: &Api, opened: &Parts) -> Result<(), Problem> {
+    if api.socket_middleware == Some(true) && Handshake::of(api, opened).is_none() {
+        return Err(Problem::internal(
+            "`Api::socket_middleware` needs `akt::http::serve`",
+        ));
+    }
+    if api.socket_middleware.is_none() {
+        // Extensions cannot be listed, but they print the names of their types.
+        let names = format!("{:?}", opened.extensions);
+        let is_foreign = |name: &&str| {
+            name.contains("::")
+                && !["axum::", "hyper::", "akt::http::", "akt::server::"]
+                    .iter()
+                    .any(|own| name.contains(own))
+        };
+        if let Some(extension) = names.trim_matches(['{', '}']).split(", ").find(is_foreign)
+            && api.system.is_first_warning("socket extension", "")
+        {
+            tracing::warn!(
+                extension,
+                "a socket may outlive a middleware's session: {ADVICE}"
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Reports a middleware that has refused a request for something that a socket also serves.
+pub(super) fn check_refusal(system: &ActorSystem, uri: &Uri, response: &Response) {
+    let status = response.status().as_u16();
+    if !matches!(status, 302 | 303 | 401 | 403) || response.headers().contains_key(&FINGERPRINT) {
+        return;
+    }
+    let Some(undecided) = system.extension::<Undecided>() else {
+        return;
+    };
+    let path = uri.path();
+    let last = path.rsplit('/').next().unwrap_or_default();
+    let is_route = |service: Arc<Service>| {
+        service.api.kinds.values().any(|kind| {
+            path.contains(&format!("/{}/", path_segment(kind.name))) && kind.method(last).is_some()
+        })
+    };
+    // The API itself responds to a handshake from another origin with 403.
+    let is_bypassed = (last == "socket" && status != 403)
+        || undecided
+            .0
+            .lock()
+            .iter()
+            .filter_map(Weak::upgrade)
+            .any(is_route);
+    if is_bypassed && system.is_first_warning("socket bypass", "") {
+        tracing::warn!(
+            ?path,
+            "a socket can bypass the middleware that refused this request: {ADVICE}"
+        );
+    }
+}
