@@ -62,6 +62,7 @@ mod stored_collections;
 mod stored_schema;
 mod stores;
 mod task_failures;
+mod task_limits;
 mod tasks;
 mod transaction_chains;
 mod transaction_keys;

@@ -1170,7 +1170,35 @@ pub(crate) const TASK_LIMIT: usize = 64;
 
 /// How many tasks of one type wait in a node's memory. Further ones wait in the store.
 #[cfg(all(feature = "cluster", feature = "persistence"))]
-pub(crate) const TASK_QUEUE: usize = 10_000;
+pub(crate) const TASK_QUEUE: usize = 100_000;
+
+/// How many of them wait for that node's own capacity. Further ones may run on other hosts.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_LOCAL_QUEUE: usize = 10_000;
+
+/// How often a grain checks a waiting task that its scheduler can find in the store.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_SCANNED_CHECK_INTERVAL: Duration = Duration::from_hours(24);
+
+/// The longest time between two scans for waiting tasks.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_SCAN_INTERVAL_MAX: Duration = Duration::from_mins(15);
+
+/// How many tasks of one type a node may have claimed in their first commit without having capacity.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_EARLY_CLAIMS: usize = 1024;
+
+/// How long such a task waits for capacity before it joins the queue.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_EARLY_CLAIM_WAIT: Duration = Duration::from_millis(250);
+
+/// How long a node holds a scheduler's request while an attempt is unchanged.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_WATCH_TIME: Duration = Duration::from_secs(3);
+
+/// How long a task waits for its result to be handled, before it has the result stored instead.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_DELIVERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long a task may continue on a node that is stopping, by default.
 #[cfg(all(feature = "cluster", feature = "persistence"))]

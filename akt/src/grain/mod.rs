@@ -86,6 +86,6 @@ pub(crate) use refusal::EarlyRefusal;
 pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};
 #[cfg(feature = "persistence")]
-pub use task::{Finished, Task, TaskCall, TaskContext, TaskError, TaskErrorKind};
+pub use task::{Finished, Task, TaskCall, TaskContext, TaskError, TaskErrorKind, TaskLimit};
 #[cfg(feature = "persistence")]
 pub use transaction::{CallError, Calls, Transaction, TransactionError};

@@ -76,9 +76,10 @@ pub(super) fn host_of(system: &ActorSystem, vtable: &'static KindVTable) -> Opti
     }
 }
 
-/// Returns the markers of the indexes and the `drop_fields` that this node has.
+/// Returns the markers of the indexes, the `drop_fields` and the task types that this node has.
 #[cfg(feature = "persistence")]
 fn storage_markers(
+    system: &ActorSystem,
     kinds: &[Arc<Registration>],
     indexes: &[Arc<super::index::HostedIndex>],
 ) -> Vec<KindId> {
@@ -88,6 +89,7 @@ fn storage_markers(
         .iter()
         .map(|index| index.marker)
         .chain(dropped)
+        .chain(super::task::markers(system))
         .collect()
 }
 
@@ -108,7 +110,7 @@ impl Service {
         let indexes = super::index::HostedIndex::all(system, &kinds);
         #[cfg(feature = "persistence")]
         let hosting = Hosting {
-            storage_markers: storage_markers(&kinds, &indexes),
+            storage_markers: storage_markers(system, &kinds, &indexes),
             ..hosting
         };
 

@@ -43,6 +43,9 @@ pub(super) const GENERATIONS_KIND: &str = "akt.generations";
 /// The kind of the entity that lists the nodes which host durable grains.
 pub(crate) const HOSTS_KIND: &str = "akt.hosts";
 
+/// The kind of the entities that hold the recent starts of a task type.
+pub(crate) const TASK_STARTS_KIND: &str = "akt.task_starts";
+
 /// The kind of the entities that note when the others were last written.
 pub(super) const SWEEP_KIND: &str = "akt.sweep";
 
@@ -72,6 +75,7 @@ pub(crate) fn is_internal_kind(kind: &str) -> bool {
         SCHEMA_KIND,
         SWEEP_KIND,
         SUSPENDED_SAGAS_KIND,
+        TASK_STARTS_KIND,
     ]
     .contains(&kind)
 }

@@ -280,7 +280,7 @@ impl Journal {
         None
     }
 
-    pub(super) fn is_inspectable(&self) -> bool {
+    pub(crate) fn is_inspectable(&self) -> bool {
         let connection = self.connection.get();
         connection.is_some_and(|connection| connection.store.inspectable().is_some())
     }

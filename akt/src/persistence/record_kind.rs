@@ -32,6 +32,9 @@ pub(crate) enum RecordKind {
     SagaStep,
     /// An idempotency key and its reply. In `akt.expiry`, the task that deletes expired keys.
     Key,
+    /// In `akt.task_starts`, a page of starts.
+    #[cfg(feature = "cluster")]
+    TaskStarts,
     /// In `akt.expiry`, the marker that a kind was renamed.
     Renamed,
     /// The sequences of the writes that did not change the entity.
@@ -69,6 +72,8 @@ impl RecordKind {
             #[cfg(feature = "saga")]
             Self::SagaStep => b'j',
             Self::Key => b'k',
+            #[cfg(feature = "cluster")]
+            Self::TaskStarts => b'l',
             Self::Renamed => b'n',
             Self::Unchanged => b'o',
             #[cfg(feature = "saga")]

@@ -154,6 +154,12 @@ impl Journal {
         self.restore_detector.restores()
     }
 
+    /// Waits until there have been more than `known` restores.
+    #[cfg(feature = "cluster")]
+    pub(crate) async fn restored(&self, known: u32) {
+        self.restore_detector.restored(known).await;
+    }
+
     /// Returns `true` if the store has an earlier version of the row, or none.
     pub(super) async fn has_lost(&self, row: &Confirmed) -> Result<bool, StoreError> {
         let Some(store) = self.connect().await?.store.inspectable() else {

@@ -10,6 +10,7 @@ use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
+use tokio::sync::OwnedSemaphorePermit;
 
 use super::StoreError;
 use super::format::{self, check_name};
@@ -19,6 +20,7 @@ use super::store::{EntityId, Record};
 use super::stored_call::StoredCall;
 use super::task_failure::{Failure, TaskErrorKind};
 use crate::base::limits::TASK_ISOLATION_CRASHES;
+use crate::base::rng::Rng;
 use crate::wire::{Arguments, MethodId, Wire};
 
 /// Precedes a task's name in the name of its reminder.
@@ -71,7 +73,9 @@ pub(crate) struct StoredTask {
     /// Describes the last failure or crash.
     pub(super) error: Option<String>,
     /// When the running attempt began, or else from when the next one may begin.
-    pub(super) since: Option<u64>,
+    pub(crate) since: Option<u64>,
+    /// The due time of the record that it was read from.
+    due: Option<u64>,
 }
 
 /// Identifies an attempt within its grain.
@@ -85,6 +89,29 @@ pub(crate) struct AttemptId {
 }
 
 impl StoredTask {
+    pub(super) fn new(kind: &str, input: Bytes, since: u64, claim: Option<&EarlyClaim>) -> Self {
+        let random = || Rng::fresh().next_u64();
+        Self {
+            kind: kind.to_owned(),
+            key: format!("{:016x}{:016x}", random(), random()),
+            attempt: u32::from(claim.is_some()),
+            node: claim.map(|claim| claim.node.clone()),
+            input,
+            failures: 0,
+            crashes: 0,
+            error: None,
+            since: Some(since),
+            due: None,
+        }
+    }
+
+    /// Returns `true` if the task was read from a record that waits only for capacity. A delayed task is due
+    /// when its delay ends, and that check moves the due time on, so this needs no clock.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.node.is_none() && self.since.is_some() && self.due > self.since
+    }
+
     pub(crate) fn is_run_by(&self, attempt: &AttemptId) -> bool {
         self.key == attempt.key
             && self.attempt == attempt.number
@@ -140,7 +167,9 @@ impl StoredTask {
             kind,
             key,
             attempt,
-            node,
+            // Version 0.1.3 stores the empty node of an `Unclaim`.
+            node: node.filter(|node| !node.is_empty()),
+            due: None,
             input,
             failures: call.failures,
             crashes,
@@ -159,15 +188,19 @@ impl StoredTask {
         let records = journal.find_reminders(entity, names).await?;
         // The record of an erased entity is empty.
         let is_wanted = |record: &Record| record.name == *name && !record.data.is_empty();
-        let Some(record) = records.into_iter().find(is_wanted) else {
-            return Ok(None);
-        };
+        let record = records.into_iter().find(is_wanted);
+        record.map_or(Ok(None), |record| Self::from_record(&record))
+    }
+
+    pub(crate) fn from_record(record: &Record) -> Result<Option<Self>, StoreError> {
         let corrupt = |reason| format::DecodeFailure::Corrupt(reason).of("a task");
         let call = StoredCall::decode(&record.data).map_err(corrupt)?;
         if call.method != METHOD {
             return Ok(None);
         }
-        Self::from_call(&call).map(Some).map_err(corrupt)
+        let mut task = Self::from_call(&call).map_err(corrupt)?;
+        task.due = record.due;
+        Ok(Some(task))
     }
 }
 
@@ -185,9 +218,21 @@ impl fmt::Display for StoredTask {
     }
 }
 
+/// Lets the commit that starts a task claim its first attempt for the grain's node.
+pub(crate) struct EarlyClaim {
+    pub(crate) node: String,
+    pub(crate) _permit: OwnedSemaphorePermit,
+}
+
 /// What a grain tells its node about a task, after a commit.
 pub(crate) enum TaskEvent {
     Started(StoredTask),
+    Claimed {
+        task: StoredTask,
+        claim: EarlyClaim,
+        /// No handler has tried to cancel or replace it.
+        is_current: bool,
+    },
     /// It is time to check that a node runs the task.
     Due(StoredTask),
     /// The task was canceled, or replaced by one that starts later.
@@ -197,6 +242,8 @@ pub(crate) enum TaskEvent {
 /// What an attempt asks of its grain.
 pub(crate) enum Action {
     Claim,
+    /// Makes the task wait for this attempt, which has not begun. Its next check follows soon.
+    Unclaim,
     /// Ends the attempt without a failure, because its node is stopping.
     Release,
     Progress {
@@ -210,6 +257,11 @@ pub(crate) enum Action {
     },
     Checkpoint(Bytes),
     Finish {
+        method: MethodId,
+        body: Bytes,
+    },
+    /// Like `Finish`, but saves a write: the result is not stored, and the reply follows its handler's commit.
+    Deliver {
         method: MethodId,
         body: Bytes,
     },
@@ -232,14 +284,19 @@ impl Report {
     const FINISH: u8 = 3;
     const FAIL: u8 = 4;
 
-    /// The variant of `CLAIM`. To version 0.1.3 it is a repeated claim, which changes nothing.
+    /// The variants of `CLAIM`. To version 0.1.3 they are claims, whose attempt its next check finds missing.
     const RELEASE: u8 = 1;
+    const UNCLAIM: u8 = 2;
+    /// The variant of `FINISH`.
+    const DELIVER: u8 = 1;
     /// The variant of `PROGRESS`.
     const RESTART: u8 = 1;
 
     pub(crate) fn encode(self) -> Bytes {
         let variant = match &self.action {
             Action::Release => Self::RELEASE,
+            Action::Unclaim => Self::UNCLAIM,
+            Action::Deliver { .. } => Self::DELIVER,
             Action::Restart { .. } => Self::RESTART,
             Action::Fail(failure) => failure.kind as u8,
             _ => 0,
@@ -249,12 +306,14 @@ impl Report {
             _ => None,
         };
         let (action, method, body) = match self.action {
-            Action::Claim | Action::Release => (Self::CLAIM, 0, Bytes::new()),
+            Action::Claim | Action::Unclaim | Action::Release => (Self::CLAIM, 0, Bytes::new()),
             Action::Progress { method, body } | Action::Restart { method, body } => {
                 (Self::PROGRESS, method.0, body)
             }
             Action::Checkpoint(input) => (Self::CHECKPOINT, 0, input),
-            Action::Finish { method, body } => (Self::FINISH, method.0, body),
+            Action::Finish { method, body } | Action::Deliver { method, body } => {
+                (Self::FINISH, method.0, body)
+            }
             Action::Fail(failure) => (Self::FAIL, 0, Bytes::from(failure.message)),
         };
         let id = self.attempt;
@@ -275,10 +334,12 @@ impl Report {
         let method = MethodId(method);
         let action = match action {
             Self::CLAIM if variant == Self::RELEASE => Action::Release,
+            Self::CLAIM if variant == Self::UNCLAIM => Action::Unclaim,
             Self::CLAIM => Action::Claim,
             Self::PROGRESS if variant == Self::RESTART => Action::Restart { method, body },
             Self::PROGRESS => Action::Progress { method, body },
             Self::CHECKPOINT => Action::Checkpoint(body),
+            Self::FINISH if variant == Self::DELIVER => Action::Deliver { method, body },
             Self::FINISH => Action::Finish { method, body },
             Self::FAIL => Action::Fail(Failure {
                 kind: TaskErrorKind::from_report(variant),

@@ -13,7 +13,9 @@ use super::store::EntityId;
 use super::stored_call::StoredCall;
 use super::task::{StoredTask, name_in};
 use crate::base::backoff::Backoff;
-use crate::base::limits::{TASK_BACKOFF, TASK_CRASH_BACKOFF, TASK_ISOLATION_CRASHES};
+use crate::base::limits::{
+    TASK_BACKOFF, TASK_CRASH_BACKOFF, TASK_ISOLATION_CRASHES, TASK_WAITING_CHECK_INTERVAL,
+};
 use crate::base::panic::{catch, discard};
 use crate::system::ActorSystem;
 use crate::wire::inspect::TEXT_BYTES;
@@ -98,13 +100,15 @@ impl Failure {
 /// The call that tells a grain that its task has failed, or `None` if the type defines none.
 pub(crate) type FailureCall = Result<Option<StoredCall>, String>;
 
-/// How a task type handles failures. It is not stored, so a deploy also changes it for waiting tasks.
+/// How a grain treats the tasks of a type. It is not stored, so a deploy also changes it for waiting tasks.
 #[derive(Clone, Copy)]
 pub(crate) struct Policy {
     pub(crate) name: &'static str,
     pub(crate) backoff: Backoff,
     pub(crate) max_failures: Option<u32>,
     pub(crate) on_failure: fn(&ActorSystem, &EntityId, TaskError) -> FailureCall,
+    /// How often the grain checks a task that waits for capacity.
+    pub(crate) waiting_check: Duration,
 }
 
 impl Policy {
@@ -114,6 +118,7 @@ impl Policy {
         backoff: TASK_BACKOFF,
         max_failures: None,
         on_failure: |_, _, _| Ok(None),
+        waiting_check: TASK_WAITING_CHECK_INTERVAL,
     };
 
     pub(super) fn of(journal: &Journal, owner: &EntityId, kind: &str) -> Self {

@@ -33,6 +33,7 @@ pub use self::stored::StoredGrains;
 pub(super) use self::stored::Types;
 use super::proto::{Request, Response};
 use super::service::Service;
+use super::task::Runner;
 use super::transaction::Transactions;
 use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
@@ -103,7 +104,11 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     if durable.kinds.is_empty() {
         return tasks;
     }
-    for job in maintenance(service) {
+    let runner = Runner::of(Arc::clone(service));
+    for job in maintenance(service)
+        .into_iter()
+        .chain(runner.background_jobs())
+    {
         let durable = Arc::clone(&durable);
         tasks.push(task::spawn_on(system.runtime(), async move {
             if durable.verified().await.is_ok() {
@@ -111,7 +116,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
             }
         }));
     }
-    tasks.extend(super::task::start(service));
+    tasks.extend(runner.start());
     let schemas = schema::record(Arc::clone(service), Arc::clone(&durable));
     tasks.push(task::spawn_on(system.runtime(), schemas));
     let renames = renamed::check(Arc::clone(service));
@@ -260,12 +265,12 @@ impl DurableGrains for DurableService {
 
     fn task_changed(&self, entity: &EntityId, name: &[u8], event: TaskEvent) {
         if let Some(service) = self.service.upgrade() {
-            super::task::changed(&service, entity, name, event);
+            Runner::of(service).changed(entity, name, event);
         }
     }
 
     fn task_policy(&self, owner: &str, kind: &str) -> Option<Policy> {
-        super::task::policy(&*self.service.upgrade()?, owner, kind)
+        Runner::of(self.service.upgrade()?).policy(owner, kind)
     }
 
     fn transact<'a>(&'a self, part: &'a mut Part) -> BoxFuture<'a, Resolution> {

@@ -1,6 +1,6 @@
 //! Runs one attempt of a task, and reports to its grain.
 
-use std::future::poll_fn;
+use std::future::{pending, poll_fn};
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Once};
 use std::time::Duration;
@@ -9,43 +9,83 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
 
 use super::Outcome;
-use super::runner::{Kind, Runner};
+use super::kind::Kind;
+use super::protocol::{Entry, Stage};
+use super::runner::Runner;
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, StoreError};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
-    DURABLE_RECORD_BYTES, TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_ISOLATION_CRASHES,
-    TASK_PROGRESS_TIMEOUT,
+    DURABLE_RECORD_BYTES, TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_DELIVERY_TIMEOUT,
+    TASK_EARLY_CLAIM_WAIT, TASK_ISOLATION_TIME, TASK_PROGRESS_TIMEOUT,
 };
 use crate::base::panic::discard;
 use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::format::{self, Envelope, payload};
-use crate::persistence::journal::Journal;
+use crate::persistence::journal::{Journal, unix_millis};
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
-use crate::persistence::task::{Action, AttemptId, Report, StoredTask, name_in};
+use crate::persistence::task::{Action, AttemptId, EarlyClaim, Report, StoredTask, name_in};
 use crate::persistence::task_failure::{Failure, TaskErrorKind};
 use crate::system::ActorSystem;
 use crate::wire::{KindId, NamedError, NamedReader, UnknownFields};
 
-const RETRY: Backoff = Backoff::exponential(Duration::from_millis(50), Duration::from_secs(2));
+pub(super) const RETRY: Backoff =
+    Backoff::exponential(Duration::from_millis(50), Duration::from_secs(2));
 
 pub(super) struct Attempt {
-    pub(super) service: Arc<Service>,
+    pub(super) runner: Runner,
+    pub(super) entry: Entry,
+    pub(super) stage: watch::Sender<Stage>,
     pub(super) kind: Arc<Kind>,
     pub(super) entity: EntityId,
     pub(super) id: AttemptId,
     /// Makes the attempt check at once whether it is still current.
     pub(super) recheck: Notify,
     /// Ends the attempt, because the grain has replied that it is outdated.
-    pub(super) refused: Notify,
-    pub(super) progress_error: Once,
+    refused: Notify,
+    progress_error: Once,
     /// The fields of the stored value that the task's type does not have.
-    pub(super) unknown: Mutex<Option<Box<UnknownFields>>>,
+    unknown: Mutex<Option<Box<UnknownFields>>>,
+}
+
+/// How an attempt has come to this node.
+pub(super) enum Launch {
+    /// It has capacity, and must be claimed.
+    Queued(OwnedSemaphorePermit),
+    /// It was claimed by the commit that started its task, and needs capacity.
+    Claimed {
+        /// `None` if a handler may have canceled it since.
+        task: Option<StoredTask>,
+        claim: EarlyClaim,
+    },
+}
+
+/// An attempt's share of the limits. It must be dropped after the task's future.
+struct Capacity<'a> {
+    attempt: &'a Attempt,
+    permit: Option<OwnedSemaphorePermit>,
+}
+
+impl Drop for Capacity<'_> {
+    fn drop(&mut self) {
+        // Released first, because the scheduler starts the next attempt as soon as it is told.
+        self.permit = None;
+        self.attempt.stage.send_modify(|stage| {
+            *stage = if *stage == Stage::Starting {
+                Stage::Skipped
+            } else {
+                Stage::Ended
+            };
+        });
+        if !self.attempt.kind.queue.lock().is_empty() {
+            self.attempt.kind.changed.notify_one();
+        }
+    }
 }
 
 /// Sends an encoded report to a grain, and returns its reply.
@@ -64,45 +104,135 @@ pub(super) async fn send_report(
 }
 
 impl Attempt {
-    pub(super) fn system(&self) -> &ActorSystem {
-        self.service.coordinator().cluster.system()
+    pub(super) fn new(runner: Runner, kind: Arc<Kind>, entry: Entry) -> Self {
+        Self {
+            entity: entry.job.location.entity(),
+            id: entry.job.attempt_on(runner.addr().to_string()),
+            stage: watch::Sender::new(Stage::Starting),
+            recheck: Notify::new(),
+            refused: Notify::new(),
+            progress_error: Once::new(),
+            unknown: Mutex::default(),
+            runner,
+            kind,
+            entry,
+        }
     }
 
-    pub(super) async fn is_isolated(&self) -> bool {
-        // Each crash takes an attempt, so the first attempts need no read.
-        self.id.number > TASK_ISOLATION_CRASHES
-            && self
+    pub(super) fn system(&self) -> &ActorSystem {
+        self.runner.system()
+    }
+
+    /// Completes when the attempt's outcome is committed or no longer matters. Returns a task that must be
+    /// queued instead.
+    pub(super) async fn run(self: &Arc<Self>, launch: Launch) -> Option<StoredTask> {
+        let work = match launch {
+            Launch::Queued(permit) => self.run_queued(self.capacity(permit)).boxed(),
+            Launch::Claimed { task, claim } => self.run_claimed(task, claim).boxed(),
+        };
+        tokio::select! {
+            biased;
+            () = self.refused.notified() => None,
+            waiting = work => waiting,
+        }
+    }
+
+    fn capacity(&self, permit: OwnedSemaphorePermit) -> Capacity<'_> {
+        Capacity {
+            attempt: self,
+            permit: Some(permit),
+        }
+    }
+
+    async fn run_claimed(
+        self: &Arc<Self>,
+        mut task: Option<StoredTask>,
+        claim: EarlyClaim,
+    ) -> Option<StoredTask> {
+        let mut permit = Arc::clone(&self.kind.running).try_acquire_owned().ok();
+        if permit.is_none() {
+            let acquire = Arc::clone(&self.kind.running).acquire_owned();
+            permit = time::within(TASK_EARLY_CLAIM_WAIT, acquire)
+                .await
+                .and_then(Result::ok);
+        }
+        let Some(permit) = permit else {
+            self.commit(Action::Unclaim).await;
+            return self
                 .read_with_retries()
                 .await
-                .is_some_and(|task| task.is_isolated())
-    }
-
-    /// Completes when the attempt's outcome is committed or no longer matters.
-    pub(super) async fn run(self: &Arc<Self>, runner: &Runner) {
-        let refused = self.refused.notified().boxed();
-        select(refused, self.claim_and_work(runner).boxed()).await;
-    }
-
-    async fn claim_and_work(self: &Arc<Self>, runner: &Runner) {
-        let lost = self.watch_while(StoredTask::can_be_claimed_by).boxed();
-        if let Either::Left(_) = select(lost, self.commit(Action::Claim).boxed()).await {
-            return;
-        }
-        // This condition is stricter, because a restore of the store can take the claim back.
-        let outdated = self.watch_while(StoredTask::is_run_by).boxed();
-        select(outdated, self.work_and_report(runner).boxed()).await;
-    }
-
-    /// After an early return, the grain's next check starts another attempt.
-    async fn work_and_report(self: &Arc<Self>, runner: &Runner) {
-        // Read after the claim, when no earlier attempt can add a checkpoint.
-        let stored = self.read_with_retries().await;
-        let Some(task) = stored.filter(|task| task.is_run_by(&self.id)) else {
-            return;
+                .filter(StoredTask::is_waiting);
         };
+        drop(claim);
+        task.take_if(|_| self.recheck.notified().now_or_never().is_some());
+        self.run_while_current(task, self.capacity(permit)).await;
+        None
+    }
+
+    async fn run_queued(self: &Arc<Self>, capacity: Capacity<'_>) -> Option<StoredTask> {
+        // A queue can be outdated, and a claim would activate a deleted grain.
+        let mut task = self.read_with_retries().await?;
+        if !task.can_be_claimed_by(&self.id) {
+            // The queue may have dropped the current task for this one.
+            return task.is_waiting().then_some(task);
+        }
+        let lock = &self.runner.registry.isolation;
+        let Ok(isolation) = task.is_isolated().then(|| lock.try_lock()).transpose() else {
+            drop(capacity);
+            drop(lock.lock().await);
+            return Some(task);
+        };
+        tokio::select! {
+            biased;
+            () = self.watch_while(StoredTask::can_be_claimed_by) => return None,
+            () = self.commit(Action::Claim) => {}
+            // A grain that is stuck must not keep the capacity from the tasks of others.
+            () = time::sleep(TASK_COMMIT_TIMEOUT) => {
+                task.since = Some(unix_millis(self.system().wall_time()));
+                return task.node.is_none().then_some(task);
+            }
+        }
+        // Until the claim, an attempt that had not ended could add a checkpoint.
+        let task = task.node.is_none().then_some(task);
+        let isolate = async {
+            // A task that never ends must not keep the others from running.
+            if let Some(_guard) = isolation {
+                time::sleep(self.kind.spec.timeout.unwrap_or(TASK_ISOLATION_TIME)).await;
+            }
+            pending::<()>().await;
+        };
+        select(
+            self.run_while_current(task, capacity).boxed(),
+            isolate.boxed(),
+        )
+        .await;
+        None
+    }
+
+    /// Follows the claim. Reads the task unless it is `known`.
+    async fn run_while_current(
+        self: &Arc<Self>,
+        known: Option<StoredTask>,
+        capacity: Capacity<'_>,
+    ) {
+        let task = match known {
+            None => self
+                .read_with_retries()
+                .await
+                .filter(|task| task.is_run_by(&self.id)),
+            known => known,
+        };
+        if let Some(task) = task {
+            // This condition is stricter than the claim's, because a restore can take the claim back.
+            let outdated = self.watch_while(StoredTask::is_run_by).boxed();
+            select(outdated, self.work_and_report(task, capacity).boxed()).await;
+        }
+    }
+
+    async fn work_and_report(self: &Arc<Self>, task: StoredTask, capacity: Capacity<'_>) {
         let grace_period = async {
-            runner.stopping().await;
-            time::sleep(self.kind.grace_period).await;
+            self.runner.registry.stopping().await;
+            time::sleep(self.kind.spec.grace_period).await;
         };
         let start = time::now();
         let action = match select(self.work_with_timeout(task).boxed(), grace_period.boxed()).await
@@ -113,7 +243,7 @@ impl Attempt {
             Either::Left((Err(failure), _)) => Action::Fail(failure),
             Either::Right(_) => {
                 tracing::warn!(
-                    task = self.kind.policy.name,
+                    task = self.kind.spec.policy.name,
                     name = name_in(&self.id.name),
                     "interrupting a task at the end of its grace period; it will run again"
                 );
@@ -121,13 +251,23 @@ impl Attempt {
             }
         };
         self.system()
-            .time(Measure::TASK_ATTEMPT, self.kind.policy.name, start);
+            .time(Measure::TASK_ATTEMPT, self.kind.spec.policy.name, start);
+        drop(capacity);
+        if let Action::Finish { method, body } = &action {
+            let deliver = Action::Deliver {
+                method: *method,
+                body: body.clone(),
+            };
+            if self.send(self.report(deliver), TASK_DELIVERY_TIMEOUT).await {
+                return;
+            }
+        }
         self.commit(action).await;
     }
 
     async fn work_with_timeout(self: &Arc<Self>, task: StoredTask) -> Outcome {
         let work = self.work(task).boxed();
-        let Some(timeout) = self.kind.timeout else {
+        let Some(timeout) = self.kind.spec.timeout else {
             return work.await;
         };
         time::within(timeout, work).await.unwrap_or_else(|| {
@@ -137,7 +277,7 @@ impl Attempt {
     }
 
     async fn work(self: &Arc<Self>, task: StoredTask) -> Outcome {
-        let work = (self.kind.run)(Arc::clone(self), task);
+        let work = (self.kind.spec.run)(Arc::clone(self), task);
         let mut work = AssertUnwindSafe(work).catch_unwind();
         // The task may contain references, which are resolved in the current system.
         let caught = poll_fn(|cx| self.system().enter(|| work.poll_unpin(cx))).await;
@@ -163,8 +303,10 @@ impl Attempt {
         }
     }
 
-    async fn read(&self) -> Result<Option<StoredTask>, StoreError> {
-        StoredTask::read(&Journal::of(self.system()), &self.entity, &self.id.name).await
+    fn read(&self) -> BoxFuture<'_, Result<Option<StoredTask>, StoreError>> {
+        Box::pin(async {
+            StoredTask::read(&Journal::of(self.system()), &self.entity, &self.id.name).await
+        })
     }
 
     async fn read_with_retries(&self) -> Option<StoredTask> {
@@ -185,7 +327,7 @@ impl Attempt {
                     self.send(report, TASK_PROGRESS_TIMEOUT).await;
                 }
                 Err(error) => self.progress_error.call_once(|| {
-                    tracing::error!(task = self.kind.policy.name, %error, "dropping a task's progress");
+                    tracing::error!(task = self.kind.spec.policy.name, %error, "dropping a task's progress");
                 }),
             }
         })
@@ -243,7 +385,7 @@ impl Attempt {
         }
         if dropped.count > 0 {
             tracing::warn!(
-                task = self.kind.policy.name,
+                task = self.kind.spec.policy.name,
                 fields = ?dropped.names,
                 "dropping fields of a task that this release does not know, because the values that held them changed"
             );
@@ -270,11 +412,11 @@ impl Attempt {
 
     /// Returns `true` if the grain has accepted the report.
     async fn send(&self, report: Bytes, timeout: Duration) -> bool {
-        match send_report(&self.service, &self.entity, report, timeout).await {
+        match send_report(&self.runner.service, &self.entity, report, timeout).await {
             Ok(body) if payload(&body) == Ok(Report::OUTDATED) => self.refused.notify_one(),
             Ok(_) => return true,
             Err(fault) => {
-                tracing::debug!(task = self.kind.policy.name, %fault, "a task's report was not accepted");
+                tracing::debug!(task = self.kind.spec.policy.name, %fault, "a task's report was not accepted");
                 self.recheck.notify_one();
             }
         }

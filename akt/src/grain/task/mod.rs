@@ -2,10 +2,11 @@
 //!
 //! The grain keeps a task as a reminder, and a node runs it outside of any activation.
 //!
-//! 1. After the commit, the grain's node queues the next attempt, or offers it to another host
-//!    ([`runner`]).
-//! 2. Once it has capacity, that node claims the attempt with a report to the grain ([`attempt`]). The
-//!    grain commits one claim per attempt, and from then on refuses the reports of all others.
+//! 1. After the commit, the task waits in the [`queue`] of its [`scheduler`]. The store has it too, where a
+//!    [`scan`] finds it.
+//! 2. Once a node has capacity, it claims the attempt with a report to the grain ([`attempt`]). The grain
+//!    commits one claim per attempt, and from then on refuses the reports of all others. If nothing waits,
+//!    the commit that starts a task includes that claim.
 //! 3. Whenever the reminder is due, the grain's node asks whether the attempt is still running. If it is
 //!    not, that node reports a crash in its place.
 //! 4. After a failure or a crash, the grain ends the task, or makes the reminder due when step 1 is to follow.
@@ -13,7 +14,15 @@
 //! Only the grain's commits decide anything, so every other message may be lost or repeated.
 
 mod attempt;
+mod kind;
+mod limit;
+mod protocol;
+mod queue;
+mod registry;
 mod runner;
+mod scan;
+mod scheduler;
+mod start_log;
 
 use std::any::TypeId;
 use std::fmt;
@@ -25,13 +34,21 @@ use futures_util::future::BoxFuture;
 use tokio::sync::Semaphore;
 
 use self::attempt::Attempt;
-use self::runner::{Kind, Runner};
-pub(super) use self::runner::{changed, drain, is_reserved, policy, start};
+use self::kind::Spec;
+use self::limit::Limits;
+pub use self::limit::TaskLimit;
+use self::protocol::Stage;
+use self::registry::Registry;
+pub(super) use self::registry::{drain, is_reserved, markers};
+pub(super) use self::runner::Runner;
+use super::service::Service;
 use super::spec::kind_of;
 use super::{Grain, GrainExt, GrainsBuilder, GrainsError};
 use crate::actor::{Actor, Call, Ctx, StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;
-use crate::base::limits::{TASK_BACKOFF, TASK_GRACE_PERIOD, TASK_LIMIT};
+use crate::base::limits::{
+    TASK_BACKOFF, TASK_GRACE_PERIOD, TASK_LIMIT, TASK_WAITING_CHECK_INTERVAL,
+};
 use crate::persistence::data::schema::TaskType;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
@@ -63,6 +80,15 @@ pub trait Task: Wire {
     /// How many of these tasks one node runs at once. The others wait. Defaults to 64.
     const LIMIT: usize = TASK_LIMIT;
 
+    /// Limits all tasks of this type in the cluster. By default, only [`LIMIT`](Self::LIMIT) does.
+    ///
+    /// A node that is cut off or paused keeps its running attempts, so each side of a partition can reach
+    /// the limit. Each datacenter has its own limit, and a new [`NAME`](Self::NAME) begins a new period.
+    const CLUSTER_LIMIT: TaskLimit = TaskLimit::new();
+
+    /// The same for the tasks with one [`limit_key`](Self::limit_key).
+    const KEY_LIMIT: TaskLimit = TaskLimit::new();
+
     /// How long the task may continue after its node has begun to stop. Defaults to 10 seconds.
     const GRACE_PERIOD: Duration = TASK_GRACE_PERIOD;
 
@@ -82,6 +108,14 @@ pub trait Task: Wire {
     /// The future is dropped if the task is canceled, or its timeout or grace period ends. Each
     /// attempt runs this method on the last [checkpoint](TaskContext::checkpoint).
     fn run(self, task: TaskContext<Self>) -> impl Future<Output = Finished<Self>> + Send;
+
+    /// Returns the tenant or account that [`KEY_LIMIT`](Self::KEY_LIMIT) applies to. Keys with waiting tasks
+    /// take turns. With `None`, which is the default, each grain is a key if the type has a cluster-wide limit.
+    ///
+    /// It is called whenever a waiting task is read, so it should only copy a field.
+    fn limit_key(&self) -> Option<String> {
+        None
+    }
 
     /// Returns the call that the grain gets, exactly once, instead of a result. That happens at
     /// [`MAX_FAILURES`](Self::MAX_FAILURES), if the result is refused, or if an operator cancels the task.
@@ -270,13 +304,15 @@ impl<A: Actor> Ctx<A> {
     where
         A: Durable + Grain,
     {
-        let runner = self.system().extension::<Runner>();
-        let input = if runner.is_some_and(|runner| runner.has_type(TypeId::of::<T>())) {
+        let kind = Registry::of(&self.system()).kind_of(TypeId::of::<T>());
+        let service = Service::of(&self.system()).filter(|_| delay.is_zero());
+        let claim = service.and_then(|service| Runner::of(service).claim_early(kind.as_ref()?));
+        let input = if kind.is_some() {
             format::encode(&task)
         } else {
             Err(not_registered(T::NAME))
         };
-        self.entity().start_task(name, T::NAME, delay, input);
+        self.entity().start_task(name, T::NAME, delay, input, claim);
     }
 
     /// Cancels a task, if it exists. Neither its progress nor its result is handled after this handler.
@@ -304,7 +340,7 @@ impl GrainsBuilder {
             );
         }
         let owner = kind_of::<T::Owner>();
-        let kind = Kind {
+        let spec = Spec {
             type_id: TypeId::of::<T>(),
             owner: owner.text,
             policy: Policy {
@@ -312,18 +348,23 @@ impl GrainsBuilder {
                 backoff: T::BACKOFF,
                 max_failures: T::MAX_FAILURES,
                 on_failure: on_failure::<T>,
+                waiting_check: TASK_WAITING_CHECK_INTERVAL,
             },
             timeout: T::TIMEOUT,
             aliases: T::ALIASES,
             grace_period: T::GRACE_PERIOD,
-            running: Semaphore::new(T::LIMIT.min(Semaphore::MAX_PERMITS)),
-            waiting: Kind::queue(),
+            node_limit: T::LIMIT.min(Semaphore::MAX_PERMITS),
+            limits: Limits {
+                total: T::CLUSTER_LIMIT,
+                per_key: T::KEY_LIMIT,
+            },
+            limit_key: |input| format::decode::<T>(input).ok()?.limit_key(),
             run: run::<T>,
         };
-        for name in kind.names() {
+        for name in spec.names() {
             TaskType::of::<T>().register(self.system(), owner.text, name);
         }
-        if !Runner::of(self.system()).register(kind) {
+        if !Registry::of(self.system()).register(spec) {
             self.invalid = Some(GrainsError::InvalidKind {
                 name: owner.text,
                 reason: "two of its task types have the same `NAME` or alias",
@@ -356,10 +397,11 @@ fn run<T: Task>(attempt: Arc<Attempt>, stored: StoredTask) -> BoxFuture<'static,
             .find_unknown_fields(&stored.input, T::check_named)
             .map_err(undecodable)?;
         let owner = owner_of::<T>(attempt.system(), &attempt.entity).map_err(undecodable)?;
-        let restart = (stored.attempt > 1).then(|| task.on_restart(&owner));
+        let restart = (attempt.id.number > 1).then(|| task.on_restart(&owner));
         if let Some(restart) = restart.flatten() {
             attempt.restart(restart.call).await?;
         }
+        attempt.stage.send_replace(Stage::Running);
         let context = TaskContext {
             attempt,
             owner,

@@ -6,13 +6,15 @@ use bytes::Bytes;
 
 use super::Entity;
 use super::calls::tasks::announce_task;
-use super::proto::{Changes, delayed_task_record, task_record};
+use super::proto::{Changes, task_record};
 use crate::actor::StoreError;
-use crate::base::rng::Rng;
+use crate::base::limits::TASK_CHECK_INTERVAL;
 use crate::persistence::FailedCall;
+use crate::persistence::journal::millis;
 use crate::persistence::store::{EntityId, Record};
 use crate::persistence::stored_call::{Repeat, StoredCall};
-use crate::persistence::task::{StoredTask, TaskEvent, record_name};
+use crate::persistence::task::{EarlyClaim, StoredTask, TaskEvent, record_name};
+use crate::persistence::task_failure::Policy;
 
 /// A reminder that a handler sets.
 pub(crate) struct NewReminder {
@@ -68,7 +70,13 @@ impl Entity {
         kind: &str,
         delay: Duration,
         input: Result<Bytes, StoreError>,
+        claim: Option<EarlyClaim>,
     ) {
+        let next_check = match claim {
+            Some(_) => TASK_CHECK_INTERVAL,
+            None if delay.is_zero() => Policy::of(&self.journal, &self.id, kind).waiting_check,
+            None => delay,
+        };
         let mut core = self.core();
         let Some(name) = core.accept(record_name(name)) else {
             return;
@@ -76,24 +84,20 @@ impl Entity {
         let Some(input) = core.accept(input) else {
             return;
         };
-        let random = || Rng::fresh().next_u64();
-        let task = StoredTask {
-            kind: kind.to_owned(),
-            key: format!("{:016x}{:016x}", random(), random()),
-            attempt: 0,
-            node: None,
-            input,
-            failures: 0,
-            crashes: 0,
-            error: None,
-            since: Some(self.now()),
-        };
-        let event = if delay.is_zero() {
-            core.put_task_record(task_record(&self.context(), &name, task.clone()));
-            TaskEvent::Started(task)
-        } else {
-            core.put_task_record(delayed_task_record(&self.context(), &name, task, delay));
-            TaskEvent::Canceled
+        let cx = self.context();
+        let task = StoredTask::new(kind, input, cx.now + millis(delay), claim.as_ref());
+        core.put_task_record(task_record(&cx, &name, task.clone(), next_check));
+        let event = match claim {
+            Some(claim) => {
+                core.claim_task(name.clone(), task.key.clone());
+                TaskEvent::Claimed {
+                    task,
+                    claim,
+                    is_current: false,
+                }
+            }
+            None if delay.is_zero() => TaskEvent::Started(task),
+            None => TaskEvent::Canceled,
         };
         announce_task(self, &mut core, name, event);
     }

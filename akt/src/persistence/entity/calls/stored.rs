@@ -90,6 +90,9 @@ fn open_due(
     if call.method == crate::persistence::task::METHOD {
         return check_task(entity, record, &call).map(Some);
     }
+    if call.result_of.is_some() {
+        entity.core().forget_task(&record.name);
+    }
     if let Some(instead) = result_exhausted(entity, &record.name, &call) {
         return Ok(Some(instead));
     }

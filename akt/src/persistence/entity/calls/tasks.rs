@@ -1,6 +1,7 @@
 //! Passes the reports of durable tasks to their grain, and its changes to the node that runs them.
 
 use std::fmt::Display;
+use std::sync::Weak;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,19 +9,20 @@ use bytes::Bytes;
 use super::{probe, reply_with};
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
-use crate::actor::{AskFault, InboundCall, SendFault};
-use crate::base::limits::{TASK_CHECK_INTERVAL, TASK_WAITING_CHECK_INTERVAL};
+use crate::actor::{AskFault, InboundCall, ReplySink, SendFault};
+use crate::base::limits::TASK_CHECK_INTERVAL;
 use crate::base::rng::Rng;
 use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
-use crate::persistence::entity::proto::{Core, Reported, delayed_task_record, result_record};
-use crate::persistence::format::{MALFORMED_ENVELOPE, OnDone};
+use crate::persistence::entity::proto::{Core, DueToken, Reported, result_record, task_record};
+use crate::persistence::format::{Envelope, MALFORMED_ENVELOPE, OnDone};
 use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::task::{Report, StoredTask, TaskEvent, name_in};
 use crate::persistence::task_failure::{Failure, Policy, TaskErrorKind};
+use crate::wire::{AlignedBuffer, EncodeError};
 
 /// Ends a start hook that has left the stored fields unchanged. Unless it has emitted an event, the
 /// next activation sees the same state, and starts the same tasks. Warns once for each kind.
@@ -64,7 +66,7 @@ pub(crate) fn check_task(
     }
     let interval = match task.node {
         Some(_) => TASK_CHECK_INTERVAL,
-        None => TASK_WAITING_CHECK_INTERVAL,
+        None => Policy::of(&entity.journal, &entity.id, &task.kind).waiting_check,
     };
     announce_task(
         entity,
@@ -79,15 +81,31 @@ pub(crate) fn check_task(
     })
 }
 
-/// An event may be lost, because the next check makes up for it.
-pub(crate) fn announce_task(entity: &Env, core: &mut Core, name: Bytes, event: TaskEvent) {
-    let Some(grains) = entity.journal.grains.get().cloned() else {
-        return;
-    };
-    let entity = entity.id.clone();
+/// An event may be lost, because a scan or a check makes up for it.
+pub(crate) fn announce_task(entity: &Entity, core: &mut Core, name: Bytes, mut event: TaskEvent) {
+    let entity = Weak::clone(&entity.this);
     let announce = move |verdict: Verdict| {
-        if verdict.is_ok() {
-            grains.task_changed(&entity, &name, event);
+        let Some(entity) = entity.upgrade() else {
+            return;
+        };
+        let is_announced = match (&mut event, &verdict) {
+            (
+                TaskEvent::Claimed {
+                    task, is_current, ..
+                },
+                _,
+            ) => {
+                *is_current = entity.core().task_claimed(&name, task, verdict.is_ok());
+                verdict.is_ok()
+            }
+            // A queue can take a task that does not exist, and the next scan may be minutes away.
+            (TaskEvent::Started(_) | TaskEvent::Due(_), Err(AskFault::Store(error))) => {
+                error.may_have_written()
+            }
+            _ => verdict.is_ok(),
+        };
+        if is_announced && let Some(grains) = entity.journal.grains.get() {
+            grains.task_changed(&entity.id, &name, event);
         }
     };
     core.hold_in_step(Output::Run(Box::new(announce)));
@@ -121,6 +139,17 @@ pub(super) fn admit_report(
                 sink.reply(&mut |_| Ok(()));
             }
         }
+        Reported::Queued(due) => {
+            let delivery = Delivery {
+                entity: Weak::clone(&entity.this),
+                due,
+                attempt: envelope.sink.take(),
+            };
+            let DueToken { activation, token } = due;
+            let result = Envelope::Due { activation, token }.into_call(Some(Box::new(delivery)));
+            // If the mailbox drops it, the attempt gets a fault.
+            drop(entity.actor.deliver_inbound(result));
+        }
         Reported::Stored => probe(entity, envelope.sink.take()),
         Reported::Restart(mut call) => {
             probe(entity, envelope.sink.take());
@@ -134,6 +163,36 @@ pub(super) fn admit_report(
         } => {
             attempt_failed(entity, &name, task, &failure);
             probe(entity, envelope.sink.take());
+        }
+    }
+}
+
+/// Tells an attempt whether the envelope of its result was opened and committed.
+struct Delivery {
+    entity: Weak<Entity>,
+    due: DueToken,
+    attempt: Option<Box<dyn ReplySink>>,
+}
+
+impl ReplySink for Delivery {
+    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {
+        // The envelope is empty if it was voided, or was passed on to the next activation.
+        match self
+            .entity
+            .upgrade()
+            .filter(|entity| entity.core().stored_call().is_some())
+        {
+            Some(entity) => probe(&entity, self.attempt),
+            None => self.fault(AskFault::NoReply),
+        }
+    }
+
+    fn fault(self: Box<Self>, fault: AskFault) {
+        if let Some(entity) = self.entity.upgrade() {
+            entity.core().release_due(self.due);
+        }
+        if let Some(attempt) = self.attempt {
+            attempt.fault(fault);
         }
     }
 }
@@ -155,7 +214,8 @@ fn attempt_failed(entity: &Entity, name: &Bytes, mut task: StoredTask, failure: 
         _ => {
             entity.system.count(Measure::TASK_RETRY, policy.name, 1);
             report_retry(entity, name, &task, failure, delay);
-            let record = delayed_task_record(&cx, name, task, delay);
+            task.since = Some(cx.now + millis(delay));
+            let record = task_record(&cx, name, task, delay);
             return entity.core().put_task_record(record);
         }
     }

@@ -67,7 +67,7 @@ struct Queued {
 enum Kept {
     /// It was dequeued, but its handler cannot run in the actor's current state.
     Deferred,
-    /// A handler has stashed it.
+    /// A handler has stashed it, or it has a task's result and is still in the mailbox.
     Stashed,
 }
 
@@ -113,7 +113,7 @@ impl Inbox {
         due
     }
 
-    /// Adds a record that a handler has stashed, and returns the token of its envelope.
+    /// Adds a record that is not in order with those that were read, and returns the token of its envelope.
     pub(super) fn stash(&mut self, record: Record) -> DueToken {
         let due = self.next_token();
         let kept = Kept::Stashed;

@@ -47,7 +47,7 @@ use self::step::{Step, StepOrigin};
 use self::steps::Steps;
 pub(crate) use self::stored_calls::{Claimant, ReplyUse};
 use self::tasks::Tasks;
-pub(crate) use self::tasks::{Reported, delayed_task_record, result_record, task_record};
+pub(crate) use self::tasks::{Reported, result_record, task_record};
 use super::fields::undo::Undo;
 use crate::actor::durable::{Status, StepNumber, Undone};
 use crate::actor::{AskFault, StoreError};

@@ -4,18 +4,20 @@
 //! the first report arrives. It waits for its own writes first, and handles no message meanwhile, so
 //! the store is current.
 //!
-//! A handler that starts or cancels a task may be undone, so it only drops the copy in memory. The
-//! step of a report cannot be undone without ending the activation, so it updates the copy.
+//! A handler that starts or cancels a task may be undone, so it only drops the copy in memory, and a task
+//! that it has claimed is known only after the commit. The step of a report cannot be undone without ending
+//! the activation, so it updates the copy.
 //!
-//! The result replaces the record with an ordinary reminder of the same name. That reminder takes
-//! effect exactly once, and canceling or replacing the task still removes it.
+//! The result is an ordinary reminder with the task's name. It takes effect exactly once, and canceling or
+//! replacing the task still removes it. At first it is only put in the inbox, since the step that handles it
+//! deletes the task's record. If that takes long or fails, the attempt has it stored.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Context, Core};
+use super::{Context, Core, DueToken};
 use crate::actor::{AskFault, InboundCall, StoreError};
 use crate::base::limits::TASK_CHECK_INTERVAL;
 use crate::persistence::format::named_call;
@@ -29,6 +31,8 @@ use crate::persistence::task_failure::Failure;
 #[derive(Default)]
 pub(super) struct Tasks {
     known: BTreeMap<Bytes, StoredTask>,
+    /// The keys of the tasks that uncommitted steps have started and claimed.
+    starting: BTreeMap<Bytes, String>,
     /// The task that the next report waits for.
     pub(super) wanted: Option<Bytes>,
     /// That task, if it does not exist or could not be read. One report is then refused.
@@ -43,11 +47,15 @@ struct Missing {
 
 impl Tasks {
     pub(super) fn is_empty(&self) -> bool {
-        self.known.is_empty() && self.wanted.is_none() && self.missing.is_none()
+        self.known.is_empty()
+            && self.starting.is_empty()
+            && self.wanted.is_none()
+            && self.missing.is_none()
     }
 
     pub(super) fn forget(&mut self, name: &Bytes) {
         self.known.remove(name);
+        self.starting.remove(name);
         self.wanted.take_if(|wanted| *wanted == *name);
         self.missing.take_if(|missing| missing.name == *name);
     }
@@ -60,7 +68,7 @@ impl Tasks {
     fn addressed_by(&self, report: &Report) -> Option<&StoredTask> {
         let task = self.known.get(&report.attempt.name)?;
         let is_valid = match report.action {
-            Action::Claim => task.can_be_claimed_by(&report.attempt),
+            Action::Claim | Action::Unclaim => task.can_be_claimed_by(&report.attempt),
             _ => task.is_run_by(&report.attempt),
         };
         is_valid.then_some(task)
@@ -77,6 +85,8 @@ pub(crate) enum Reported {
     Progress(InboundCall),
     /// The same, and the reply follows the commit.
     Restart(InboundCall),
+    /// This envelope must be queued, and the reply follows the commit of its step.
+    Queued(DueToken),
     /// The reply follows the commit.
     Stored,
     /// The same, once the task is postponed or ended.
@@ -87,22 +97,13 @@ pub(crate) enum Reported {
     },
 }
 
+/// Returns the record of a task that is next checked after `delay`.
 pub(crate) fn task_record(
     cx: &Context<'_>,
     name: &Bytes,
     task: StoredTask,
-) -> Result<Record, StoreError> {
-    record_due_in(cx, name, task.into_call()?, TASK_CHECK_INTERVAL)
-}
-
-/// Returns the record of a task whose next attempt is queued after `delay`.
-pub(crate) fn delayed_task_record(
-    cx: &Context<'_>,
-    name: &Bytes,
-    mut task: StoredTask,
     delay: Duration,
 ) -> Result<Record, StoreError> {
-    task.since = Some(cx.now + millis(delay));
     record_due_in(cx, name, task.into_call()?, delay)
 }
 
@@ -130,6 +131,28 @@ fn record_due_in(
 }
 
 impl Core {
+    /// Notes that the running step starts and claims the task with this key.
+    pub(crate) fn claim_task(&mut self, name: Bytes, key: String) {
+        self.tasks.starting.insert(name, key);
+    }
+
+    /// Takes the outcome of that step. Returns `true` if the store has `task`, and no step has changed it since.
+    pub(crate) fn task_claimed(
+        &mut self,
+        name: &Bytes,
+        task: &StoredTask,
+        is_committed: bool,
+    ) -> bool {
+        if self.tasks.starting.get(name) != Some(&task.key) {
+            return false;
+        }
+        self.tasks.starting.remove(name);
+        if is_committed {
+            self.tasks.known.insert(name.clone(), task.clone());
+        }
+        is_committed
+    }
+
     /// Returns `true` if the next report's task is known. Otherwise, a lookup must read it.
     pub(crate) fn pin_task(&mut self, name: Bytes) -> bool {
         let tasks = &mut self.tasks;
@@ -185,6 +208,7 @@ impl Core {
             }
             return Reported::Refused(AskFault::Refused("the task could not be read".into()));
         };
+        let is_delivery = matches!(report.action, Action::Deliver { .. });
         match report.action {
             Action::Progress { method, body } => {
                 return Reported::Progress(named_call(method, body, None));
@@ -195,6 +219,10 @@ impl Core {
             Action::Release => {
                 task.node = None;
                 task.since = Some(cx.now);
+            }
+            Action::Unclaim => {
+                task.attempt = report.attempt.number.wrapping_sub(1);
+                task.node = None;
             }
             Action::Claim => {
                 task.since = Some(cx.now);
@@ -210,11 +238,10 @@ impl Core {
                 }
                 task.input = input;
             }
-            Action::Finish { method, body } => {
+            Action::Finish { method, body } | Action::Deliver { method, body } => {
                 let mut result = StoredCall::new(method, body);
                 result.result_of = Some(task.kind);
-                self.put_task_record(result_record(cx, &name, result));
-                return Reported::Stored;
+                return self.finish_task(result_record(cx, &name, result), is_delivery);
             }
             Action::Fail(failure) => {
                 return Reported::Failed {
@@ -224,9 +251,29 @@ impl Core {
                 };
             }
         }
-        self.put_task_record(task_record(cx, &name, task.clone()));
-        self.tasks.known.insert(name, task);
+        self.put_task_record(task_record(cx, &name, task.clone(), TASK_CHECK_INTERVAL));
+        if task.node.is_some() {
+            self.tasks.known.insert(name, task);
+        }
         Reported::Stored
+    }
+
+    fn finish_task(&mut self, result: Result<Record, StoreError>, is_delivery: bool) -> Reported {
+        match result {
+            Ok(record) if is_delivery => {
+                self.inbox.forget(&record.name);
+                Reported::Queued(self.inbox.stash(record))
+            }
+            result => {
+                self.put_task_record(result);
+                Reported::Stored
+            }
+        }
+    }
+
+    /// Follows the opening of a result, after which its task accepts no report.
+    pub(crate) fn forget_task(&mut self, name: &Bytes) {
+        self.tasks.forget(name);
     }
 
     /// Also voids a check that is in the mailbox, which would write the old record back.
