@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use akt::prelude::*;
 
-use crate::app::{Entry, Leg, Page};
+use crate::app::{Entry, LabelRequest, Leg, Page};
 use crate::catalog_model::Verdict;
 use crate::coverage::Rare;
 use crate::plan::{Feature, OpId, Plan};
@@ -100,6 +100,7 @@ pub struct Facts {
     pub printed: Vec<Page>,
     /// The pages after which a checkpoint was acknowledged.
     pub checkpoints: Vec<Page>,
+    pub label_requests: Vec<LabelRequest>,
     /// The entries that users saw in views and broadcasts.
     pub shown: BTreeSet<Entry>,
     marks: BTreeMap<Mark, Vec<Duration>>,

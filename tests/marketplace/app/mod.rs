@@ -169,7 +169,10 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
             .saga::<Installment>();
     }
     if world.has(Feature::Tasks) {
-        node = node.task::<Statement>().task::<LatePayment>();
+        node = node
+            .task::<Statement>()
+            .task::<LatePayment>()
+            .task::<Label>();
     }
     for name in projection_names(world) {
         node = node.projection(projection(name));

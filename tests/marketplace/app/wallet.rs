@@ -9,7 +9,8 @@ use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{
-    Approval, Auction, BasketRef, Bid, Entry, Leg, Order, ShopRef, Statement, check_funds,
+    Approval, Auction, BasketRef, Bid, Entry, Label, Leg, Order, PARCELS, ShopRef, Statement,
+    check_funds,
 };
 use crate::plan::OpId;
 use crate::world::{Mark, World};
@@ -48,6 +49,8 @@ pub struct Wallet {
     ticks: BTreeMap<u32, Vec<Duration>>,
     /// The operations whose statement has neither been printed nor canceled.
     statements: BTreeSet<u32>,
+    /// How each request for a label has ended.
+    labels: Vec<String>,
     /// The number of entries, if this activation has added one.
     #[transient]
     cached_count: Option<usize>,
@@ -201,6 +204,28 @@ impl Wallet {
         self.statements.remove(&op);
         self.push(Leg::Receipt.of(op, 0));
         World::of(&ctx.system()).maybe_panic(op);
+    }
+
+    #[handler]
+    pub fn order_labels(&mut self, op: OpId, ctx: &mut Ctx<Self>) {
+        for parcel in PARCELS {
+            let label = Label { op, parcel };
+            ctx.start_task(&label.name(), label);
+        }
+    }
+
+    #[handler]
+    pub fn label_ended(&mut self, outcome: String) {
+        self.labels.push(outcome);
+    }
+
+    #[handler]
+    pub fn labels(&self, op: OpId) -> Vec<String> {
+        let own = self
+            .labels
+            .iter()
+            .filter_map(|outcome| outcome.strip_prefix(&format!("{op} ")));
+        own.map(str::to_owned).collect()
     }
 
     #[handler]

@@ -88,6 +88,7 @@ kinds! {
 kinds! {
     LIVE_KINDS:
     7 tasks::statement [Tasks]
+    4 tasks::labels [Tasks]
     1 tasks::delete_task_owner [Tasks, Purge]
     3 views::watch_ledger [Views]
     2 views::listen [Views]

@@ -83,6 +83,32 @@ fn check_pages(user: &User) -> Checked {
     Ok(())
 }
 
+pub async fn labels(user: &mut User) -> Checked<Outcome> {
+    const RULE: &str = "every task ends once, and its grain learns how";
+    const EXPECTED: [&str; 4] = [
+        "Accepted: printed",
+        "Ignored: TimedOut",
+        "Refused: Failed",
+        "ThrottledOnce: printed",
+    ];
+    let order = || {
+        user.wallet
+            .order_labels(user.op)
+            .idempotency_key(user.key())
+    };
+    user.ask(order).await?;
+    let read = || user.wallet.labels(user.op);
+    let have_ended = |outcomes: &Vec<String>| outcomes.len() >= EXPECTED.len();
+    let mut outcomes = user.poll(RULE, 2 * LENGTH, read, have_ended).await?;
+    outcomes.sort();
+    // A pause can turn any outcome into a timeout.
+    let parcels = outcomes.iter().map(|outcome| outcome.split(':').next());
+    let is_once_each = parcels.eq(EXPECTED.map(|outcome| outcome.split(':').next()));
+    let is_excused = is_once_each && !user.world.is_healthy_since(user.began);
+    ensure(outcomes == EXPECTED || is_excused, RULE, outcomes)?;
+    Ok(Outcome::NOTHING)
+}
+
 pub async fn delete_task_owner(user: &mut User) -> Checked<Outcome> {
     let basket = own_basket(user);
     // The timeout keeps an attempt that was given up from arriving after the deletion.
