@@ -19,6 +19,7 @@ debian_programs() {
     kafka) echo java:default-jre-headless mvn:maven ;;
     wrk) echo wrk:wrk curl:curl ip:iproute2 ;;
     valgrind) echo valgrind:valgrind ;;
+    recipes) echo python3:python3 openssl:openssl ;;
     site) echo python3:python3 ;;
   esac
 }

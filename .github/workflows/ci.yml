@@ -61,7 +61,7 @@ jobs:
           - name: compatibility
             command: .ci/full compat package template
           - name: storage faults
-            command: .ci/full faults outage sagas types copy kafka
+            command: .ci/full faults outage sagas types copy kafka recipes
           - name: cluster faults
             command: .ci/full seeds replication deploy network rooms datacenter
           - name: release builds
