@@ -1315,6 +1315,28 @@ pub const HTTP_TIMEOUT: Duration = Duration::from_secs(8);
 /// How often an idle event stream sends a comment, so that proxies keep it open.
 pub const HTTP_KEEP_ALIVE: Duration = Duration::from_secs(15);
 
+/// The limits of a WebSocket.
+#[cfg(feature = "http")]
+pub(crate) mod socket {
+    use std::ops::RangeInclusive;
+    use std::time::Duration;
+
+    pub(crate) const CALLS: usize = 256;
+    pub(crate) const SUBSCRIPTIONS: usize = 1024;
+    /// For the open calls together, and again for the subscriptions. Their arguments stay in memory.
+    pub(crate) const REQUEST_BYTES: usize = 256 << 10;
+    /// Subscriptions pause while this much is unacknowledged. It is HTTP/2's initial window.
+    pub(crate) const WINDOW_BYTES: usize = 64 << 10;
+    /// How long a view may be behind before its client is told.
+    pub(crate) const STALE_AFTER: Duration = Duration::from_secs(2);
+    /// The shortest interval at which an idle socket is authenticated again.
+    pub(crate) const IDLE_REAUTHENTICATION: Duration = Duration::from_secs(1);
+    /// A smaller result has little to save, and comparing a larger one would block its thread.
+    pub(crate) const PATCHED_RESULT_BYTES: RangeInclusive<u32> = 128..=1 << 20;
+    /// The results that a process keeps in order to compute patches.
+    pub(crate) const PATCH_BASE_BYTES: usize = 64 << 20;
+}
+
 /// How long a browser waits before it reopens an event stream.
 pub const HTTP_RECONNECT_DELAY: Duration = Duration::from_millis(500);
 

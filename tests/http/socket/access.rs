@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use akt::actor::{CallInfo, Caller};
 use akt::http::Problem;
-use akt_tests::support::soon;
+use akt_tests::support::{eventually, soon};
 use axum::http::request::Parts;
 use serde_json::json;
 use tokio::io::AsyncReadExt;
@@ -77,7 +77,7 @@ fn slow_authentication_is_transient_over_http_too() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn old_credentials_are_checked_before_use_but_not_while_idle() {
+async fn old_credentials_are_checked_before_use_and_while_subscribed() {
     for third in [None, Some(Caller::new("ada").with_claim("role", "guest"))] {
         let lookups = Arc::new(AtomicU32::new(0));
         let counter = Arc::clone(&lookups);
@@ -89,15 +89,16 @@ async fn old_credentials_are_checked_before_use_but_not_while_idle() {
         let site =
             Site::with(|api| api.reauthenticate_after(age).authorize(look_up, |_| true)).await;
         let mut page = site.open("ada").await;
-        page.follow(subscribe(1, "Board a broadcasts/shout", json!({})))
-            .await;
         page.idle(20).await;
         assert_eq!(lookups.load(Ordering::SeqCst), 1);
+        page.follow(subscribe(1, "Board a broadcasts/shout", json!({})))
+            .await;
         site.note("seen").await;
         assert_eq!(page.receive().await["value"], "seen");
-        page.idle(6).await;
-        site.note("unseen").await;
-        assert_eq!(page.receive().await["close"], 4401);
+        page.idle(4).await;
+        let closed = tokio::time::timeout(Duration::from_secs(2), page.receive());
+        assert_eq!(closed.await.unwrap()["close"], 4401);
+        eventually("the viewer to leave", async || site.audience().await == 0).await;
     }
 }
 

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use akt_tests::support::eventually;
 use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt;
 use tokio_tungstenite::tungstenite::{self, Message};
 
 use super::fixtures::{Site, assert_error, call, hello, subscribe, with};
@@ -141,9 +142,31 @@ async fn malformed_message_closes_the_socket() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn invalid_frame_gets_a_close_code() {
+    let site = Site::start().await;
+    let unmasked: &[u8] = b"\x81\x01a";
+    let reserved_opcode = b"\x83\x80\0\0\0\0";
+    let not_utf8 = b"\x81\x81\0\0\0\0\xff";
+    for (frame, code) in [(unmasked, 1002), (reserved_opcode, 1002), (not_utf8, 1007)] {
+        let mut page = site.open("ada").await;
+        page.0.get_mut().write_all(frame).await.unwrap();
+        assert_eq!(page.receive().await["close"], code);
+    }
+}
+
+#[test]
+fn refused_handshake_names_the_supported_version() {
+    let server = Server::single(|api| api.websocket().public());
+    let headers = ["Upgrade: websocket", "Sec-WebSocket-Version: 8"];
+    let response = server.begin("GET", "/socket", &headers, "").response();
+    assert_eq!(response.status, 400);
+    assert!(response.head.contains("sec-websocket-version: 13"));
+}
+
+#[tokio::test(start_paused = true)]
 async fn open_requests_are_limited() {
     let site = Site::start().await;
-    for (count, padding) in [(256, 0), (4, 60_000)] {
+    for (count, padding) in [(1024, 0), (4, 60_000)] {
         let mut page = site.open("ada").await;
         let input = json!(" ".repeat(padding));
         let shouts = |id| subscribe(id, "Board a broadcasts/shout", input.clone());
@@ -151,6 +174,8 @@ async fn open_requests_are_limited() {
             page.follow(shouts(id)).await;
         }
         assert_error(&page.ask(shouts(count)).await, "overloaded");
+        let balance = page.ask(call(count, "Account a balance", json!({}))).await;
+        assert_eq!(balance["type"], "result");
         page.send(json!({ "type": "cancel", "id": 0 })).await;
         page.follow(shouts(count)).await;
     }

@@ -59,6 +59,12 @@ impl Board {
         Ok(self.last.clone())
     }
 
+    /// Reads the last note as JSON.
+    #[handler(http(watch))]
+    pub fn document(&self) -> Value {
+        serde_json::from_str(&self.last).unwrap_or_default()
+    }
+
     #[handler(http(watch))]
     pub fn greeting(&self, word: String, ctx: &Ctx<Self>) -> String {
         format!("{word} {}", ctx.caller().user().unwrap_or("-"))
@@ -220,7 +226,7 @@ impl Site {
     }
 }
 
-pub struct Page(WebSocketStream<DuplexStream>);
+pub struct Page(pub WebSocketStream<DuplexStream>);
 
 impl Page {
     /// Opens `/api/socket` of a real server, with a session cookie.

@@ -4,3 +4,4 @@ mod access;
 mod calls;
 pub mod fixtures;
 mod subscriptions;
+mod version_2;

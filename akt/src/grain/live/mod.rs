@@ -36,6 +36,8 @@ pub(crate) use proto::broadcast_method;
 pub(super) use proto::subscribed_method;
 pub(super) use registry::{Registry, subscribe};
 pub(super) use session::serve;
+#[cfg(feature = "http")]
+pub(crate) use subscription::Reader;
 pub(crate) use subscription::{Subscription, view};
 pub(crate) use target::Target;
 pub use watch::LiveView;

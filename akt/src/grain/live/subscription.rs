@@ -1,5 +1,6 @@
 //! Subscriptions that renew themselves, and views on top of them, without their types.
 
+use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -90,10 +91,20 @@ enum State {
 }
 
 impl Subscription {
-    /// Returns `false` while the grain has yet to accept a renewal.
-    #[cfg(feature = "http")]
-    pub(crate) fn is_open(&self) -> bool {
+    fn is_open(&self) -> bool {
         matches!(self.state, State::Open(_))
+    }
+
+    /// Discards the notices so far, and waits while the grain has yet to accept a renewal.
+    pub(crate) fn poll_open(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), AskFault>> {
+        while let Poll::Ready(notice) = self.poll_next_unpin(cx) {
+            notice.ok_or(AskFault::Stopped)??;
+        }
+        if self.is_open() {
+            Poll::Ready(Ok(()))
+        } else {
+            Poll::Pending
+        }
     }
 
     /// Subscribes, and retries transient faults.
@@ -145,13 +156,7 @@ pub(crate) fn view(
     method: MethodId,
     arguments: Bytes,
 ) -> BoxStream<'static, Result<Bytes, AskFault>> {
-    let reader = Reader {
-        target,
-        method,
-        arguments,
-        subscription: None,
-        last: None,
-    };
+    let reader = Reader::new(target, method, arguments);
     let replies = stream::unfold(Some(reader), |reader| async move {
         let mut reader = reader?;
         let reply = reader.next_reply().await;
@@ -161,7 +166,8 @@ pub(crate) fn view(
     replies.fuse().boxed()
 }
 
-struct Reader {
+/// The steps of a [`view`].
+pub(crate) struct Reader {
     target: Target,
     method: MethodId,
     arguments: Bytes,
@@ -177,29 +183,62 @@ enum ReplyHash {
 }
 
 impl Reader {
+    pub(crate) fn new(target: Target, method: MethodId, arguments: Bytes) -> Self {
+        Self {
+            target,
+            method,
+            arguments,
+            subscription: None,
+            last: None,
+        }
+    }
+
     async fn next_reply(&mut self) -> Result<Bytes, AskFault> {
         loop {
-            if let Some(subscription) = &mut self.subscription {
-                subscription.next().await.ok_or(AskFault::Stopped)??;
-            } else {
-                self.subscription = Some(Subscription::open(self.target.clone()).await?);
-            }
+            self.outdated().await?;
             // Boxed, to keep an idle view small.
             let reply = Box::pin(self.read()).await;
-            let hash = match &reply {
-                Ok(reply) => ReplyHash::Value(LocalHash::of(reply)),
-                Err(AskFault::Rejected(state)) => {
-                    ReplyHash::Rejected(LocalHash::of(state.as_bytes()))
-                }
-                Err(_) => return reply,
-            };
-            if self.last.replace(hash) != Some(hash) {
+            if self.record(&reply) {
                 return reply;
             }
         }
     }
 
-    async fn read(&mut self) -> Result<Bytes, AskFault> {
+    /// Waits until the grain has changed, or could do so unnoticed. This is cancel safe.
+    pub(crate) async fn outdated(&mut self) -> Result<(), AskFault> {
+        let Some(subscription) = &mut self.subscription else {
+            return Ok(());
+        };
+        let outdated = poll_fn(|cx| match subscription.poll_next_unpin(cx) {
+            Poll::Ready(notice) => Poll::Ready(notice.ok_or(AskFault::Stopped)?.map(drop)),
+            Poll::Pending if subscription.is_open() => Poll::Pending,
+            Poll::Pending => Poll::Ready(Ok(())),
+        });
+        outdated.await
+    }
+
+    /// Any earlier subscription stays open meanwhile, so that the caller remains a viewer.
+    pub(crate) async fn subscribe(&mut self) -> Result<(), AskFault> {
+        self.subscription = Some(Subscription::open(self.target.clone()).await?);
+        Ok(())
+    }
+
+    /// Returns `true` if the reply differs from the one that was recorded last.
+    pub(crate) fn record(&mut self, reply: &Result<Bytes, AskFault>) -> bool {
+        let hash = match reply {
+            Ok(reply) => ReplyHash::Value(LocalHash::of(reply)),
+            Err(AskFault::Rejected(state)) => ReplyHash::Rejected(LocalHash::of(state.as_bytes())),
+            Err(_) => return true,
+        };
+        self.last.replace(hash) != Some(hash)
+    }
+
+    /// Calls the handler once the subscription is open, and retries transient faults.
+    pub(crate) async fn read(&mut self) -> Result<Bytes, AskFault> {
+        match &mut self.subscription {
+            Some(subscription) => poll_fn(|cx| subscription.poll_open(cx)).await?,
+            None => self.subscribe().await?,
+        }
         let mut retries = Retries::new(&self.target, Contact::Repeated);
         loop {
             let reply = self.target.ask(self.method, self.arguments.clone()).await;

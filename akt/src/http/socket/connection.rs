@@ -3,19 +3,21 @@
 //! The steps that run rarely are boxed, because every idle socket has the size of the largest step.
 
 use std::convert::Infallible;
+use std::future::pending;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::request::Parts;
 use futures_util::FutureExt;
-use futures_util::future::poll_immediate;
+use futures_util::future::{BoxFuture, OptionFuture, poll_immediate};
 use hyper::upgrade::OnUpgrade;
 
 use super::dispatch;
 use super::exchanges::{Exchange, Exchanges, Outgoing};
 use super::identity::Identity;
-use super::protocol::{Close, Command, Header, Id, PONG, READY, READY_BUT_OUTDATED, Reply};
+use super::protocol::{CLOSING, Close, Command, Header, Id, PONG, Protocol, Reply};
+use super::slot::OpenViews;
 use super::transport::Transport;
 use crate::base::limits::HTTP_KEEP_ALIVE;
 use crate::base::time;
@@ -57,6 +59,8 @@ async fn open(
             transport,
             identity,
             exchanges: Exchanges::default(),
+            views: OpenViews::default(),
+            eviction: None,
             closing: None,
             missed_pings: 0,
         }),
@@ -81,11 +85,12 @@ async fn greet(
     if hello.command != Command::Hello {
         return Err(Close::NO_HELLO);
     }
+    transport.protocol = Protocol::of(&hello);
     let identity = Identity::new(service, request, hello.authorization).await?;
-    let ready = match hello.fingerprint {
-        Some(theirs) if service.fingerprint != theirs => READY_BUT_OUTDATED,
-        _ => READY,
-    };
+    let is_outdated = hello
+        .fingerprint
+        .is_some_and(|theirs| service.fingerprint != theirs);
+    let ready = transport.protocol.ready(is_outdated);
     transport.text(ready).await?;
     Ok(identity)
 }
@@ -104,6 +109,9 @@ struct Connection {
     transport: Transport,
     identity: Identity,
     exchanges: Exchanges,
+    views: OpenViews,
+    /// Set during congestion. It completes if others need the memory of the unsent results.
+    eviction: Option<BoxFuture<'static, Option<()>>>,
     /// Once it is set, the socket refuses requests, and closes after the replies of its running calls.
     closing: Option<Close>,
     missed_pings: u8,
@@ -113,6 +121,7 @@ impl Connection {
     async fn serve(&mut self) -> Result<Infallible, Close> {
         let mut shutting_down = pin!(self.service.api.system.shutting_down());
         let mut next_ping = pin!(time::sleep(HTTP_KEEP_ALIVE));
+        let mut expiry = pin!(time::sleep(self.identity.remaining(&self.service)));
         loop {
             self.transport.flush().await?;
             if let Some(close) = self.closing
@@ -120,8 +129,17 @@ impl Connection {
             {
                 return Err(close);
             }
+            self.update_eviction();
             tokio::select! {
-                outgoing = self.exchanges.next_reply() => self.send_batch(outgoing).await?,
+                outgoing = self.exchanges.next_reply(self.transport.is_congested()) => {
+                    self.send_batch(outgoing).await?;
+                }
+                Some(_) = OptionFuture::from(self.eviction.as_mut()) => return Err(Close::Disconnected),
+                // Without subscriptions, the caller is no viewer, and the lookup can wait for a request.
+                () = &mut expiry, if self.exchanges.has_subscriptions() => {
+                    self.verify_identity().await?;
+                    expiry.set(time::sleep(self.identity.remaining(&self.service)));
+                }
                 received = self.transport.receive() => {
                     self.missed_pings = 0;
                     if let Some(text) = received? {
@@ -143,20 +161,30 @@ impl Connection {
         }
     }
 
+    fn update_eviction(&mut self) {
+        if !self.transport.is_congested() {
+            self.eviction = None;
+        } else if self.eviction.is_none() {
+            let budget = Arc::clone(&self.service.budget);
+            self.eviction = Some(async move { budget.unless_slow(pending()).await }.boxed());
+        }
+    }
+
     /// Buffers `outgoing` and the other replies that are ready, so that one write sends them all.
     async fn send_batch(&mut self, mut outgoing: Outgoing) -> Result<(), Close> {
+        let was_congested = self.transport.is_congested();
         let mut bytes = 0;
         loop {
             // As over HTTP, a call that was accepted gets its reply.
-            if outgoing.is_call || self.verify_identity().await {
+            if outgoing.is_call || self.verify_identity().await? {
                 self.transport.reply(outgoing.id, &outgoing.reply).await?;
             }
             bytes += outgoing.reply.size();
-            if bytes >= BATCH_BYTES {
+            if bytes >= BATCH_BYTES || self.transport.is_congested() != was_congested {
                 self.exchanges.rotate();
                 return Ok(());
             }
-            let Some(next) = poll_immediate(self.exchanges.next_reply()).await else {
+            let Some(next) = poll_immediate(self.exchanges.next_reply(was_congested)).await else {
                 return Ok(());
             };
             outgoing = next;
@@ -164,13 +192,17 @@ impl Connection {
     }
 
     /// Returns `false`, and begins to close the socket, if the credentials are no longer valid.
-    async fn verify_identity(&mut self) -> bool {
+    async fn verify_identity(&mut self) -> Result<bool, Close> {
         let Err(close) = self.identity.verify(&self.service).await else {
-            return true;
+            return Ok(true);
         };
         self.closing = Some(close);
         self.exchanges.cancel_subscriptions();
-        false
+        // The running calls can delay the close frame.
+        if self.transport.protocol == Protocol::V2 {
+            self.transport.text(CLOSING).boxed().await?;
+        }
+        Ok(false)
     }
 
     async fn handle(&mut self, text: &str) -> Result<(), Close> {
@@ -179,14 +211,22 @@ impl Connection {
         match header.command {
             Command::Hello => Err(Close::NO_HELLO),
             Command::Ping => self.transport.text(PONG).await,
+            Command::Ack => {
+                self.transport
+                    .acknowledge(header.bytes.ok_or(Close::MALFORMED)?);
+                Ok(())
+            }
             Command::Cancel => {
                 self.exchanges.cancel(id?);
                 Ok(())
             }
-            Command::Call | Command::Subscribe => {
+            Command::Call | Command::Subscribe | Command::Sync => {
                 let id = id?;
                 if self.exchanges.contains(id) {
                     return Err(Close::ID_IN_USE);
+                }
+                if self.closing.is_none() {
+                    self.verify_identity().await?;
                 }
                 match self.start(id, header.command, text).await {
                     Ok(()) => Ok(()),
@@ -200,13 +240,18 @@ impl Connection {
     }
 
     async fn start(&mut self, id: Id, command: Command, text: &str) -> Result<(), Problem> {
-        let is_closing = self.closing.is_some() || self.service.api.system.is_shutting_down();
-        if is_closing || !self.verify_identity().await {
+        if self.closing.is_some() || self.service.api.system.is_shutting_down() {
             return Err(Problem::new(Class::NOT_DELIVERED, "the socket is closing"));
         }
-        if !self.exchanges.has_capacity(text.len()) {
-            let detail = "the socket has too many open calls and subscriptions";
-            return Err(Problem::new(Class::OVERLOADED, detail));
+        let is_call = command != Command::Subscribe;
+        let protocol = self.transport.protocol;
+        if !self.exchanges.has_capacity(is_call, text.len()) {
+            // Subscriptions do not end by themselves, so a retry would wait forever.
+            return Err(if is_call || protocol == Protocol::V1 {
+                Problem::new(Class::OVERLOADED, "the socket has too many open requests")
+            } else {
+                Problem::new(Class::TOO_LARGE, "the socket has too many subscriptions")
+            });
         }
         // Waiting would keep this socket from sending the replies that hold the memory.
         self.service.budget.try_admit()?;
@@ -214,17 +259,20 @@ impl Connection {
         if let Some(handshake) = &self.identity.request {
             middleware::check_call(&self.service.api, handshake, &request.route.call).await?;
         }
-        let is_call = command == Command::Call;
-        let replies = if is_call {
-            request.call()?
-        } else {
-            request.subscribe()?
+        let started = match command {
+            Command::Subscribe => request.subscribe(protocol)?,
+            Command::Sync => request.sync(self.views.clone()),
+            _ => request.call(self.views.clone())?,
         };
+        if let Some(slot) = &started.slot {
+            self.views.add(slot);
+        }
         self.exchanges.add(Exchange {
             id,
             is_call,
             request_bytes: text.len(),
-            replies,
+            replies: started.replies,
+            slot: started.slot,
         });
         Ok(())
     }

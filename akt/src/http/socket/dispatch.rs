@@ -9,7 +9,8 @@ use bytes::Bytes;
 use futures_util::stream::iter;
 use futures_util::{FutureExt, StreamExt};
 
-use super::protocol::{Replies, Reply};
+use super::protocol::{Protocol, Replies, Reply};
+use super::slot::{OpenViews, Slot};
 use super::stream;
 use crate::actor::{AskFault, CallInfo, Caller};
 use crate::base::time;
@@ -121,6 +122,26 @@ impl Unsent {
     }
 }
 
+struct Finished {
+    unsent: Unsent,
+    /// Set if the call may have changed its grain.
+    written: Option<Arc<Route>>,
+}
+
+pub(super) struct Started {
+    pub(super) replies: Replies,
+    pub(super) slot: Option<Arc<Slot>>,
+}
+
+impl Started {
+    fn call(reply: impl Future<Output = Reply> + Send + 'static) -> Self {
+        Self {
+            replies: reply.into_stream().boxed(),
+            slot: None,
+        }
+    }
+}
+
 /// A message that the policy has allowed.
 pub(super) struct Request<'a> {
     pub(super) route: Arc<Route>,
@@ -162,34 +183,55 @@ impl<'a> Request<'a> {
         Ok(Self { route, fields })
     }
 
-    pub(super) fn call(self) -> Result<Replies, Problem> {
+    pub(super) fn call(self, views: OpenViews) -> Result<Started, Problem> {
         let operation = self.route.operation().ok();
         let operation = operation.filter(|operation| !is_stream(operation));
         let operation =
             operation.ok_or_else(|| Problem::new(Class::WRONG_METHOD, "use `subscribe`"))?;
         // This sends the call, so a grain gets the calls of a socket in order.
         let answer = (operation.invoke)(self.invocation()?);
+        let is_read = operation.verbs.has_get()
+            || self
+                .route
+                .kind()?
+                .views
+                .contains_key(self.route.call.method());
         let route = self.route;
         // A task counts the reply even while the socket is blocked.
         let running = task::spawn(async move {
-            let reply = route
-                .timed(answer)
-                .await
-                .and_then(|answer| route.reply(answer));
-            Unsent::new(&route, reply)
-        });
-        let handle = TaskHandle::new(&running);
-        let reply = running.map(move |finished| {
-            drop(handle);
-            match finished {
-                Ok(unsent) => unsent.reply,
-                Err(error) => Reply::error(Problem::internal(error)),
+            let answer = route.timed(answer).await;
+            let may_have_written = answer.is_ok() && !is_read;
+            let unsent = Unsent::new(&route, answer.and_then(|answer| route.reply(answer)));
+            Finished {
+                unsent,
+                written: may_have_written.then_some(route),
             }
         });
-        Ok(reply.into_stream().boxed())
+        let handle = TaskHandle::new(&running);
+        Ok(Started::call(async move {
+            let _handle = handle;
+            let finished = match running.await {
+                Ok(finished) => finished,
+                Err(error) => return Reply::error(Problem::internal(error)),
+            };
+            if let Some(route) = &finished.written {
+                views.catch_up(route).await;
+            }
+            finished.unsent.reply
+        }))
     }
 
-    pub(super) fn subscribe(self) -> Result<Replies, Problem> {
+    /// Waits for the views as [`call`](Self::call) does, after a call that was made over HTTP.
+    pub(super) fn sync(self, views: OpenViews) -> Started {
+        let route = self.route;
+        Started::call(async move {
+            views.catch_up(&route).await;
+            Reply::Result(Bytes::from_static(b"null"))
+        })
+    }
+
+    pub(super) fn subscribe(self, protocol: Protocol) -> Result<Started, Problem> {
+        let mut slot = None;
         let route = Arc::clone(&self.route);
         let kind = self.route.kind()?;
         let method = self.route.call.method();
@@ -200,7 +242,9 @@ impl<'a> Request<'a> {
                 start_within(timeout, broadcast.subscribe(route)?),
             )
         } else if let Some(view) = kind.views.get(method) {
-            let replies = view.subscribe(route, self.invocation()?.input)?;
+            let follower = view.subscribe(route, self.invocation()?.input)?;
+            slot = (protocol == Protocol::V2).then(|| Arc::clone(&follower.slot));
+            let replies = follower.into_replies(protocol);
             self.route.counted("view", start_within(timeout, replies))
         } else if is_stream(self.route.operation()?) {
             self.route
@@ -218,7 +262,10 @@ impl<'a> Request<'a> {
                 Reply::error(Class::FORBIDDEN)
             }
         });
-        Ok(checked.boxed())
+        Ok(Started {
+            replies: checked.boxed(),
+            slot,
+        })
     }
 
     /// Reads the message as the equivalent `POST`, so that both have the same rules and idempotency keys.

@@ -1,16 +1,15 @@
 //! The open calls and subscriptions of one socket.
 
 use std::future::poll_fn;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures_util::StreamExt;
 
 use super::protocol::{Id, Replies, Reply};
+use super::slot::Slot;
+use crate::base::limits::socket::{CALLS, REQUEST_BYTES, SUBSCRIPTIONS};
 use crate::http::problem::Class;
-
-const MAX_OPEN: usize = 256;
-/// The limit of the open requests together, whose arguments stay in memory.
-const MAX_REQUEST_BYTES: usize = 256 << 10;
 
 /// A call or a subscription.
 pub(super) struct Exchange {
@@ -18,6 +17,21 @@ pub(super) struct Exchange {
     pub(super) is_call: bool,
     pub(super) request_bytes: usize,
     pub(super) replies: Replies,
+    /// Set for a view whose client is told when it is stale.
+    pub(super) slot: Option<Arc<Slot>>,
+}
+
+impl Exchange {
+    fn poll_reply(&mut self, cx: &mut Context<'_>, is_congested: bool) -> Poll<Reply> {
+        if (self.is_call || !is_congested)
+            && let Poll::Ready(reply) = self.replies.poll_next_unpin(cx)
+        {
+            // A source that is complete says so with its last reply.
+            return Poll::Ready(reply.unwrap_or_else(|| Reply::error(Class::INTERRUPTED)));
+        }
+        let status = self.slot.as_ref().and_then(|slot| slot.take_status());
+        status.map_or(Poll::Pending, Poll::Ready)
+    }
 }
 
 pub(super) struct Outgoing {
@@ -45,15 +59,17 @@ impl Exchanges {
         self.open.iter().any(|exchange| exchange.is_call)
     }
 
-    pub(super) fn has_capacity(&self, request_bytes: usize) -> bool {
-        let used: usize = self
-            .open
-            .iter()
-            .chain(&self.canceled)
-            .map(|open| open.request_bytes)
-            .sum();
-        self.open.len() + self.canceled.len() < MAX_OPEN
-            && used + request_bytes <= MAX_REQUEST_BYTES
+    pub(super) fn has_subscriptions(&self) -> bool {
+        self.open.iter().any(|exchange| !exchange.is_call)
+    }
+
+    /// Calls have their own limits, so that subscriptions cannot block them.
+    pub(super) fn has_capacity(&self, is_call: bool, request_bytes: usize) -> bool {
+        let all = self.open.iter().chain(&self.canceled);
+        let alike = all.filter(|exchange| exchange.is_call == is_call);
+        let used: usize = alike.clone().map(|open| open.request_bytes).sum();
+        let limit = if is_call { CALLS } else { SUBSCRIPTIONS };
+        alike.count() < limit && used + request_bytes <= REQUEST_BYTES
     }
 
     pub(super) fn add(&mut self, exchange: Exchange) {
@@ -77,29 +93,31 @@ impl Exchanges {
     }
 
     /// Waits for a reply, and removes its exchange if it is the last. This is cancel safe.
-    pub(super) async fn next_reply(&mut self) -> Outgoing {
-        poll_fn(|cx| self.poll_reply(cx)).await
+    pub(super) async fn next_reply(&mut self, is_congested: bool) -> Outgoing {
+        poll_fn(|cx| self.poll_reply(cx, is_congested)).await
     }
 
-    fn poll_reply(&mut self, cx: &mut Context<'_>) -> Poll<Outgoing> {
+    fn poll_reply(&mut self, cx: &mut Context<'_>, is_congested: bool) -> Poll<Outgoing> {
         self.canceled
             .retain_mut(|call| call.replies.poll_next_unpin(cx).is_pending());
         let count = self.open.len();
         for offset in 0..count {
             let index = (self.first + offset) % count;
             if let Some(exchange) = self.open.get_mut(index)
-                && let Poll::Ready(reply) = exchange.replies.poll_next_unpin(cx)
+                && let Poll::Ready(reply) = exchange.poll_reply(cx, is_congested)
             {
                 let outgoing = Outgoing {
                     id: exchange.id,
                     is_call: exchange.is_call,
-                    // A source that is complete says so with its last reply.
-                    reply: reply.unwrap_or_else(|| Reply::error(Class::INTERRUPTED)),
+                    reply,
                 };
                 if outgoing.reply.is_last() {
                     self.open.remove(index);
                 }
-                self.first = index;
+                // A paused subscription keeps its place.
+                if !is_congested {
+                    self.first = index;
+                }
                 return Poll::Ready(outgoing);
             }
         }

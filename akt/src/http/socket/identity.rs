@@ -1,5 +1,7 @@
 //! Authenticates a socket, and does so again when the result is too old.
 
+use std::time::Duration;
+
 use axum::http::HeaderValue;
 use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
@@ -7,6 +9,7 @@ use futures_util::FutureExt;
 
 use super::protocol::Close;
 use crate::actor::Caller;
+use crate::base::limits::socket::IDLE_REAUTHENTICATION;
 use crate::base::time::{self, Instant};
 use crate::http::middleware;
 use crate::http::route::Service;
@@ -47,7 +50,16 @@ impl Identity {
         &self.caller
     }
 
-    /// Runs on demand and not on a timer, so that idle sockets cause no lookups of their sessions.
+    /// Returns how long an idle socket waits before it calls [`verify`](Self::verify).
+    pub(super) fn remaining(&self, service: &Service) -> Duration {
+        if self.request.is_none() {
+            return Duration::MAX;
+        }
+        let age = time::now().duration_since(self.verified);
+        let remaining = service.api.reauthenticate_after.saturating_sub(age);
+        remaining.max(IDLE_REAUTHENTICATION)
+    }
+
     pub(super) async fn verify(&mut self, service: &Service) -> Result<(), Close> {
         let Some(request) = &self.request else {
             return Ok(());

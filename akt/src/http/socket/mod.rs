@@ -1,4 +1,4 @@
-//! One WebSocket for a page's calls, views, broadcasts and streams. `docs/websocket.md` has the protocol.
+//! One WebSocket for a page's calls, views, broadcasts and streams. `akt/docs/websocket.md` has the protocol.
 //!
 //! A connection is one task. It polls its calls and subscriptions only while the client can take more,
 //! so it has no queue of its own, and each source decides what a slow reader misses. The server keeps
@@ -10,7 +10,9 @@ mod dispatch;
 mod exchanges;
 mod fallback;
 mod identity;
+mod patch;
 mod protocol;
+mod slot;
 mod stream;
 mod transport;
 mod upgrade;
@@ -39,6 +41,8 @@ impl Api {
     ///
     /// It has the same authentication, policy and call hook as the other routes. A browser may open it
     /// from the API's own origin, and from those that [`cors`](Self::cors) lists by name.
+    ///
+    #[doc = include_str!("../../../docs/websocket.md")]
     pub fn websocket(mut self) -> Self {
         self.has_websocket = true;
         self
@@ -67,7 +71,7 @@ impl Api {
     /// Sets how long a [WebSocket](Self::websocket) trusts its credentials. Defaults to 60 seconds.
     ///
     /// After that, they are authenticated again before the socket accepts a request or sends an item,
-    /// and it closes unless they still yield the same caller.
+    /// and at once if it has subscriptions. It closes unless they still yield the same caller.
     pub fn reauthenticate_after(mut self, age: Duration) -> Self {
         self.reauthenticate_after = age;
         self

@@ -6,8 +6,7 @@ use serde::Deserialize;
 
 use crate::http::problem::Problem;
 
-pub(super) const READY: &str = r#"{"type":"ready"}"#;
-pub(super) const READY_BUT_OUTDATED: &str = r#"{"type":"ready","outdated":true}"#;
+pub(super) const CLOSING: &str = r#"{"type":"closing"}"#;
 pub(super) const PONG: &str = r#"{"type":"pong"}"#;
 /// An upper bound for the size of a reply without its body.
 const ENVELOPE_BYTES: usize = 96;
@@ -15,6 +14,32 @@ const ENVELOPE_BYTES: usize = 96;
 /// The client's number for a call or subscription.
 pub(super) type Id = u32;
 pub(super) type Replies = BoxStream<'static, Reply>;
+
+/// The highest version that both sides have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Protocol {
+    V1,
+    /// Adds acknowledgments, patches, staleness, and replies that wait for views.
+    V2,
+}
+
+impl Protocol {
+    pub(super) fn of(hello: &Header) -> Self {
+        match hello.protocol {
+            Some(2..) => Self::V2,
+            _ => Self::V1,
+        }
+    }
+
+    pub(super) fn ready(self, is_outdated: bool) -> &'static str {
+        match self {
+            Self::V1 if is_outdated => r#"{"type":"ready","outdated":true}"#,
+            Self::V1 => r#"{"type":"ready"}"#,
+            Self::V2 if is_outdated => r#"{"type":"ready","protocol":2,"outdated":true}"#,
+            Self::V2 => r#"{"type":"ready","protocol":2}"#,
+        }
+    }
+}
 
 /// The fields of a client's message that must be valid. An error in any other fails only that request.
 #[derive(Deserialize)]
@@ -25,6 +50,9 @@ pub(super) struct Header {
     pub(super) authorization: Option<String>,
     /// Of the API that the client was generated for.
     pub(super) fingerprint: Option<String>,
+    protocol: Option<u32>,
+    /// What the client has received since its previous `ack`.
+    pub(super) bytes: Option<usize>,
 }
 
 impl Header {
@@ -41,6 +69,8 @@ pub(super) enum Command {
     Subscribe,
     Cancel,
     Ping,
+    Ack,
+    Sync,
 }
 
 /// A message about one call or subscription. The bytes are JSON, which many sockets may share.
@@ -54,6 +84,9 @@ pub(super) enum Reply {
         value: Bytes,
         event_id: Option<u64>,
     },
+    Patch(Bytes),
+    Stale,
+    Current,
     /// A view's handler has returned `Err`. The view continues.
     ViewError(Bytes),
     DeletedEvents {
@@ -86,6 +119,9 @@ impl Reply {
             Self::Pending => true,
             Self::Subscribed
             | Self::Item { .. }
+            | Self::Patch(_)
+            | Self::Stale
+            | Self::Current
             | Self::ViewError(_)
             | Self::DeletedEvents { .. }
             | Self::MissedBroadcasts => false,
@@ -102,6 +138,7 @@ impl Reply {
         match self {
             Self::Result(value)
             | Self::Item { value, .. }
+            | Self::Patch(value)
             | Self::ViewError(value)
             | Self::Error(value) => value,
             _ => &[],
@@ -115,7 +152,9 @@ impl Reply {
             #[cfg(feature = "saga")]
             Self::Pending => "pending",
             Self::Subscribed => "subscribed",
-            Self::Item { .. } | Self::ViewError(_) => "item",
+            Self::Item { .. } | Self::Patch(_) | Self::ViewError(_) => "item",
+            Self::Stale => "stale",
+            Self::Current => "current",
             Self::DeletedEvents { .. } | Self::MissedBroadcasts => "gap",
             Self::End => "end",
             Self::Error(_) => "error",
@@ -132,6 +171,7 @@ impl Reply {
                 ..
             } => append(&format!(r#","event_id":"{event_id}","value":"#)),
             Self::Result(_) | Self::Item { .. } => append(r#","value":"#),
+            Self::Patch(_) => append(r#","patch":"#),
             Self::ViewError(_) | Self::Error(_) => append(r#","problem":"#),
             Self::DeletedEvents { first, last } => {
                 append(&format!(r#","first":"{first}","last":"{last}""#))
@@ -154,6 +194,8 @@ pub(super) enum Close {
 
 impl Close {
     pub(super) const SHUTDOWN: Self = Self::new(1001, "the server is shutting down");
+    pub(super) const INVALID_FRAME: Self = Self::new(1002, "the frame violates RFC 6455");
+    pub(super) const INVALID_TEXT: Self = Self::new(1007, "the text is not valid UTF-8");
     pub(super) const MALFORMED: Self =
         Self::new(1008, "expected JSON text with a valid `type` and `id`");
     pub(super) const NO_HELLO: Self = Self::new(1008, "send `hello` first, and only once");

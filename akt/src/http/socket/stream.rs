@@ -6,7 +6,7 @@
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, ready};
+use std::task::ready;
 use std::vec;
 
 use futures_util::stream::{self, BoxStream};
@@ -161,23 +161,12 @@ pub(super) async fn while_allowed<T>(
     let mut next = pin!(next);
     let checked = poll_fn(|cx| {
         if let Some(subscription) = &mut subscription {
-            ready!(poll_access(subscription, cx))?;
+            // A refusal by the call hook may have caused a renewal.
+            ready!(subscription.poll_open(cx))?;
         }
         next.as_mut().poll(cx)
     });
     checked.await
-}
-
-/// Waits during a renewal, because a refusal by the call hook may have caused it.
-fn poll_access(subscription: &mut Subscription, cx: &mut Context<'_>) -> Poll<Result<(), Problem>> {
-    while let Poll::Ready(notice) = subscription.poll_next_unpin(cx) {
-        notice.ok_or(Class::INTERRUPTED)??;
-    }
-    if subscription.is_open() {
-        Poll::Ready(Ok(()))
-    } else {
-        Poll::Pending
-    }
 }
 
 struct Buffer {

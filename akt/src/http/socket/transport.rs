@@ -8,12 +8,14 @@ use futures_util::{FutureExt, SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::error::ProtocolError;
 use tokio_tungstenite::tungstenite::protocol::frame::Frame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message, Utf8Bytes};
 
-use super::protocol::{Close, Id, Reply};
+use super::protocol::{Close, Id, Protocol, Reply};
+use crate::base::limits::socket::WINDOW_BYTES;
 use crate::http::capacity::{self, Budget, SMALL_BYTES};
 use crate::server::unread;
 
@@ -27,6 +29,9 @@ const WRITE_BUFFER_BYTES: usize = 4 << 10;
 pub(super) struct Transport {
     stream: Box<WebSocketStream<TokioIo<Upgraded>>>,
     budget: Arc<Budget>,
+    pub(super) protocol: Protocol,
+    /// The bytes that may still be in the buffers of the kernel or a proxy.
+    unacknowledged: usize,
 }
 
 impl Transport {
@@ -41,7 +46,17 @@ impl Transport {
         Self {
             stream: Box::new(stream.await),
             budget,
+            protocol: Protocol::V1,
+            unacknowledged: 0,
         }
+    }
+
+    pub(super) fn is_congested(&self) -> bool {
+        self.protocol == Protocol::V2 && self.unacknowledged >= WINDOW_BYTES
+    }
+
+    pub(super) fn acknowledge(&mut self, bytes: usize) {
+        self.unacknowledged = self.unacknowledged.saturating_sub(bytes);
     }
 
     /// Returns `None` for a control frame. Flush after it, or replies to pings could pile up.
@@ -51,6 +66,12 @@ impl Transport {
             Some(Ok(Message::Binary(_))) => Err(Close::MALFORMED),
             Some(Ok(_)) => Ok(None),
             Some(Err(Error::Capacity(_))) => Err(Close::TOO_LARGE),
+            Some(Err(Error::Utf8(_))) => Err(Close::INVALID_TEXT),
+            Some(Err(Error::Protocol(error)))
+                if error != ProtocolError::ResetWithoutClosingHandshake =>
+            {
+                Err(Close::INVALID_FRAME)
+            }
             Some(Err(_)) | None => Err(Close::Disconnected),
         }
     }
@@ -75,18 +96,27 @@ impl Transport {
     }
 
     /// Sends fragments, because the write buffer keeps the size of the largest frame.
+    ///
+    /// In version 2, each is a message of its own. A browser hides fragments, so it could not tell a slow
+    /// download from a broken connection.
     async fn large_reply(&mut self, id: Id, reply: &Reply) -> Result<(), Close> {
         let budget = Arc::clone(&self.budget);
         let _charge = capacity::charge_if_large(&budget, reply.size());
         let fragments = async {
             let mut head = Vec::new();
             reply.write_head(id, &mut head);
-            self.feed(frame(head, Data::Text, false)).await?;
-            for part in reply.body().chunks(SMALL_BYTES) {
-                self.feed(frame(part.to_vec(), Data::Continue, false))
+            let protocol = self.protocol;
+            let part = |payload: Vec<u8>, data: Data, is_final: bool| match protocol {
+                Protocol::V1 => frame(payload, data, is_final),
+                Protocol::V2 if is_final => frame(payload, Data::Text, true),
+                Protocol::V2 => frame(payload, Data::Binary, true),
+            };
+            self.feed(part(head, Data::Text, false)).await?;
+            for chunk in reply.body().chunks(SMALL_BYTES) {
+                self.feed(part(chunk.to_vec(), Data::Continue, false))
                     .await?;
             }
-            self.feed(frame(b"}".to_vec(), Data::Continue, true)).await
+            self.feed(part(b"}".to_vec(), Data::Continue, true)).await
         };
         budget
             .unless_slow(fragments)
@@ -95,6 +125,10 @@ impl Transport {
     }
 
     async fn feed(&mut self, message: Message) -> Result<(), Close> {
+        self.unacknowledged += match &message {
+            Message::Frame(frame) => frame.payload().len(),
+            other => other.len(),
+        };
         write(&self.budget, &mut self.stream.feed(message)).await
     }
 

@@ -7,7 +7,7 @@ use axum::extract::Request;
 use axum::http::header::{
     CONNECTION, ORIGIN, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION, UPGRADE,
 };
-use axum::http::{HeaderMap, HeaderName, Method, StatusCode};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, any};
 use base64::Engine;
@@ -66,7 +66,12 @@ fn accept(
     let Some((upgrade, key)) = upgrade.zip(accept_key(&request.headers)) else {
         let reason =
             "expected a WebSocket handshake; a proxy must forward `Upgrade` and `Connection`";
-        return Err(Problem::invalid("", reason));
+        let mut response = Problem::invalid("", reason).into_response();
+        let version = HeaderValue::from_static("13");
+        response
+            .headers_mut()
+            .insert(SEC_WEBSOCKET_VERSION, version);
+        return Ok(response);
     };
     if !is_origin_allowed(&service.api, &request.headers) {
         let detail = "`Origin` differs from `Host`; forward `Host` in the proxy, or list the origin in `Api::cors`";

@@ -5,34 +5,36 @@
 
 use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
+use std::pin::pin;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use futures_util::StreamExt;
-use futures_util::stream;
+use futures_util::{FutureExt, StreamExt, stream};
 use parking_lot::Mutex;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, mpsc, watch};
 
 use super::dispatch::{Route, Unsent};
-use super::protocol::{Replies, Reply};
+use super::patch::Document;
+use super::protocol::{Protocol, Replies, Reply};
+use super::slot::{Slot, Update};
 use crate::actor::{AskFault, Caller};
-use crate::base::identity::LocalHash;
+use crate::base::limits::socket::STALE_AFTER;
+use crate::base::time;
 use crate::dispatch::task;
 use crate::grain::live;
 use crate::http::method::{HttpMethod, ReadReply};
 use crate::http::problem::Problem;
-use crate::wire::{Method, MethodId};
+use crate::wire::Method;
 
 /// The number of sockets that can wait to join a reader. The next one starts another reader.
 const MAX_JOINING: usize = 64;
 
-/// The result that one socket has yet to send.
-type Slot = Mutex<Option<Arc<Unsent>>>;
 type Readers = Arc<Mutex<HashMap<Key, ReaderHandle>>>;
 
 struct ReaderHandle {
     changes: watch::Sender<()>,
     joins: mpsc::Sender<Weak<Slot>>,
+    refresh: Arc<Notify>,
 }
 
 /// A handler that is marked `http(watch)`.
@@ -73,7 +75,7 @@ impl View {
         &self,
         route: Arc<Route>,
         arguments: Bytes,
-    ) -> Result<Replies, Problem> {
+    ) -> Result<Follower, Problem> {
         let target = route.target()?;
         let key = Key {
             grain: route.call.key().to_owned(),
@@ -81,27 +83,31 @@ impl View {
             caller: route.call.caller().clone(),
         };
         let mut readers = self.readers.lock();
-        let slot = Arc::new(Slot::default());
         // A reader that has lost its last socket is about to stop, so it is replaced.
         if let Some(reader) = readers
             .get(&key)
             .filter(|reader| !reader.changes.is_closed())
+            && let slot = Slot::new(&route, &reader.refresh)
             && reader.joins.try_send(Arc::downgrade(&slot)).is_ok()
         {
-            return Ok(follow(slot, reader.changes.subscribe()));
+            return Ok(Follower::new(slot, reader.changes.subscribe()));
         }
         let (changes, receiver) = watch::channel(());
         let (joins, joining) = mpsc::channel(MAX_JOINING);
+        let refresh = Arc::default();
+        let slot = Slot::new(&route, &refresh);
+        let view = live::Reader::new(target, self.method.id, key.arguments.clone());
         let handle = ReaderHandle {
             changes: changes.clone(),
             joins,
+            refresh: Arc::clone(&refresh),
         };
         readers.insert(key.clone(), handle);
         drop(readers);
         let reader = Reader {
             route,
             read: self.read,
-            method: self.method.id,
+            refresh,
             key,
             changes,
             readers: Arc::clone(&self.readers),
@@ -111,17 +117,17 @@ impl View {
             tokio::select! {
                 biased;
                 () = reader.changes.closed() => {}
-                () = reader.run(target, first, joining) => {}
+                () = reader.run(view, first, joining) => {}
             }
         });
-        Ok(follow(slot, receiver))
+        Ok(Follower::new(slot, receiver))
     }
 }
 
 struct Reader {
     route: Arc<Route>,
     read: ReadReply,
-    method: MethodId,
+    refresh: Arc<Notify>,
     key: Key,
     changes: watch::Sender<()>,
     readers: Readers,
@@ -130,50 +136,81 @@ struct Reader {
 impl Reader {
     async fn run(
         &self,
-        target: live::Target,
+        mut view: live::Reader,
         first: Weak<Slot>,
         mut joining: mpsc::Receiver<Weak<Slot>>,
     ) {
-        let mut results = live::view(target.clone(), self.method, self.key.arguments.clone());
         let mut slots = vec![first];
-        let mut last_hash = None;
         loop {
             slots.retain(|slot| slot.strong_count() > 0);
             let existing = slots.len();
-            let result = tokio::select! {
-                result = results.next() => result,
-                1.. = joining.recv_many(&mut slots, MAX_JOINING) => {
-                    // A new socket needs the hook's decision and a current result. The old view
-                    // stays open until then, so that the caller remains a viewer.
-                    let arguments = self.key.arguments.clone();
-                    let mut reopened = live::view(target.clone(), self.method, arguments);
-                    let result = reopened.next().await;
-                    results = reopened;
-                    result
-                }
+            let woken = tokio::select! {
+                woken = view.outdated() => woken,
+                () = self.refresh.notified() => Ok(()),
+                1.. = joining.recv_many(&mut slots, MAX_JOINING) => Ok(()),
             };
-            let Some(result) = result else { return };
-            let hash = result.as_deref().ok().map(LocalHash::of);
-            let unsent = Arc::new(Unsent::new(&self.route, self.reply(result)));
-            let is_last = unsent.reply.is_last();
+            let has_joins = slots.len() > existing;
+            let result = match woken {
+                // Boxed, to keep an idle view small.
+                Ok(()) => Box::pin(self.read(&mut view, &slots, has_joins)).await,
+                Err(fault) => Err(fault),
+            };
+            let is_changed = view.record(&result);
+            let update = (is_changed || has_joins).then(|| self.update(result));
+            let is_last = update.as_ref().is_some_and(|it| it.unsent.reply.is_last());
             if is_last {
                 // A client that subscribes again must not join this reader.
                 self.unregister();
             }
-            let up_to_date = if hash.is_some() && hash == last_hash && !is_last {
-                existing
-            } else {
-                0
-            };
-            last_hash = hash;
-            for slot in slots.iter().skip(up_to_date).filter_map(Weak::upgrade) {
-                *slot.lock() = Some(Arc::clone(&unsent));
+            for (index, slot) in slots.iter().enumerate() {
+                let is_needed = is_changed || is_last || index >= existing;
+                if let Some(slot) = slot.upgrade() {
+                    slot.end_read(update.clone().filter(|_| is_needed));
+                }
             }
             self.changes.send_replace(());
             if is_last {
                 return;
             }
         }
+    }
+
+    async fn read(
+        &self,
+        view: &mut live::Reader,
+        slots: &[Weak<Slot>],
+        has_joins: bool,
+    ) -> Result<Bytes, AskFault> {
+        let for_each = |action: fn(&Slot)| {
+            for slot in slots.iter().filter_map(Weak::upgrade) {
+                action(&slot);
+            }
+        };
+        // This read serves all requests so far.
+        self.refresh.notified().now_or_never();
+        for_each(Slot::begin_read);
+        let mut read = pin!(async {
+            // A new socket needs the hook's decision.
+            if has_joins {
+                view.subscribe().await?;
+            }
+            view.read().await
+        });
+        if let Some(result) = time::within(STALE_AFTER, &mut read).await {
+            return result;
+        }
+        for_each(Slot::mark_read_late);
+        self.changes.send_replace(());
+        read.await
+    }
+
+    fn update(&self, result: Result<Bytes, AskFault>) -> Arc<Update> {
+        let unsent = Unsent::new(&self.route, self.reply(result));
+        let document = match &unsent.reply {
+            Reply::Item { value, .. } => Document::new(value),
+            _ => None,
+        };
+        Arc::new(Update { unsent, document })
     }
 
     fn reply(&self, result: Result<Bytes, AskFault>) -> Result<Reply, Problem> {
@@ -211,41 +248,45 @@ impl Drop for Reader {
 }
 
 /// One socket's position in a view.
-struct Follower {
-    slot: Arc<Slot>,
+pub(super) struct Follower {
+    pub(super) slot: Arc<Slot>,
     changes: watch::Receiver<()>,
     is_subscribed: bool,
+    /// The result that the client has.
+    base: Option<Arc<Document>>,
 }
 
 impl Follower {
-    async fn next_reply(&mut self) -> Option<Reply> {
-        loop {
-            if let Some(reply) = self.take_reply() {
-                return Some(reply);
+    fn new(slot: Arc<Slot>, changes: watch::Receiver<()>) -> Self {
+        Self {
+            slot,
+            changes,
+            is_subscribed: false,
+            base: None,
+        }
+    }
+
+    pub(super) fn into_replies(self, protocol: Protocol) -> Replies {
+        let replies = stream::unfold(self, move |mut follower| async move {
+            loop {
+                if let Some(reply) = follower.take_reply(protocol) {
+                    return Some((reply, follower));
+                }
+                follower.changes.changed().await.ok()?;
             }
-            self.changes.changed().await.ok()?;
-        }
+        });
+        replies.boxed()
     }
 
-    fn take_reply(&mut self) -> Option<Reply> {
-        let mut slot = self.slot.lock();
-        if self.is_subscribed || slot.as_ref()?.reply.is_last() {
-            return slot.take().map(|unsent| unsent.reply.clone());
+    fn take_reply(&mut self, protocol: Protocol) -> Option<Reply> {
+        if !self.is_subscribed && !self.slot.peek()?.unsent.reply.is_last() {
+            self.is_subscribed = true;
+            return Some(Reply::Subscribed);
         }
-        self.is_subscribed = true;
-        Some(Reply::Subscribed)
+        let update = self.slot.take()?;
+        let document = update.document.clone().filter(|_| protocol == Protocol::V2);
+        let previous = std::mem::replace(&mut self.base, document);
+        let patch = previous.and_then(|previous| self.base.as_ref()?.patch_from(&previous));
+        Some(patch.map_or_else(|| update.unsent.reply.clone(), Reply::Patch))
     }
-}
-
-fn follow(slot: Arc<Slot>, changes: watch::Receiver<()>) -> Replies {
-    let follower = Follower {
-        slot,
-        changes,
-        is_subscribed: false,
-    };
-    let replies = stream::unfold(follower, |mut follower| async move {
-        let reply = follower.next_reply().await?;
-        Some((reply, follower))
-    });
-    replies.boxed()
 }
