@@ -121,6 +121,7 @@ install_tool() {
       fi
       # A test compares the compiler's output with a checked-in file, so the version is exact.
       install_once node/tools from_npm typescript@5.9.3
+      install_once node/frameworks from_npm react@19.3.1 react-dom@19.3.1 svelte@5.64.0 esbuild@0.28.2
       ;;
     cargo-hack) command -v cargo-hack >/dev/null || install_once cargo-hack from_crates_io cargo-hack@0.6.46 ;;
     template)

@@ -35,7 +35,7 @@ function setup(t, options = {}, settings = {}) {
     }
   };
   const accept = async (ready = {}) => {
-    await advance(5000);
+    while (sockets.at(-1).readyState) await advance(100);
     const socket = sockets.at(-1);
     socket.readyState = 1;
     socket.onopen();
@@ -124,7 +124,7 @@ test("a pending result outlasts the default timeout", async (t) => {
   const reply = (message) => socket.reply(message, socket.sent.findLastIndex((sent) => sent.id));
   for (let round = 0; round < 6; round++) {
     reply({ type: "pending" });
-    await advance(8000);
+    await advance(6000);
   }
   reply({ type: "result", value: "1" });
   assert.equal(await call, 1n);
@@ -151,19 +151,21 @@ test("subscriptions resume after a connection goes silent", async (t) => {
   assert.deepEqual(seen, [[7n, 1n], "deleted", "outcome-unknown", "missed", "missed", "forbidden"]);
 });
 
-test("an expired token is replaced, and a refused one ends the retries", async (t) => {
+test("an expired token is replaced, and a second refusal fails a call", async (t) => {
   let tokens = 0;
-  const { room, sockets, accept, advance } = setup(t, { token: async () => `t${++tokens}` });
+  const { room, sockets, accept, advance } = setup(t, { token: async ({ isRefused }) => `t${++tokens} ${isRefused}` });
   const code = codeOf(room.keyed());
   (await accept()).onclose({ code: 4401 });
   const second = await accept();
-  assert.equal(second.hello.authorization, "Bearer t2");
+  assert.equal(second.hello.authorization, "Bearer t2 true");
   second.onclose({ code: 4401 });
   await advance(5000);
   sockets[2].onclose({ code: 4401 });
+  await advance(5000);
+  sockets[3].onclose({ code: 4401 });
   assert.equal(await code, "unauthenticated");
   await advance(10_000);
-  assert.equal(sockets.length, 3);
+  assert.equal(sockets.length, 4);
 });
 
 test("nothing follows an abort, an unsubscription or a close", async (t) => {
@@ -234,15 +236,100 @@ test("a call that declines its key is not repeated", async (t) => {
   assert.equal(await code, "outcome-unknown");
 });
 
-test("a slow download gets more time on the next connection", async (t) => {
+test("a slow download from an older server gets more time on the next connection", async (t) => {
   const { room, accept, advance } = setup(t);
   room.view.watch({}, () => {});
   const first = await accept();
   await advance(15_000);
   assert.equal(first.readyState, 3);
   const second = await accept();
-  await advance(30_000);
+  await advance(10_000);
   assert.equal(second.readyState, 1);
+});
+
+test("a slow download is stale until its last part, and keeps its connection", async (t) => {
+  const { room, accept, advance } = setup(t);
+  const seen = [];
+  room.view.watch({}, (value) => seen.push(value), { onStale: (isStale) => seen.push(isStale) });
+  const socket = await accept({ protocol: 2 });
+  socket.reply({ type: "item", value: "1" });
+  for (const byte of Buffer.from('{"type":"item","id":1,"é":0,"value":"2"')) {
+    socket.onmessage({ data: Uint8Array.of(byte).buffer });
+    await advance(1000);
+  }
+  socket.onmessage({ data: "}" });
+  assert.deepEqual(seen, [1n, false, true, 2n, false]);
+});
+
+test("a slow upload keeps its connection", async (t) => {
+  const { room, accept, advance } = setup(t);
+  room.keyed({ text: "a".repeat(60_000) });
+  const socket = await accept({ protocol: 2 });
+  await advance(15_000);
+  assert.equal(socket.readyState, 1);
+});
+
+test("a store is shared, and watches only while it has listeners", async (t) => {
+  const { api, room, accept } = setup(t);
+  const store = room.view.store({ page: 1 });
+  assert.equal(api.Room("a").view.store({ page: 1 }), store);
+  const listener = () => {};
+  const stops = [store.subscribe(listener), store.subscribe(listener)];
+  const socket = await accept();
+  stops[0]();
+  socket.reply({ type: "item", value: "1" });
+  stops[1]();
+  assert.deepEqual(socket.sent.map((sent) => sent.type), ["subscribe", "cancel"]);
+  assert.deepEqual(store.getSnapshot(), { value: 1n, error: undefined, isStale: true });
+});
+
+for (const [name, cause, expected] of [
+  ["its grain is deleted", (socket) => socket.reply({ type: "error", problem: problem("not-found", 404) }), [undefined, "not-found", true]],
+  ["its handler is rejected", (socket) => socket.reply({ type: "item", problem: problem("wrong-state", 409) }), [undefined, "wrong-state", false]],
+  ["its result is unreadable", (socket) => socket.reply({ type: "item", value: "x" }), [1n, "unreadable-reply", true]],
+  ["its socket is closing", (socket) => socket.reply({ type: "closing" }), [1n, undefined, true]],
+  ["its client is closed", (_, api) => api.close(), [1n, undefined, true]],
+]) {
+  test(`a store shows that ${name}`, async (t) => {
+    const { api, room, accept } = setup(t);
+    let seen;
+    room.view.store({}).subscribe(({ value, error, isStale }) => (seen = [value, error?.code, isStale]));
+    const socket = await accept({ protocol: 2, outdated: true });
+    socket.reply({ type: "subscribed" });
+    socket.reply({ type: "item", value: "1" });
+    cause(socket, api);
+    assert.deepEqual(seen, expected);
+  });
+}
+
+for (const status of [429, 502, 520, 521, 522, 523, 524]) {
+  test(`a proxy's ${status} is retried after its Retry-After`, async (t) => {
+    const dates = { date: new Date(1000).toUTCString(), "retry-after": new Date(5000).toUTCString() };
+    const responses = [{ "retry-after": "4" }, dates].map((headers) => new Response("", { status, headers }));
+    const fetch = t.mock.fn(async () => responses.shift() ?? new Response("1"));
+    const { room, advance } = setup(t, { fetch, websocket: false });
+    const call = codeOf(room.view());
+    for (const count of [1, 2, 3]) {
+      await advance(4000);
+      assert.equal(fetch.mock.callCount(), count);
+    }
+    assert.equal(await call, 1n);
+  });
+}
+
+test("a token that is refused over HTTP is replaced", async (t) => {
+  const refusal = Response.json(problem("unauthenticated", 401), { status: 401, headers: { "content-type": "application/problem+json" } });
+  const fetch = async (_, { headers }) => (headers.get("authorization") === "Bearer new" ? new Response("1") : refusal);
+  const { room, advance } = setup(t, { fetch, websocket: false, token: (last) => (last?.isRefused ? "new" : "old") });
+  const call = codeOf(room.plain());
+  await advance(1000);
+  assert.deepEqual(await call, { ok: true, value: 1n });
+});
+
+test("a runtime without WebSocket is named as the cause", () => {
+  delete globalThis.WebSocket;
+  const api = createClient({ hasWebSocket: true, kinds: [{ name: "Room", property: "Room", routes }] }, { url: "http://127.0.0.1/" });
+  assert.throws(() => api.Room("a").view.watch({}, assert.fail), /Node.js 22/);
 });
 
 const withRoute = (changes) => ({ fingerprint: "1", kinds: [{ name: "Room", property: "Room", routes: [{ ...route("view", "view", "always"), ...changes }] }] });

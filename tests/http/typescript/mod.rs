@@ -12,6 +12,8 @@ use tempfile::TempDir;
 
 use crate::admin::webdriver::Browser;
 use crate::http::fixtures::{Account, Server, api, authenticate, host, runtime};
+use crate::http::nginx::{Nginx, site_of_the_manual};
+use crate::http::socket::fixtures::Board;
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../akt/src/http/client");
 /// Has a folder for each release, with its generated client and the program that used it.
@@ -57,10 +59,13 @@ impl Tally {
 
 fn server() -> Server {
     let runtime = runtime();
-    let node = runtime.wait(host().grain::<Tally>().start()).unwrap();
+    let node = runtime
+        .wait(host().grain::<Tally>().grain::<Board>().start())
+        .unwrap();
     let router = api(node.system())
         .events::<Account>()
         .grain::<Tally>()
+        .grain::<Board>()
         .broadcasts::<Tally, Response>()
         .websocket()
         .explorer()
@@ -112,6 +117,11 @@ fn copy_client(from: &Path, to: &Path) {
     for name in CLIENT_FILES {
         fs::copy(from.join(name), to.join(name)).unwrap();
     }
+}
+
+fn script(name: &str) -> String {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/http/typescript");
+    fs::read_to_string(Path::new(folder).join(name)).unwrap()
 }
 
 fn source(name: &str) -> String {
@@ -166,8 +176,10 @@ fn compiled_runtime_is_current() {
 fn runtime_recovers_from_faults() {
     let project = Project::new();
     project.write("runtime.js", &source("runtime.js"));
-    project.write("faults.js", include_str!("faults.js"));
-    project.run("node faults.js");
+    for name in ["faults.js", "simulation.js"] {
+        project.write(name, &script(name));
+        project.run(&format!("node {name}"));
+    }
 }
 
 #[test]
@@ -187,6 +199,59 @@ fn client_passes_tsc_and_makes_calls() {
         fs::create_dir(&folder).unwrap();
         copy_client(project.0.path(), Path::new(&folder));
     }
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn views_follow_random_edits_through_nginx() {
+    let server = server();
+    let nginx = Nginx::start(site_of_the_manual(), [server.address; 2]);
+    let project = Project::new();
+    project.write("client.js", &server.get("/client.js").body);
+    project.write("edits.js", &script("edits.js"));
+    project.run(&format!(
+        "node --experimental-websocket edits.js http://{}/api",
+        nginx.address
+    ));
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn components_of_the_manual_follow_a_restart() {
+    let first = server();
+    let project = Project::new();
+    project.write("client.js", &first.get("/client.js").body);
+    project.write("manual.md", &script("../../../docs/typescript.md"));
+    project.write("components.cjs", &script("components.cjs"));
+    project.run("node components.cjs");
+    let page = format!(
+        "location /page/ {{ root {}; }} location / {{",
+        project.0.path().display()
+    );
+    let site = site_of_the_manual().replace("location / {", &page);
+    // The second server holds its port from the start, and has its own data.
+    let second = server();
+    let site = site.replace("10.0.0.2:3000", "10.0.0.2:3000 backup");
+    let nginx = Nginx::start(&site, [first.address, second.address]);
+    let browser = Browser::start();
+    browser.open(&format!("http://{}/page/index.html", nginx.address));
+    let expect = |selector: &str, text: &str| {
+        for framework in ["react", "svelte"] {
+            browser.expect(&format!("#{framework} {selector}"), text);
+        }
+    };
+    for (server, text) in [(first, "41"), (second, "42")] {
+        server.post_with(
+            "/Board/a/note",
+            &["Authorization: Bearer ada"],
+            json!({ "text": text }),
+        );
+        expect("p:not(.stale)", text);
+        server.stop();
+    }
+    expect("p.stale", "42");
+    let errors = browser.errors();
+    assert!(errors.is_empty(), "{errors:?}");
 }
 
 /// A page that was built against a release keeps its client while the servers are upgraded.

@@ -112,7 +112,11 @@ async function views(api: Client) {
   tally.total.watch({}, totals.push);
   equal(await totals.next(), { ok: false, error: "empty" });
   await new Promise<void>((onOpen) => tally.onNewTotal(broadcasts.push, { onOpen }));
+  const store = tally.total.store({});
+  await new Promise<void>((resolve) => store.subscribe(({ isStale }) => isStale || resolve()));
   await tally.add({ amount: 2n });
+  const { value, isStale } = store.getSnapshot();
+  if (!isStale) equal(value, { ok: true, value: 2n });
   equal(await totals.next(), { ok: true, value: 2n });
   equal(await broadcasts.next(), { total: 2n });
 }

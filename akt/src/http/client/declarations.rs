@@ -79,10 +79,12 @@ impl Writer<'_> {
                     "watch: (input: {input}, listener: (value: {reply}) => void, options?: SubscribeOptions) => Unsubscribe;"
                 );
                 let docs = "Receives the current result, and then each new one.";
+                let store = format!("store: (input: {input}) => ViewStore<{reply}>;");
+                let store = documented("Returns the view as a store for React or Svelte.", &store);
                 format!(
                     "({}) & {}",
                     self.call(operation),
-                    block(&[documented(docs, &watch)])
+                    block(&[documented(docs, &watch), store])
                 )
             }
             Mode::Stream(operation) => {

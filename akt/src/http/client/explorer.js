@@ -129,7 +129,11 @@ async function run(panel, kind, route, key, action) {
   };
   const callbacks = {
     onError,
-    onOpen: () => (status.value = "Subscribed"),
+    /** @type {(isStale: boolean, error?: Error) => void} */
+    onStale(isStale, error) {
+      status.value = isStale ? "Stale" : "Subscribed";
+      if (error) onError(error);
+    },
     onGap: () => print("Some values may be missing.", "failed"),
     onRejected: (/** @type {Error} */ error) => print(error.message, "failed"),
     onEnd: () => finish("Ended"),

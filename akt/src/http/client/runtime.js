@@ -18,9 +18,16 @@ export class AktError extends Error {
 const CALL_TIMEOUT = 30_000;
 const MAX_TIMER = 2 ** 31 - 1;
 const FIRST_BACKOFF = 200;
-const MAX_BACKOFF = 5_000;
-const PING_INTERVAL = 10_000;
-const MAX_PING_INTERVAL = 160_000;
+const MAX_BACKOFF = 3_000;
+const SLOW_RETRY = 5_000;
+const STABLE_AFTER = 10_000;
+const PING_AFTER = 3_000;
+const PONG_TIMEOUT = 4_000;
+const MAX_PONG_TIMEOUT = 320_000;
+const UPLOAD_RATE = 4;
+const STALE_AFTER = 2_000;
+const ACK_BYTES = 16_384;
+const PROTOCOL = 2;
 const HTTP_SILENCE = 45_000;
 const MESSAGE_BYTES = 65_536 - 32;
 const CLOSE_UNAUTHENTICATED = 4401;
@@ -34,7 +41,18 @@ function isTransient(problem) {
     return codeOf(problem) !== "handler-error" && [503, 504].includes(problem.status);
 }
 function hadNoEffect(problem) {
-    return ["not-delivered", "overloaded"].includes(codeOf(problem));
+    return ["not-delivered", "overloaded", "unauthenticated"].includes(codeOf(problem));
+}
+function mayEndWithDeploy(route, { problem, isOutdated }, isOpen) {
+    if (codeOf(problem) === "internal")
+        return route.mode !== "stream";
+    return isOutdated === true && !isOpen && ["not-found", "wrong-method", "invalid-input", "outdated"].includes(codeOf(problem));
+}
+function needsNewToken(options, problem) {
+    return typeof options.token === "function" && codeOf(problem) === "unauthenticated";
+}
+function byteLength(text) {
+    return new TextEncoder().encode(text).length;
 }
 function noReply(isSent, reason) {
     return isSent ? problemOf("outcome-unknown", 504, reason) : problemOf("not-delivered", 503, reason);
@@ -61,7 +79,8 @@ function notify(callback) {
     }
 }
 async function authorization(options) {
-    const token = typeof options.token === "function" ? await options.token() : options.token;
+    const token = typeof options.token === "function" ? await options.token({ isRefused: options.isTokenRefused }) : options.token;
+    options.isTokenRefused = false;
     return token ? `Bearer ${token}` : undefined;
 }
 function encodeScalar(shape, value) {
@@ -133,13 +152,55 @@ function convert(schema, direction, shape, value) {
         addMissingFields(shape.fields, converted);
     return converted;
 }
-async function readProblem(response) {
-    const body = await response.text();
-    if (response.headers.get("content-type")?.startsWith("application/problem+json")) {
-        return { type: "http-error", title: "", status: response.status, ...JSON.parse(body) };
+function applyAt(target, [token, ...rest], operation) {
+    if (token === undefined)
+        return operation.value;
+    const op = rest.length > 0 ? "replace" : operation.op;
+    const key = token.replaceAll("~1", "/").replaceAll("~0", "~");
+    const members = target;
+    if (op === "replace") {
+        if (Object.hasOwn(members, key))
+            members[key] = applyAt(members[key], rest, operation);
     }
-    const reason = `the response has the status ${response.status}`;
-    return [502, 503, 504].includes(response.status) ? noReply(true, reason) : problemOf("http-error", response.status, reason);
+    else if (Array.isArray(target)) {
+        if (op === "add")
+            target.splice(Number(key), 0, operation.value);
+        else
+            target.splice(Number(key), 1);
+    }
+    else if (op === "add") {
+        Object.defineProperty(members, key, { value: operation.value, enumerable: true, writable: true, configurable: true });
+    }
+    else {
+        delete members[key];
+    }
+    return target;
+}
+function sortedCopy(value) {
+    if (typeof value !== "object" || value === null)
+        return value;
+    if (Array.isArray(value))
+        return value.map(sortedCopy);
+    const keys = Object.keys(value).sort();
+    return Object.fromEntries(keys.map((key) => [key, sortedCopy(value[key])]));
+}
+async function readProblem(response) {
+    const status = response.status;
+    const body = await response.text();
+    const reason = `the response has the status ${status}`;
+    const isProblem = response.headers.get("content-type")?.startsWith("application/problem+json");
+    const problem = { type: "http-error", title: reason, status, ...(isProblem ? JSON.parse(body) : {}) };
+    if (problem.type.startsWith("urn:akt:"))
+        return problem;
+    if (status === 429)
+        return problemOf("overloaded", 503, reason);
+    return [502, 503, 504, 520, 521, 522, 523, 524].includes(status) ? noReply(true, reason) : problem;
+}
+function readRetryAfter(response) {
+    const text = response.headers.get("retry-after") ?? "";
+    const now = Date.parse(response.headers.get("date") ?? "") || Date.now();
+    const delay = /^\d+$/.test(text) ? 1000 * Number(text) : Date.parse(text) - now;
+    return Math.max(delay || 0, 0);
 }
 function parseEvent(text) {
     const lines = text.split("\n");
@@ -220,10 +281,14 @@ function sendHttp(options, url, route, request, receive) {
         attempt.isSent = true;
         const response = await (options.fetch ?? fetch)(url, { method: route.verb, headers, body, signal: controller.signal });
         const fingerprint = response.headers.get("akt-fingerprint");
-        if (request.type && fingerprint && fingerprint !== options.fingerprint)
+        const isOutdated = Boolean(request.type && fingerprint) && fingerprint !== options.fingerprint;
+        if (isOutdated)
             notify(options.onOutdated);
-        if (!response.ok)
-            return deliver({ type: "error", problem: await readProblem(response) });
+        if (!response.ok) {
+            const problem = await readProblem(response);
+            options.isTokenRefused ||= needsNewToken(options, problem);
+            return deliver({ type: "error", problem, isOutdated, retryAfter: readRetryAfter(response) });
+        }
         if (request.type === "subscribe" && response.body) {
             deliver({ type: "subscribed" });
             return readEvents(response.body, deliver, expectData);
@@ -236,18 +301,35 @@ function sendHttp(options, url, route, request, receive) {
     exchange().catch(fail);
     return attempt;
 }
+function fitsSocket(request) {
+    return byteLength(JSON.stringify({ ...request, last_event_id: String(2n ** 64n) })) <= MESSAGE_BYTES;
+}
+function whyNoSocket(schema, options) {
+    if (!schema.hasWebSocket)
+        return "the API has none; see `Api::websocket`";
+    if (options.websocket === false)
+        return "the option `websocket` is false";
+    return typeof WebSocket === "undefined" ? "this runtime has none; use Node.js 22, or pass --experimental-websocket" : undefined;
+}
 class Socket {
     options;
     attempts = new Map();
     socket;
     lastId = 0;
-    pingInterval = PING_INTERVAL;
+    pongTimeout = PONG_TIMEOUT;
+    server;
+    isBehind = false;
     failures = 0;
     isReady;
     heartbeat;
     reconnect;
+    stable;
+    download;
     constructor(options) {
         this.options = options;
+    }
+    get hasProtocol() {
+        return this.server?.protocol === PROTOCOL;
     }
     send(request, receive) {
         do
@@ -258,6 +340,8 @@ class Socket {
             text: JSON.stringify({ ...request, id }),
             receive,
             isSent: false,
+            hasReply: false,
+            status: "current",
             cancel: () => {
                 if (this.attempts.delete(id) && this.isReady)
                     this.socket?.send(JSON.stringify({ type: "cancel", id }));
@@ -271,8 +355,10 @@ class Socket {
         return attempt;
     }
     close() {
-        clearTimeout(this.heartbeat);
-        clearTimeout(this.reconnect);
+        for (const timer of [this.heartbeat, this.reconnect, this.stable, this.download])
+            clearTimeout(timer);
+        this.server = undefined;
+        this.isBehind = false;
         const socket = this.socket;
         this.socket = undefined;
         socket?.close();
@@ -286,60 +372,116 @@ class Socket {
     connect() {
         const socket = new WebSocket(`${this.options.url.replace(/^http/, "ws")}/socket`);
         this.socket = socket;
-        let isAlive = false;
         const drop = (code) => {
             if (this.socket === socket)
-                this.disconnect(code);
+                this.disconnect(code, backoff(this.failures++));
         };
-        const check = () => {
-            if (!isAlive) {
-                if (socket.readyState === WebSocket.OPEN)
-                    this.pingInterval = Math.min(2 * this.pingInterval, MAX_PING_INTERVAL);
-                return drop();
-            }
-            isAlive = false;
-            this.failures = 0;
-            socket.send(JSON.stringify({ type: "ping" }));
-            this.heartbeat = setTimeout(check, this.pingInterval);
-        };
-        this.heartbeat = setTimeout(check, this.pingInterval);
+        this.expectData();
+        socket.binaryType = "arraybuffer";
         socket.onopen = () => {
+            this.expectData();
+            const hello = { type: "hello", protocol: PROTOCOL, fingerprint: this.options.fingerprint };
             authorization(this.options)
-                .then((credentials) => socket.send(JSON.stringify({ type: "hello", authorization: credentials, fingerprint: this.options.fingerprint })))
+                .then((credentials) => socket.send(JSON.stringify({ ...hello, authorization: credentials })))
                 .catch((error) => {
                 console.error(error);
                 drop();
             });
         };
-        socket.onmessage = (event) => {
-            isAlive = true;
-            if (this.socket === socket)
-                this.dispatch(JSON.parse(event.data));
-        };
+        socket.onmessage = this.reader(socket);
         socket.onclose = (event) => drop(event.code);
         socket.onerror = () => drop();
     }
+    reader(socket) {
+        const decoder = new TextDecoder();
+        let parts = "";
+        let unacknowledged = 0;
+        return ({ data }) => {
+            if (this.socket !== socket)
+                return;
+            this.expectData();
+            unacknowledged += typeof data === "string" ? byteLength(data) : data.byteLength;
+            if (unacknowledged >= ACK_BYTES && this.hasProtocol) {
+                socket.send(JSON.stringify({ type: "ack", bytes: unacknowledged }));
+                unacknowledged = 0;
+            }
+            if (typeof data !== "string") {
+                if (!parts)
+                    this.download = setTimeout(() => this.setBehind(true), STALE_AFTER);
+                parts += decoder.decode(data, { stream: true });
+                return;
+            }
+            const text = parts + data;
+            parts = "";
+            clearTimeout(this.download);
+            this.dispatch(JSON.parse(text));
+            if (this.isBehind)
+                this.setBehind(false);
+        };
+    }
+    expectData() {
+        const giveUp = () => {
+            if (this.server && !this.hasProtocol)
+                this.pongTimeout = Math.min(2 * this.pongTimeout, MAX_PONG_TIMEOUT);
+            this.disconnect(undefined, backoff(1));
+        };
+        const ping = () => {
+            if (this.server)
+                this.socket?.send(JSON.stringify({ type: "ping" }));
+            const unanswered = Array.from(this.attempts.values()).filter((attempt) => attempt.isSent && !attempt.hasReply);
+            const upload = unanswered.reduce((most, attempt) => Math.max(most, byteLength(attempt.text) / UPLOAD_RATE), 0);
+            const patience = this.server ? Math.max(this.pongTimeout, upload) : PONG_TIMEOUT;
+            this.heartbeat = setTimeout(() => {
+                if (patience === PONG_TIMEOUT)
+                    return giveUp();
+                this.heartbeat = setTimeout(giveUp, patience - PONG_TIMEOUT);
+                this.setBehind(true);
+            }, PONG_TIMEOUT);
+        };
+        clearTimeout(this.heartbeat);
+        this.heartbeat = setTimeout(ping, PING_AFTER);
+    }
     dispatch(message) {
         if (message.type === "ready") {
+            this.server = message;
+            if (this.hasProtocol)
+                this.pongTimeout = PONG_TIMEOUT;
+            this.stable = setTimeout(() => (this.failures = 0), STABLE_AFTER);
             this.attempts.forEach((attempt) => this.write(attempt));
             this.setReady(true);
             if (message.outdated)
                 notify(this.options.onOutdated);
-            return;
         }
-        const attempt = this.attempts.get(message.id);
-        if (isLast(message))
-            this.attempts.delete(message.id);
-        attempt?.receive(message);
+        else if (message.type === "pong") {
+            this.pongTimeout = PONG_TIMEOUT;
+        }
+        else if (message.type === "closing") {
+            this.setReady(false);
+            this.attempts.forEach((_, id) => this.dispatch({ type: "stale", id }));
+        }
+        else {
+            const attempt = this.attempts.get(message.id);
+            if (!attempt)
+                return;
+            attempt.hasReply = true;
+            if (message.type === "stale" || message.type === "current")
+                attempt.status = message.type;
+            if (message.type === "error")
+                message.isOutdated = this.server?.outdated === true;
+            if (isLast(message))
+                this.attempts.delete(message.id);
+            attempt.receive(message);
+        }
     }
-    disconnect(code) {
-        const isRefused = code === CLOSE_UNAUTHENTICATED && !this.isReady;
+    disconnect(code, delay) {
+        this.options.isTokenRefused ||= code === CLOSE_UNAUTHENTICATED;
+        const isRefused = code === CLOSE_UNAUTHENTICATED && !this.server;
         this.close();
         this.reconnect = setTimeout(() => {
             this.reconnect = undefined;
             if (this.attempts.size > 0)
                 this.connect();
-        }, backoff(this.failures++));
+        }, delay);
         const attempts = Array.from(this.attempts);
         this.setReady(false);
         for (const [id, attempt] of attempts) {
@@ -348,6 +490,10 @@ class Socket {
                 : noReply(attempt.isSent, "the WebSocket is disconnected");
             this.dispatch({ type: "error", id, problem, isDisconnect: true });
         }
+    }
+    setBehind(isBehind) {
+        this.isBehind = isBehind;
+        this.attempts.forEach((attempt) => attempt.receive({ type: isBehind ? "stale" : attempt.status }));
     }
     setReady(isReady) {
         if (this.isReady === isReady)
@@ -365,21 +511,91 @@ class Retrier {
         this.start = start;
         this.attempt = start();
     }
-    retry(isDisconnect = false) {
+    retry({ isDisconnect = false, retryAfter = 0 } = {}) {
         this.attempt = isDisconnect ? this.start() : undefined;
         if (!isDisconnect)
-            this.timer = setTimeout(() => (this.attempt = this.start()), backoff(this.failures++));
+            this.timer = setTimeout(() => (this.attempt = this.start()), Math.min(retryAfter + backoff(this.failures++), MAX_TIMER));
     }
     stop() {
         clearTimeout(this.timer);
         this.attempt?.cancel();
     }
 }
+class Staleness {
+    isStale = true;
+    code;
+    callback;
+    constructor(callback) {
+        this.callback = callback ?? ((_, error) => error && console.error(error));
+    }
+    report(isStale, error) {
+        if (isStale === this.isStale && (!error || error.code === this.code))
+            return;
+        this.isStale = isStale;
+        this.code = error?.code;
+        notify(() => this.callback?.(isStale, error));
+    }
+    stop() {
+        this.callback = undefined;
+    }
+}
+function createStore(watch) {
+    const listeners = new Set();
+    let snapshot = { value: undefined, error: undefined, isStale: true };
+    let stop;
+    let rejection;
+    const update = (changes) => {
+        snapshot = { ...snapshot, ...changes };
+        for (const listener of Array.from(listeners)) {
+            if (listeners.has(listener))
+                notify(listener);
+        }
+    };
+    const show = (value, error) => {
+        rejection = error;
+        update({ value, error });
+    };
+    const onError = (error) => update({ value: undefined, error: error, isStale: true });
+    const start = () => {
+        try {
+            stop = watch((value) => show(value), {
+                onError,
+                onRejected: (error) => show(undefined, error),
+                onStale: (isStale, error) => update({ isStale, error: error ?? rejection }),
+            });
+        }
+        catch (error) {
+            onError(error);
+        }
+    };
+    const store = {
+        getSnapshot: () => snapshot,
+        subscribe(listener) {
+            const report = () => listener(store.getSnapshot());
+            if (listeners.size === 0)
+                start();
+            listeners.add(report);
+            notify(report);
+            return () => {
+                if (!listeners.delete(report) || listeners.size > 0)
+                    return;
+                stop?.();
+                update({ isStale: true, error: rejection });
+            };
+        },
+    };
+    return store;
+}
 class Session {
     schema;
     options;
     socket;
     pending = new Set();
+    stores = new Map();
+    unusedStores = new FinalizationRegistry((name) => {
+        if (!this.stores.get(name)?.deref())
+            this.stores.delete(name);
+    });
     closed;
     constructor(schema, options) {
         const page = globalThis.location;
@@ -389,9 +605,8 @@ class Session {
             delete this.options.onOutdated;
             options.onOutdated?.();
         };
-        this.options = { ...options, url, fingerprint: schema.fingerprint, onOutdated };
-        const hasSocket = schema.hasWebSocket && options.websocket !== false && typeof WebSocket !== "undefined";
-        this.socket = hasSocket ? new Socket(this.options) : undefined;
+        this.options = { ...options, url, fingerprint: schema.fingerprint, isTokenRefused: false, onOutdated };
+        this.socket = whyNoSocket(schema, options) ? undefined : new Socket(this.options);
     }
     close() {
         this.closed = new AktError(problemOf("closed", 0, "the client is closed"));
@@ -407,38 +622,78 @@ class Session {
     async call(kind, key, route, input, options = {}) {
         const request = this.request("call", kind, key, route, input);
         request.idempotency_key = keyOf(route.repeat, options);
-        return this.reply(route, await this.complete(route, options, this.sender(route, request)));
+        const result = await this.complete(route, options, this.sender(route, request));
+        const socket = this.socket;
+        if (socket?.hasProtocol && !fitsSocket(request)) {
+            const sync = (receive) => socket.send({ ...request, type: "sync", input: undefined, idempotency_key: undefined }, receive);
+            await this.complete({ ...route, repeat: "never" }, options, sync).catch(() => { });
+        }
+        return this.reply(route, result);
     }
-    subscribe(kind, key, route, input, listener, options = {}) {
+    store(kind, key, route, input) {
+        const request = this.request("subscribe", kind, key, route, input);
+        const name = JSON.stringify(request);
+        let store = this.stores.get(name)?.deref();
+        if (!store) {
+            store = createStore((listener, options) => this.subscribe(route, request, listener, options));
+            this.stores.set(name, new WeakRef(store));
+            this.unusedStores.register(store, name);
+        }
+        return store;
+    }
+    subscribe(route, request, listener, options = {}) {
         if (this.closed)
             throw this.closed;
-        const request = this.request("subscribe", kind, key, route, input);
         const send = this.sender(route, request);
+        const staleness = new Staleness(options.onStale);
         let wasOpen = false;
+        let progress = {};
         const stop = () => {
             retrier.stop();
-            this.pending.delete(stop);
+            staleness.stop();
+            this.pending.delete(close);
+        };
+        const close = () => {
+            staleness.report(true);
+            stop();
+        };
+        const fail = (failure) => {
+            const problem = failure.problem;
+            const mayRepeat = route.repeat === "always" || (!wasOpen && hadNoEffect(problem));
+            const awaitsDeploy = mayEndWithDeploy(route, failure, progress.isOpen === true);
+            progress = {};
+            if (mayRepeat && (isTransient(problem) || needsNewToken(this.options, problem) || awaitsDeploy)) {
+                retrier.retry(awaitsDeploy ? { retryAfter: SLOW_RETRY } : failure);
+                return staleness.report(true, isTransient(problem) ? undefined : new AktError(problem));
+            }
+            staleness.report(true);
+            if (!this.pending.has(close))
+                return;
+            stop();
+            notify(() => (options.onError ?? console.error)(new AktError(problem, this.decode(route.error, problem.error))));
         };
         const receive = (message) => {
+            if (message.type === "error")
+                return fail(message);
             if (message.type === "subscribed") {
+                progress.isOpen = true;
                 if (wasOpen && route.mode === "broadcast")
                     notify(options.onGap);
                 wasOpen = true;
-                if (this.pending.has(stop))
+                if (this.pending.has(close))
                     notify(options.onOpen);
             }
             else if (message.type === "item") {
                 retrier.failures = 0;
-                request.last_event_id = message.event_id;
-                const { problem, value, event_id: id } = message;
-                notify(() => {
-                    if (problem && codeOf(problem) !== "handler-error")
-                        (options.onRejected ?? console.error)(new AktError(problem));
-                    else if (route.mode === "view")
-                        listener(this.reply(route, problem ? { ok: false, error: problem.error } : { ok: true, value }));
-                    else
-                        listener(this.decode(route.output, value), id === undefined ? undefined : BigInt(id));
-                });
+                const id = message.event_id;
+                request.last_event_id = id;
+                if (route.mode === "view")
+                    this.showResult(route, message, progress, listener, options);
+                else
+                    notify(() => listener(this.decode(route.output, message.value), id === undefined ? undefined : BigInt(id)));
+            }
+            else if (message.type === "stale" || message.type === "current") {
+                progress.isBehind = message.type === "stale";
             }
             else if (message.type === "gap") {
                 request.last_event_id = message.last;
@@ -448,18 +703,31 @@ class Session {
                 stop();
                 notify(options.onEnd);
             }
-            else if (message.type === "error") {
-                const problem = message.problem;
-                const mayRepeat = route.repeat === "always" || (!wasOpen && hadNoEffect(problem));
-                if (isTransient(problem) && mayRepeat)
-                    return retrier.retry(message.isDisconnect);
-                stop();
-                notify(() => (options.onError ?? console.error)(new AktError(problem, this.decode(route.error, problem.error))));
-            }
+            const hasStarted = route.mode === "view" ? progress.hasResult : progress.isOpen;
+            staleness.report(!hasStarted || progress.isBehind === true, progress.unreadable);
         };
         const retrier = new Retrier(() => send(receive));
-        this.pending.add(stop);
+        this.pending.add(close);
         return stop;
+    }
+    showResult(route, item, progress, listener, options) {
+        const { problem, patch } = item;
+        progress.hasResult = true;
+        delete progress.unreadable;
+        if (problem && codeOf(problem) !== "handler-error")
+            return notify(() => (options.onRejected ?? console.error)(new AktError(problem)));
+        try {
+            if (!patch)
+                progress.json = item.value;
+            for (const operation of patch ?? [])
+                progress.json = applyAt(progress.json, operation.path.split("/").slice(1), operation);
+            const result = this.reply(route, problem ? { ok: false, error: problem.error } : { ok: true, value: sortedCopy(progress.json) });
+            notify(() => listener(result));
+        }
+        catch (error) {
+            progress.hasResult = false;
+            progress.unreadable = new AktError(problemOf("unreadable-reply", 0, error.message));
+        }
     }
     complete(route, options, send) {
         return new Promise((resolve, reject) => {
@@ -468,6 +736,7 @@ class Session {
             options.signal?.throwIfAborted();
             const isRepeatable = route.repeat === "always" || (route.repeat === "with-key" && options.idempotencyKey !== null);
             let mayHaveRun = false;
+            let refusals = 0;
             let reason = "the call timed out";
             const finish = () => {
                 retrier.stop();
@@ -504,10 +773,11 @@ class Session {
                     return succeed({ ok: false, error: problem.error });
                 const mayHaveRunEarlier = mayHaveRun;
                 mayHaveRun ||= !hadNoEffect(problem);
-                if (!isTransient(problem) || (mayHaveRun && !isRepeatable))
+                const maySucceed = isTransient(problem) || (needsNewToken(this.options, problem) && ++refusals === 1);
+                if (!maySucceed || (mayHaveRun && !isRepeatable))
                     return fail(new AktError(problem, undefined, mayHaveRunEarlier));
                 reason = `the call timed out; last error: ${problem.detail ?? problem.title}`;
-                retrier.retry(message.isDisconnect);
+                retrier.retry(message);
             };
             const retrier = new Retrier(() => send(receive));
             let deadline = setTimeout(expire, timeout);
@@ -522,13 +792,12 @@ class Session {
     sender(route, request) {
         const key = encodeURIComponent(request.key);
         const socket = this.socket;
-        const largest = JSON.stringify({ ...request, last_event_id: String(2n ** 64n) });
-        if (socket && new TextEncoder().encode(largest).length <= MESSAGE_BYTES)
+        if (socket && fitsSocket(request))
             return (receive) => socket.send(request, receive);
         if (request.type === "subscribe" && route.mode !== "stream") {
             if (socket)
                 throw new AktError(problemOf("too-large", 413, "the arguments exceed the size of a WebSocket message"));
-            throw new AktError(problemOf("no-websocket", 0, "views and broadcasts need a WebSocket; see `Api::websocket`"));
+            throw new AktError(problemOf("no-websocket", 0, `views and broadcasts need a WebSocket, but ${whyNoSocket(this.schema, this.options)}`));
         }
         const isInQuery = this.schema.hasQueryKeys || request.key.includes("/");
         if (!isInQuery && ["", ".", ".."].includes(key)) {
@@ -557,12 +826,13 @@ export function createClient(schema, options) {
     const session = new Session(schema, options);
     const method = (kind, key, route) => {
         const call = (input, settings) => session.call(kind, key, route, input, settings);
-        const watch = (input, listener, settings) => session.subscribe(kind, key, route, input, listener, settings);
+        const watch = (input, listener, settings) => session.subscribe(route, session.request("subscribe", kind, key, route, input), listener, settings);
+        const store = (input) => session.store(kind, key, route, input);
         if (route.mode === "broadcast")
             return watch.bind(undefined, {});
         if (route.mode === "stream")
             return watch;
-        return route.mode === "view" ? Object.assign(call, { watch }) : call;
+        return route.mode === "view" ? Object.assign(call, { watch, store }) : call;
     };
     const reference = (kind, key) => {
         if (key === undefined || typeof key === "object")

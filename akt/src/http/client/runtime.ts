@@ -5,8 +5,8 @@ export type Result<T, E> = { ok: true; value: T } | { ok: false; error: E };
 export interface Options {
   /** Where the API is served. In a browser, it may be relative to the page. */
   url: string;
-  /** A bearer token. A function is called for each connection and HTTP request. */
-  token?: string | (() => string | undefined | Promise<string | undefined>);
+  /** A bearer token. A function is called for each connection and HTTP request, and is told if its last token was refused. */
+  token?: string | ((last: { isRefused: boolean }) => string | undefined | Promise<string | undefined>);
   /** Called when the WebSocket connects, and when it disconnects or cannot connect. */
   onConnection?: (isConnected: boolean) => void;
   /** Called once, when a server turns out to have other routes or types than this client was generated for. */
@@ -31,6 +31,11 @@ export interface CallOptions {
 export interface SubscribeOptions<E = never> {
   /** Called when the subscription has failed and will not be retried. Defaults to `console.error`. */
   onError?: (error: AktError<E>) => void;
+  /**
+   * Called when the subscription becomes current or stale. It is stale at first. `error` is a cause that may need
+   * attention, such as `unauthenticated`. Without this callback, that goes to `console.error`.
+   */
+  onStale?: (isStale: boolean, error?: AktError<never>) => void;
   /** Called each time that the subscription is established. */
   onOpen?: () => void;
   /** Called if events were deleted, or broadcasts may have been missed. */
@@ -43,6 +48,22 @@ export interface SubscribeOptions<E = never> {
 
 /** Ends a subscription. No callback runs afterwards. */
 export type Unsubscribe = () => void;
+
+/** The state of a view. Each change makes a new object. */
+export interface Snapshot<T> {
+  /** The latest result. There is none at first, while the grain's state rejects the handler, or once the view has failed. */
+  readonly value: T | undefined;
+  /** Why the view has no current result. A lost connection is not an error. */
+  readonly error: AktError<never> | undefined;
+  readonly isStale: boolean;
+}
+
+/** A view that is watched while it has listeners. Equal arguments yield the same store. */
+export interface ViewStore<T> {
+  /** Calls the listener at once, and after each change. */
+  readonly subscribe: (listener: (snapshot: Snapshot<T>) => void) => Unsubscribe;
+  readonly getSnapshot: () => Snapshot<T>;
+}
 
 /** The methods that every client has. */
 export interface BaseClient {
@@ -142,11 +163,12 @@ export interface Schema {
 /** What both transports need. */
 interface TransportOptions extends Options {
   fingerprint: string;
+  isTokenRefused: boolean;
 }
 
 /** A request in the WebSocket's format, without its ID. */
 interface Outgoing {
-  type: "call" | "subscribe";
+  type: "call" | "subscribe" | "sync";
   kind: string;
   key: string;
   method: string;
@@ -159,10 +181,27 @@ interface Outgoing {
 /** A message in the WebSocket's format. HTTP responses are converted to it. */
 type Incoming =
   | { type: "result"; value: unknown }
-  | { type: "pending" | "subscribed" | "end" }
-  | { type: "item"; value?: unknown; event_id?: string | undefined; problem?: Problem }
+  | { type: "pending" | "subscribed" | "end" | "stale" | "current" }
+  | { type: "item"; value?: unknown; patch?: PatchOperation[]; event_id?: string | undefined; problem?: Problem }
   | { type: "gap"; last?: string }
-  | { type: "error"; problem: Problem; isDisconnect?: boolean };
+  | Failure;
+
+interface Failure {
+  type: "error";
+  problem: Problem;
+  isDisconnect?: boolean;
+  /** Whether the server has other routes or types than this client. */
+  isOutdated?: boolean;
+  /** In milliseconds. */
+  retryAfter?: number;
+}
+
+/** The subset of JSON Patch that the server sends. */
+interface PatchOperation {
+  op: "add" | "remove" | "replace";
+  path: string;
+  value?: unknown;
+}
 
 type Receive = (message: Incoming) => void;
 type Listener = (value: unknown, id?: bigint) => void;
@@ -177,9 +216,21 @@ interface Attempt {
 const CALL_TIMEOUT = 30_000;
 const MAX_TIMER = 2 ** 31 - 1;
 const FIRST_BACKOFF = 200;
-const MAX_BACKOFF = 5_000;
-const PING_INTERVAL = 10_000;
-const MAX_PING_INTERVAL = 160_000;
+/** A view must recover within 10 s, and Chromium adds up to 5 s after repeated failures to connect. */
+const MAX_BACKOFF = 3_000;
+/** The delay after a failure that is unlikely to end by itself. */
+const SLOW_RETRY = 5_000;
+/** Only a connection that has lasted this long resets the backoff. */
+const STABLE_AFTER = 10_000;
+const PING_AFTER = 3_000;
+const PONG_TIMEOUT = 4_000;
+const MAX_PONG_TIMEOUT = 320_000;
+/** The slowest supported upload, in bytes per millisecond. */
+const UPLOAD_RATE = 4;
+const STALE_AFTER = 2_000;
+/** A quarter of the server's window. */
+const ACK_BYTES = 16_384;
+const PROTOCOL = 2;
 /** Three of the server's keep-alive intervals. */
 const HTTP_SILENCE = 45_000;
 /** The server's limit for a message, less the space for its ID. */
@@ -200,7 +251,22 @@ function isTransient(problem: Problem): boolean {
 }
 
 function hadNoEffect(problem: Problem): boolean {
-  return ["not-delivered", "overloaded"].includes(codeOf(problem));
+  return ["not-delivered", "overloaded", "unauthenticated"].includes(codeOf(problem));
+}
+
+/** During a deploy, the page, its server and the grain's node can each have another release. */
+function mayEndWithDeploy(route: Route, { problem, isOutdated }: Failure, isOpen: boolean): boolean {
+  if (codeOf(problem) === "internal") return route.mode !== "stream";
+  // Once a subscription is open, `not-found` means that its grain was deleted.
+  return isOutdated === true && !isOpen && ["not-found", "wrong-method", "invalid-input", "outdated"].includes(codeOf(problem));
+}
+
+function needsNewToken(options: Options, problem: Problem): boolean {
+  return typeof options.token === "function" && codeOf(problem) === "unauthenticated";
+}
+
+function byteLength(text: string): number {
+  return new TextEncoder().encode(text).length;
 }
 
 function noReply(isSent: boolean, reason: string): Problem {
@@ -233,8 +299,9 @@ function notify(callback: (() => void) | undefined): void {
   }
 }
 
-async function authorization(options: Options): Promise<string | undefined> {
-  const token = typeof options.token === "function" ? await options.token() : options.token;
+async function authorization(options: TransportOptions): Promise<string | undefined> {
+  const token = typeof options.token === "function" ? await options.token({ isRefused: options.isTokenRefused }) : options.token;
+  options.isTokenRefused = false;
   return token ? `Bearer ${token}` : undefined;
 }
 
@@ -295,14 +362,51 @@ function convert(schema: Schema, direction: "encode" | "decode", shape: Shape | 
   return converted;
 }
 
-async function readProblem(response: Response): Promise<Problem> {
-  const body = await response.text();
-  if (response.headers.get("content-type")?.startsWith("application/problem+json")) {
-    return { type: "http-error", title: "", status: response.status, ...(JSON.parse(body) as Partial<Problem>) };
+/** Changes `target`, and returns it or its replacement. */
+function applyAt(target: unknown, [token, ...rest]: string[], operation: PatchOperation): unknown {
+  if (token === undefined) return operation.value;
+  const op = rest.length > 0 ? "replace" : operation.op;
+  const key = token.replaceAll("~1", "/").replaceAll("~0", "~");
+  const members = target as Record<string, unknown>;
+  if (op === "replace") {
+    if (Object.hasOwn(members, key)) members[key] = applyAt(members[key], rest, operation);
+  } else if (Array.isArray(target)) {
+    if (op === "add") target.splice(Number(key), 0, operation.value);
+    else target.splice(Number(key), 1);
+  } else if (op === "add") {
+    // An assignment would not create the key `__proto__`.
+    Object.defineProperty(members, key, { value: operation.value, enumerable: true, writable: true, configurable: true });
+  } else {
+    delete members[key];
   }
+  return target;
+}
+
+/** Sorts the keys as the server does, so that a map's order does not depend on the patches that built it. */
+function sortedCopy(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(sortedCopy);
+  const keys = Object.keys(value).sort();
+  return Object.fromEntries(keys.map((key) => [key, sortedCopy((value as Record<string, unknown>)[key])]));
+}
+
+async function readProblem(response: Response): Promise<Problem> {
+  const status = response.status;
+  const body = await response.text();
+  const reason = `the response has the status ${status}`;
+  const isProblem = response.headers.get("content-type")?.startsWith("application/problem+json");
+  const problem = { type: "http-error", title: reason, status, ...(isProblem ? (JSON.parse(body) as Partial<Problem>) : {}) };
+  if (problem.type.startsWith("urn:akt:")) return problem;
+  if (status === 429) return problemOf("overloaded", 503, reason);
   // A proxy may have forwarded the request before it failed.
-  const reason = `the response has the status ${response.status}`;
-  return [502, 503, 504].includes(response.status) ? noReply(true, reason) : problemOf("http-error", response.status, reason);
+  return [502, 503, 504, 520, 521, 522, 523, 524].includes(status) ? noReply(true, reason) : problem;
+}
+
+function readRetryAfter(response: Response): number {
+  const text = response.headers.get("retry-after") ?? "";
+  const now = Date.parse(response.headers.get("date") ?? "") || Date.now();
+  const delay = /^\d+$/.test(text) ? 1000 * Number(text) : Date.parse(text) - now;
+  return Math.max(delay || 0, 0);
 }
 
 function parseEvent(text: string): Incoming | undefined {
@@ -379,8 +483,13 @@ function sendHttp(options: TransportOptions, url: string, route: Pick<Route, "ve
     const response = await (options.fetch ?? fetch)(url, { method: route.verb, headers, body, signal: controller.signal });
     const fingerprint = response.headers.get("akt-fingerprint");
     // `post` has no type, and may reach another API.
-    if (request.type && fingerprint && fingerprint !== options.fingerprint) notify(options.onOutdated);
-    if (!response.ok) return deliver({ type: "error", problem: await readProblem(response) });
+    const isOutdated = Boolean(request.type && fingerprint) && fingerprint !== options.fingerprint;
+    if (isOutdated) notify(options.onOutdated);
+    if (!response.ok) {
+      const problem = await readProblem(response);
+      options.isTokenRefused ||= needsNewToken(options, problem);
+      return deliver({ type: "error", problem, isOutdated, retryAfter: readRetryAfter(response) });
+    }
     if (request.type === "subscribe" && response.body) {
       deliver({ type: "subscribed" });
       return readEvents(response.body, deliver, expectData);
@@ -393,9 +502,29 @@ function sendHttp(options: TransportOptions, url: string, route: Pick<Route, "ve
   return attempt;
 }
 
+function fitsSocket(request: Outgoing): boolean {
+  return byteLength(JSON.stringify({ ...request, last_event_id: String(2n ** 64n) })) <= MESSAGE_BYTES;
+}
+
+/** Returns why the client cannot use a WebSocket, if so. */
+function whyNoSocket(schema: Schema, options: Options): string | undefined {
+  if (!schema.hasWebSocket) return "the API has none; see `Api::websocket`";
+  if (options.websocket === false) return "the option `websocket` is false";
+  return typeof WebSocket === "undefined" ? "this runtime has none; use Node.js 22, or pass --experimental-websocket" : undefined;
+}
+
 interface SocketAttempt extends Attempt {
   text: string;
   receive: Receive;
+  hasReply: boolean;
+  /** What the server reported last. */
+  status: "stale" | "current";
+}
+
+interface Ready {
+  type: "ready";
+  protocol?: number;
+  outdated?: boolean;
 }
 
 /** A WebSocket that connects, or reconnects, whenever it has a request. */
@@ -404,15 +533,25 @@ class Socket {
   private readonly attempts = new Map<number, SocketAttempt>();
   private socket: WebSocket | undefined;
   private lastId = 0;
-  private pingInterval = PING_INTERVAL;
+  private pongTimeout = PONG_TIMEOUT;
+  private server: Ready | undefined;
+  /** Whether a slow transfer holds up all other messages. */
+  private isBehind = false;
   private failures = 0;
   /** Undefined until the first connection has succeeded or failed. */
   private isReady: boolean | undefined;
   private heartbeat: Timer | undefined;
   private reconnect: Timer | undefined;
+  private stable: Timer | undefined;
+  private download: Timer | undefined;
 
   constructor(options: TransportOptions) {
     this.options = options;
+  }
+
+  /** Whether it is connected to a server that accepts `ack` and `sync`. */
+  get hasProtocol(): boolean {
+    return this.server?.protocol === PROTOCOL;
   }
 
   send(request: Outgoing, receive: Receive): Attempt {
@@ -423,6 +562,8 @@ class Socket {
       text: JSON.stringify({ ...request, id }),
       receive,
       isSent: false,
+      hasReply: false,
+      status: "current",
       cancel: () => {
         if (this.attempts.delete(id) && this.isReady) this.socket?.send(JSON.stringify({ type: "cancel", id }));
       },
@@ -434,8 +575,9 @@ class Socket {
   }
 
   close(): void {
-    clearTimeout(this.heartbeat);
-    clearTimeout(this.reconnect);
+    for (const timer of [this.heartbeat, this.reconnect, this.stable, this.download]) clearTimeout(timer);
+    this.server = undefined;
+    this.isBehind = false;
     const socket = this.socket;
     this.socket = undefined;
     socket?.close();
@@ -451,61 +593,111 @@ class Socket {
   private connect(): void {
     const socket = new WebSocket(`${this.options.url.replace(/^http/, "ws")}/socket`);
     this.socket = socket;
-    let isAlive = false;
     const drop = (code?: number): void => {
-      if (this.socket === socket) this.disconnect(code);
+      if (this.socket === socket) this.disconnect(code, backoff(this.failures++));
     };
-    // A browser hides ping frames, and may not notice a broken connection for minutes.
-    const check = (): void => {
-      if (!isAlive) {
-        // The pong may be behind a large message on a slow link.
-        if (socket.readyState === WebSocket.OPEN) this.pingInterval = Math.min(2 * this.pingInterval, MAX_PING_INTERVAL);
-        return drop();
-      }
-      isAlive = false;
-      // Only a connection that has lasted resets the backoff.
-      this.failures = 0;
-      socket.send(JSON.stringify({ type: "ping" }));
-      this.heartbeat = setTimeout(check, this.pingInterval);
-    };
-    this.heartbeat = setTimeout(check, this.pingInterval);
+    this.expectData();
+    socket.binaryType = "arraybuffer";
     socket.onopen = () => {
+      this.expectData();
+      const hello = { type: "hello", protocol: PROTOCOL, fingerprint: this.options.fingerprint };
       authorization(this.options)
-        .then((credentials) => socket.send(JSON.stringify({ type: "hello", authorization: credentials, fingerprint: this.options.fingerprint })))
+        .then((credentials) => socket.send(JSON.stringify({ ...hello, authorization: credentials })))
         .catch((error: unknown) => {
           console.error(error);
           drop();
         });
     };
-    socket.onmessage = (event) => {
-      isAlive = true;
-      if (this.socket === socket) this.dispatch(JSON.parse(event.data as string));
-    };
+    socket.onmessage = this.reader(socket);
     socket.onclose = (event) => drop(event.code);
     // Some runtimes report a failed handshake without a `close` event.
     socket.onerror = () => drop();
   }
 
-  private dispatch(message: { type: "ready"; outdated?: boolean } | (Incoming & { id: number })): void {
+  /** Acknowledges messages, and joins the binary parts of a large one. */
+  private reader(socket: WebSocket): (event: { data: string | ArrayBuffer }) => void {
+    const decoder = new TextDecoder();
+    let parts = "";
+    let unacknowledged = 0;
+    return ({ data }) => {
+      if (this.socket !== socket) return;
+      this.expectData();
+      unacknowledged += typeof data === "string" ? byteLength(data) : data.byteLength;
+      if (unacknowledged >= ACK_BYTES && this.hasProtocol) {
+        socket.send(JSON.stringify({ type: "ack", bytes: unacknowledged }));
+        unacknowledged = 0;
+      }
+      if (typeof data !== "string") {
+        // Neither a change nor a `stale` message can overtake this one.
+        if (!parts) this.download = setTimeout(() => this.setBehind(true), STALE_AFTER);
+        parts += decoder.decode(data, { stream: true });
+        return;
+      }
+      const text = parts + data;
+      parts = "";
+      clearTimeout(this.download);
+      this.dispatch(JSON.parse(text));
+      if (this.isBehind) this.setBehind(false);
+    };
+  }
+
+  /** A browser hides ping frames, and may not notice a broken connection for minutes. */
+  private expectData(): void {
+    const giveUp = (): void => {
+      // An older server does not split a large message, so the pong may be behind one on a slow link.
+      if (this.server && !this.hasProtocol) this.pongTimeout = Math.min(2 * this.pongTimeout, MAX_PONG_TIMEOUT);
+      // The wait has served as the backoff.
+      this.disconnect(undefined, backoff(1));
+    };
+    const ping = (): void => {
+      if (this.server) this.socket?.send(JSON.stringify({ type: "ping" }));
+      // The ping may be behind a large request. The page is told at the usual time, but the upload may finish.
+      const unanswered = Array.from(this.attempts.values()).filter((attempt) => attempt.isSent && !attempt.hasReply);
+      const upload = unanswered.reduce((most, attempt) => Math.max(most, byteLength(attempt.text) / UPLOAD_RATE), 0);
+      const patience = this.server ? Math.max(this.pongTimeout, upload) : PONG_TIMEOUT;
+      this.heartbeat = setTimeout(() => {
+        if (patience === PONG_TIMEOUT) return giveUp();
+        this.heartbeat = setTimeout(giveUp, patience - PONG_TIMEOUT);
+        this.setBehind(true);
+      }, PONG_TIMEOUT);
+    };
+    clearTimeout(this.heartbeat);
+    this.heartbeat = setTimeout(ping, PING_AFTER);
+  }
+
+  private dispatch(message: Ready | { type: "pong" } | { type: "closing" } | (Incoming & { id: number })): void {
     if (message.type === "ready") {
+      this.server = message;
+      if (this.hasProtocol) this.pongTimeout = PONG_TIMEOUT;
+      this.stable = setTimeout(() => (this.failures = 0), STABLE_AFTER);
       this.attempts.forEach((attempt) => this.write(attempt));
       this.setReady(true);
       if (message.outdated) notify(this.options.onOutdated);
-      return;
+    } else if (message.type === "pong") {
+      this.pongTimeout = PONG_TIMEOUT;
+    } else if (message.type === "closing") {
+      this.setReady(false);
+      this.attempts.forEach((_, id) => this.dispatch({ type: "stale", id }));
+    } else {
+      const attempt = this.attempts.get(message.id);
+      if (!attempt) return;
+      attempt.hasReply = true;
+      if (message.type === "stale" || message.type === "current") attempt.status = message.type;
+      if (message.type === "error") message.isOutdated = this.server?.outdated === true;
+      if (isLast(message)) this.attempts.delete(message.id);
+      attempt.receive(message);
     }
-    const attempt = this.attempts.get(message.id);
-    if (isLast(message)) this.attempts.delete(message.id);
-    attempt?.receive(message);
   }
 
-  private disconnect(code: number | undefined): void {
+  private disconnect(code: number | undefined, delay: number): void {
+    this.options.isTokenRefused ||= code === CLOSE_UNAUTHENTICATED;
     // After `ready`, the code means that the token has expired, and a new one may be accepted.
-    const isRefused = code === CLOSE_UNAUTHENTICATED && !this.isReady;
+    const isRefused = code === CLOSE_UNAUTHENTICATED && !this.server;
     this.close();
     this.reconnect = setTimeout(() => {
       this.reconnect = undefined;
       if (this.attempts.size > 0) this.connect();
-    }, backoff(this.failures++));
+    }, delay);
     const attempts = Array.from(this.attempts);
     this.setReady(false);
     // Unsent attempts fail too, so that the retries keep their order.
@@ -515,6 +707,11 @@ class Socket {
         : noReply(attempt.isSent, "the WebSocket is disconnected");
       this.dispatch({ type: "error", id, problem, isDisconnect: true });
     }
+  }
+
+  private setBehind(isBehind: boolean): void {
+    this.isBehind = isBehind;
+    this.attempts.forEach((attempt) => attempt.receive({ type: isBehind ? "stale" : attempt.status }));
   }
 
   private setReady(isReady: boolean): void {
@@ -536,16 +733,96 @@ class Retrier {
     this.attempt = start();
   }
 
-  retry(isDisconnect = false): void {
+  retry({ isDisconnect = false, retryAfter = 0 }: Partial<Failure> = {}): void {
     // The socket has its own backoff.
     this.attempt = isDisconnect ? this.start() : undefined;
-    if (!isDisconnect) this.timer = setTimeout(() => (this.attempt = this.start()), backoff(this.failures++));
+    if (!isDisconnect) this.timer = setTimeout(() => (this.attempt = this.start()), Math.min(retryAfter + backoff(this.failures++), MAX_TIMER));
   }
 
   stop(): void {
     clearTimeout(this.timer);
     this.attempt?.cancel();
   }
+}
+
+/** What the current attempt at a subscription has received. */
+interface Progress {
+  isOpen?: boolean;
+  isBehind?: boolean;
+  hasResult?: boolean;
+  /** The base of a view's next patch. */
+  json?: unknown;
+  unreadable?: AktError<never>;
+}
+
+/** Calls `onStale` only for changes. An error lasts until the subscription is current. */
+class Staleness {
+  private isStale = true;
+  private code: string | undefined;
+  private callback: SubscribeOptions["onStale"];
+
+  constructor(callback: SubscribeOptions["onStale"]) {
+    this.callback = callback ?? ((_, error) => error && console.error(error));
+  }
+
+  report(isStale: boolean, error?: AktError<never>): void {
+    if (isStale === this.isStale && (!error || error.code === this.code)) return;
+    this.isStale = isStale;
+    this.code = error?.code;
+    notify(() => this.callback?.(isStale, error));
+  }
+
+  stop(): void {
+    this.callback = undefined;
+  }
+}
+
+/** Starts a subscription for `createStore`. */
+type Watch = (listener: Listener, options: SubscribeOptions<unknown>) => Unsubscribe;
+
+function createStore(watch: Watch): ViewStore<unknown> {
+  const listeners = new Set<() => void>();
+  let snapshot: Snapshot<unknown> = { value: undefined, error: undefined, isStale: true };
+  let stop: Unsubscribe | undefined;
+  let rejection: AktError<never> | undefined;
+  const update = (changes: Partial<Snapshot<unknown>>): void => {
+    snapshot = { ...snapshot, ...changes };
+    for (const listener of Array.from(listeners)) {
+      if (listeners.has(listener)) notify(listener);
+    }
+  };
+  const show = (value: unknown, error?: AktError<never>): void => {
+    rejection = error;
+    update({ value, error });
+  };
+  const onError = (error: unknown): void => update({ value: undefined, error: error as AktError<never>, isStale: true });
+  const start = (): void => {
+    try {
+      stop = watch((value) => show(value), {
+        onError,
+        onRejected: (error) => show(undefined, error),
+        onStale: (isStale, error) => update({ isStale, error: error ?? rejection }),
+      });
+    } catch (error) {
+      onError(error);
+    }
+  };
+  const store: ViewStore<unknown> = {
+    getSnapshot: () => snapshot,
+    subscribe(listener) {
+      // The reference to `store` keeps it in the session's weak cache.
+      const report = (): void => listener(store.getSnapshot());
+      if (listeners.size === 0) start();
+      listeners.add(report);
+      notify(report);
+      return () => {
+        if (!listeners.delete(report) || listeners.size > 0) return;
+        stop?.();
+        update({ isStale: true, error: rejection });
+      };
+    },
+  };
+  return store;
 }
 
 /** Implements calls and subscriptions over either transport. */
@@ -555,6 +832,10 @@ class Session {
   private readonly socket: Socket | undefined;
   /** Each function stops a pending call or a subscription. */
   private readonly pending = new Set<(reason: unknown) => void>();
+  private readonly stores = new Map<string, WeakRef<ViewStore<unknown>>>();
+  private readonly unusedStores = new FinalizationRegistry<string>((name) => {
+    if (!this.stores.get(name)?.deref()) this.stores.delete(name);
+  });
   private closed: AktError | undefined;
 
   constructor(schema: Schema, options: Options) {
@@ -565,9 +846,8 @@ class Session {
       delete this.options.onOutdated;
       options.onOutdated?.();
     };
-    this.options = { ...options, url, fingerprint: schema.fingerprint, onOutdated };
-    const hasSocket = schema.hasWebSocket && options.websocket !== false && typeof WebSocket !== "undefined";
-    this.socket = hasSocket ? new Socket(this.options) : undefined;
+    this.options = { ...options, url, fingerprint: schema.fingerprint, isTokenRefused: false, onOutdated };
+    this.socket = whyNoSocket(schema, options) ? undefined : new Socket(this.options);
   }
 
   close(): void {
@@ -586,49 +866,103 @@ class Session {
   async call(kind: Kind, key: string, route: Route, input: unknown, options: CallOptions = {}): Promise<unknown> {
     const request = this.request("call", kind, key, route, input);
     request.idempotency_key = keyOf(route.repeat, options);
-    return this.reply(route, await this.complete(route, options, this.sender(route, request)));
+    const result = await this.complete(route, options, this.sender(route, request));
+    const socket = this.socket;
+    if (socket?.hasProtocol && !fitsSocket(request)) {
+      // The socket's node has not seen this call. The call has succeeded, whatever happens to the views.
+      const sync = (receive: Receive): Attempt => socket.send({ ...request, type: "sync", input: undefined, idempotency_key: undefined }, receive);
+      await this.complete({ ...route, repeat: "never" }, options, sync).catch(() => {});
+    }
+    return this.reply(route, result);
   }
 
-  subscribe(kind: Kind, key: string, route: Route, input: unknown, listener: Listener, options: SubscribeOptions<unknown> = {}): Unsubscribe {
-    if (this.closed) throw this.closed;
+  /** A component calls this on each render, and would subscribe again if it got another store. */
+  store(kind: Kind, key: string, route: Route, input: unknown): ViewStore<unknown> {
     const request = this.request("subscribe", kind, key, route, input);
+    const name = JSON.stringify(request);
+    let store = this.stores.get(name)?.deref();
+    if (!store) {
+      store = createStore((listener, options) => this.subscribe(route, request, listener, options));
+      this.stores.set(name, new WeakRef(store));
+      this.unusedStores.register(store, name);
+    }
+    return store;
+  }
+
+  subscribe(route: Route, request: Outgoing, listener: Listener, options: SubscribeOptions<unknown> = {}): Unsubscribe {
+    if (this.closed) throw this.closed;
     const send = this.sender(route, request);
+    const staleness = new Staleness(options.onStale);
     let wasOpen = false;
+    let progress: Progress = {};
     const stop = (): void => {
       retrier.stop();
-      this.pending.delete(stop);
+      staleness.stop();
+      this.pending.delete(close);
+    };
+    const close = (): void => {
+      staleness.report(true);
+      stop();
+    };
+    const fail = (failure: Failure): void => {
+      const problem = failure.problem;
+      const mayRepeat = route.repeat === "always" || (!wasOpen && hadNoEffect(problem));
+      const awaitsDeploy = mayEndWithDeploy(route, failure, progress.isOpen === true);
+      progress = {};
+      if (mayRepeat && (isTransient(problem) || needsNewToken(this.options, problem) || awaitsDeploy)) {
+        retrier.retry(awaitsDeploy ? { retryAfter: SLOW_RETRY } : failure);
+        return staleness.report(true, isTransient(problem) ? undefined : new AktError<never>(problem));
+      }
+      staleness.report(true);
+      if (!this.pending.has(close)) return;
+      stop();
+      notify(() => (options.onError ?? console.error)(new AktError(problem, this.decode(route.error, problem.error))));
     };
     const receive: Receive = (message) => {
+      if (message.type === "error") return fail(message);
       if (message.type === "subscribed") {
+        progress.isOpen = true;
         if (wasOpen && route.mode === "broadcast") notify(options.onGap);
         wasOpen = true;
-        if (this.pending.has(stop)) notify(options.onOpen);
+        if (this.pending.has(close)) notify(options.onOpen);
       } else if (message.type === "item") {
         retrier.failures = 0;
-        request.last_event_id = message.event_id;
-        const { problem, value, event_id: id } = message;
-        notify(() => {
-          if (problem && codeOf(problem) !== "handler-error") (options.onRejected ?? console.error)(new AktError<never>(problem));
-          else if (route.mode === "view") listener(this.reply(route, problem ? { ok: false, error: problem.error } : { ok: true, value }));
-          else listener(this.decode(route.output, value), id === undefined ? undefined : BigInt(id));
-        });
+        const id = message.event_id;
+        request.last_event_id = id;
+        if (route.mode === "view") this.showResult(route, message, progress, listener, options);
+        else notify(() => listener(this.decode(route.output, message.value), id === undefined ? undefined : BigInt(id)));
+      } else if (message.type === "stale" || message.type === "current") {
+        progress.isBehind = message.type === "stale";
       } else if (message.type === "gap") {
         request.last_event_id = message.last;
         notify(options.onGap);
       } else if (message.type === "end") {
         stop();
         notify(options.onEnd);
-      } else if (message.type === "error") {
-        const problem = message.problem;
-        const mayRepeat = route.repeat === "always" || (!wasOpen && hadNoEffect(problem));
-        if (isTransient(problem) && mayRepeat) return retrier.retry(message.isDisconnect);
-        stop();
-        notify(() => (options.onError ?? console.error)(new AktError(problem, this.decode(route.error, problem.error))));
       }
+      const hasStarted = route.mode === "view" ? progress.hasResult : progress.isOpen;
+      staleness.report(!hasStarted || progress.isBehind === true, progress.unreadable);
     };
     const retrier: Retrier = new Retrier(() => send(receive));
-    this.pending.add(stop);
+    this.pending.add(close);
     return stop;
+  }
+
+  private showResult(route: Route, item: Incoming & { type: "item" }, progress: Progress, listener: Listener, options: SubscribeOptions<unknown>): void {
+    const { problem, patch } = item;
+    progress.hasResult = true;
+    delete progress.unreadable;
+    if (problem && codeOf(problem) !== "handler-error") return notify(() => (options.onRejected ?? console.error)(new AktError<never>(problem)));
+    try {
+      if (!patch) progress.json = item.value;
+      for (const operation of patch ?? []) progress.json = applyAt(progress.json, operation.path.split("/").slice(1), operation);
+      // The page may change its copy.
+      const result = this.reply(route, problem ? { ok: false, error: problem.error } : { ok: true, value: sortedCopy(progress.json) });
+      notify(() => listener(result));
+    } catch (error) {
+      progress.hasResult = false;
+      progress.unreadable = new AktError<never>(problemOf("unreadable-reply", 0, (error as Error).message));
+    }
   }
 
   /** Repeats a call until it has an outcome, or another attempt would be unsafe or too late. */
@@ -638,6 +972,7 @@ class Session {
       options.signal?.throwIfAborted();
       const isRepeatable = route.repeat === "always" || (route.repeat === "with-key" && options.idempotencyKey !== null);
       let mayHaveRun = false;
+      let refusals = 0;
       let reason = "the call timed out";
       const finish = (): void => {
         retrier.stop();
@@ -672,9 +1007,10 @@ class Session {
         if (codeOf(problem) === "handler-error" && route.error !== null) return succeed({ ok: false, error: problem.error });
         const mayHaveRunEarlier = mayHaveRun;
         mayHaveRun ||= !hadNoEffect(problem);
-        if (!isTransient(problem) || (mayHaveRun && !isRepeatable)) return fail(new AktError(problem, undefined, mayHaveRunEarlier));
+        const maySucceed = isTransient(problem) || (needsNewToken(this.options, problem) && ++refusals === 1);
+        if (!maySucceed || (mayHaveRun && !isRepeatable)) return fail(new AktError(problem, undefined, mayHaveRunEarlier));
         reason = `the call timed out; last error: ${problem.detail ?? problem.title}`;
-        retrier.retry(message.isDisconnect);
+        retrier.retry(message);
       };
       const retrier: Retrier = new Retrier(() => send(receive));
       let deadline = setTimeout(expire, timeout);
@@ -683,7 +1019,7 @@ class Session {
     });
   }
 
-  private request(type: Outgoing["type"], kind: Kind, key: string, route: Route, input: unknown): Outgoing {
+  request(type: Outgoing["type"], kind: Kind, key: string, route: Route, input: unknown): Outgoing {
     const json = convert(this.schema, "encode", route.input, input === undefined ? {} : input);
     // Retries must send the same arguments, even if the caller changes its objects.
     return { type, kind: kind.name, key, method: route.method, versions: route.versions || undefined, input: JSON.parse(JSON.stringify(json)) };
@@ -694,11 +1030,10 @@ class Session {
     // This throws for a lone surrogate, for which the server would close the socket.
     const key = encodeURIComponent(request.key);
     const socket = this.socket;
-    const largest = JSON.stringify({ ...request, last_event_id: String(2n ** 64n) });
-    if (socket && new TextEncoder().encode(largest).length <= MESSAGE_BYTES) return (receive) => socket.send(request, receive);
+    if (socket && fitsSocket(request)) return (receive) => socket.send(request, receive);
     if (request.type === "subscribe" && route.mode !== "stream") {
       if (socket) throw new AktError(problemOf("too-large", 413, "the arguments exceed the size of a WebSocket message"));
-      throw new AktError(problemOf("no-websocket", 0, "views and broadcasts need a WebSocket; see `Api::websocket`"));
+      throw new AktError(problemOf("no-websocket", 0, `views and broadcasts need a WebSocket, but ${whyNoSocket(this.schema, this.options)}`));
     }
     const isInQuery = this.schema.hasQueryKeys || request.key.includes("/");
     // `fetch` or a proxy would remove the segment, and so request another route.
@@ -733,10 +1068,11 @@ export function createClient(schema: Schema, options: Options): BaseClient {
   const method = (kind: Kind, key: string, route: Route): unknown => {
     const call = (input: unknown, settings?: CallOptions): Promise<unknown> => session.call(kind, key, route, input, settings);
     const watch = (input: unknown, listener: Listener, settings?: SubscribeOptions<unknown>): Unsubscribe =>
-      session.subscribe(kind, key, route, input, listener, settings);
+      session.subscribe(route, session.request("subscribe", kind, key, route, input), listener, settings);
+    const store = (input: unknown): ViewStore<unknown> => session.store(kind, key, route, input);
     if (route.mode === "broadcast") return watch.bind(undefined, {});
     if (route.mode === "stream") return watch;
-    return route.mode === "view" ? Object.assign(call, { watch }) : call;
+    return route.mode === "view" ? Object.assign(call, { watch, store }) : call;
   };
   const reference = (kind: Kind, key: unknown): unknown => {
     // Otherwise, all callers with this mistake would share the grain "undefined".
