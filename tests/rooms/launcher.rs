@@ -88,6 +88,7 @@ fn first_visit() {
     }
     bob.ask("What happens to an answer when its node is killed?");
     ada.browser.expect(".assistant", "charged only once");
+    ada.browser.expect("#connection", "Live");
     ada.browser.screenshot("rooms");
     ada.browser.expect("#posts strong", "Scripted responder");
     bob.browser.expect("#credits", "19 credits");

@@ -233,6 +233,9 @@ fn chat_survives_a_rolling_restart_and_a_kill() {
     chat.remove_member();
     chat.reload();
     assert_eq!(chat.model.requests(), 12);
+    chat.cluster.nodes.clear();
+    chat.ada.browser.expect("#connection", "Out of date");
+    chat.ada.browser.screenshot("rooms-stale");
     chat.ada.expect_no_errors();
     chat.bob.expect_no_errors();
 }

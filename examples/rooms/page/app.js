@@ -105,7 +105,7 @@ class OpenRoom {
     };
     this.subscriptions = [
       this.room.onDraft(this.showDraft.bind(this), { onError }),
-      this.room.overview.watch({}, this.show.bind(this), { onError }),
+      this.room.overview.watch({}, this.show.bind(this), { onError, onStale: showStaleness }),
     ];
   }
 
@@ -113,7 +113,7 @@ class OpenRoom {
   close() {
     this.isClosed = true;
     for (const unsubscribe of this.subscriptions.splice(0)) unsubscribe();
-    for (const selector of ["#title", "#posts", "#pending", "#members", "#notice"]) $(selector).replaceChildren();
+    for (const selector of ["#title", "#connection", "#posts", "#pending", "#members", "#notice"]) $(selector).replaceChildren();
     for (const selector of ["#compose", "#draft", "#older"]) $(selector).hidden = true;
   }
 
@@ -233,22 +233,25 @@ async function openRoom() {
   await Promise.all([opened.join().catch(report), listRooms()]);
 }
 
-/** @param {boolean} isConnected */
-function showConnection(isConnected) {
-  $("#connection").textContent = isConnected ? "Connected" : "Reconnecting…";
-  $("#connection").classList.toggle("online", isConnected);
+/** @param {boolean} isStale The room can be unreachable even while the page is connected. */
+function showStaleness(isStale) {
+  $("#connection").textContent = isStale ? "Out of date. Reconnecting…" : "Live";
+  $("#connection").classList.toggle("online", !isStale);
+  for (const selector of ["#scroll", "#members"]) $(selector).classList.toggle("stale", isStale);
 }
 
-/** @param {number} credits */
-function showCredits(credits) {
-  $("#credits").textContent = credits === 1 ? "1 credit" : `${credits} credits`;
+/** @param {{ value?: number, error?: Error, isStale: boolean }} snapshot */
+function showCredits({ value, error, isStale }) {
+  $("#credits").textContent = value === 1 ? "1 credit" : `${value ?? "…"} credits`;
+  $("#credits").classList.toggle("stale", isStale);
+  if (error) report(error);
 }
 
 /** @type {OpenRoom} */
 let current;
 const user = await signIn();
-const api = connect({ url: "/api", token: user, onConnection: showConnection });
-api.Wallet(user).credits.watch({}, showCredits, { onError: report });
+const api = connect({ url: "/api", token: user });
+api.Wallet(user).credits.store({}).subscribe(showCredits);
 
 onSubmit("#create", async () => {
   const id = randomId();
