@@ -4,13 +4,15 @@ use std::fs;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Child, Command};
 
+use akt_tests::support::Wait;
 use axum::Router;
 use tempfile::TempDir;
+use tokio_tungstenite::tungstenite;
 
 use crate::admin::http::eventually;
 use crate::http::client::{JSON, begin, problem, reply};
 use crate::http::connections::serve_with_axum;
-use crate::http::fixtures::{Account, Server, api, authenticate};
+use crate::http::fixtures::{Account, Server, api, authenticate, host, runtime};
 
 const MANUAL: &str = include_str!("../../docs/deployment.md");
 /// With a URI in `proxy_pass`, nginx decodes the path.
@@ -131,4 +133,31 @@ fn configuration_of_the_manual() {
 #[ignore = "needs .ci/services"]
 fn default_configuration() {
     check(DEFAULTS);
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn restarted_node_accepts_all_sockets_at_once() {
+    let runtime = runtime();
+    let start = |port: u16| {
+        let node = runtime.wait(host().start()).unwrap();
+        let router = api(node.system()).websocket().public();
+        Server::start(&runtime, node.system(), port, router)
+    };
+    // Below the ephemeral range, so that no connection takes the port during the restart.
+    let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
+    let port = (18_600..18_700).find(is_free).unwrap();
+    let other = start(0);
+    let upstreams = [SocketAddr::from(([127, 0, 0, 1], port)), other.address];
+    let nginx = Nginx::start(site_of_the_manual(), upstreams);
+    let url = format!("ws://{}/api/socket", nginx.address);
+    let open_sockets = || {
+        let open =
+            |_| tungstenite::client(&url, TcpStream::connect(nginx.address).unwrap()).unwrap();
+        (0..20).map(open).collect::<Vec<_>>()
+    };
+    open_sockets();
+    let _restarted = start(port);
+    other.stop();
+    open_sockets();
 }

@@ -34,6 +34,7 @@ export interface SubscribeOptions<E = never> {
   /**
    * Called when the subscription becomes current or stale. It is stale at first. `error` is a cause that may need
    * attention, such as `unauthenticated`. Without this callback, that goes to `console.error`.
+   * Only a view also learns that its grain is unreachable.
    */
   onStale?: (isStale: boolean, error?: AktError<never>) => void;
   /** Called each time that the subscription is established. */
