@@ -40,6 +40,9 @@ pub struct Post {
     pub author: String,
     pub text: String,
     pub is_answer: bool,
+    /// It explains why there is no answer, so the model does not get it.
+    #[default]
+    pub is_error: bool,
 }
 
 /// What a member sees of a room.
@@ -54,9 +57,12 @@ pub struct Overview {
     /// The position of the post that the assistant is answering.
     question: Option<u64>,
     assistant: String,
+    /// The answer so far, for a page that has yet to get a broadcast.
+    #[default]
+    draft: String,
 }
 
-/// The whole answer so far, so that a page can join late or miss a broadcast.
+/// The whole answer so far, so that a page can miss a broadcast.
 #[message]
 #[derive(Debug)]
 pub struct Draft {
@@ -122,6 +128,7 @@ impl Room {
             author: user(ctx),
             text: validate(&text, MAX_POST_CHARS)?,
             is_answer: false,
+            is_error: false,
         };
         self.posts.push(post.clone());
         Ok(post)
@@ -152,6 +159,7 @@ impl Room {
             online,
             question: self.question.as_ref().map(|post| post.position),
             assistant: model::name(),
+            draft: self.draft.lock().await.clone(),
         }
     }
 
@@ -182,6 +190,7 @@ impl Room {
         let Some(question) = self.question.take() else {
             return;
         };
+        let is_error = result.is_err();
         let text = result.unwrap_or_else(|reason| {
             ctx.send_durable(ctx.grain::<Wallet>(question.author).refund());
             format!("No answer: {reason}. The credit was refunded.")
@@ -192,6 +201,7 @@ impl Room {
             author: model::name(),
             text,
             is_answer: true,
+            is_error,
         });
     }
 

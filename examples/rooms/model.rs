@@ -4,7 +4,7 @@ use std::env;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::{Body, BodyDataStream};
+use axum::body::{Body, BodyDataStream, to_bytes};
 use axum::http::Request;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
@@ -17,13 +17,29 @@ use crate::Error;
 use crate::grains::Post;
 
 const MAX_LINE_BYTES: usize = 1 << 20;
+const MAX_REASON_CHARS: usize = 300;
+const MAX_DELAY: Duration = Duration::from_mins(2);
 const WORD_DELAY: Duration = Duration::from_millis(90);
 const SCRIPT: &str = "This is a scripted reply, not a language model. A durable task sends it word by \
     word to everyone in the room. If its node is killed, the task starts again on a running node, \
     and you are still charged only once. You can keep posting meanwhile, or press Stop. To use a \
     real model, set ROOMS_MODEL_URL and ROOMS_MODEL, and start the example again.";
 
-type Tokens = BoxStream<'static, Result<String, Error>>;
+type Tokens = BoxStream<'static, Result<String, Failure>>;
+
+/// Why there is no answer, and whether another request may get one.
+#[derive(Debug)]
+pub enum Failure {
+    Final(String),
+    Transient(String),
+    Throttled { delay: Duration, reason: String },
+}
+
+impl<E: std::fmt::Display> From<E> for Failure {
+    fn from(error: E) -> Self {
+        Self::Transient(error.to_string())
+    }
+}
 
 fn setting(name: &str) -> Option<String> {
     env::var(name).ok().filter(|value| !value.is_empty())
@@ -38,7 +54,7 @@ pub fn name() -> String {
 }
 
 /// Streams the reply to a conversation. `key` lets the server recognize a repeated request.
-pub async fn complete(posts: &[Post], key: &str) -> Result<Tokens, Error> {
+pub async fn complete(posts: &[Post], key: &str) -> Result<Tokens, Failure> {
     let Some(url) = setting("ROOMS_MODEL_URL") else {
         return Ok(script());
     };
@@ -46,17 +62,41 @@ pub async fn complete(posts: &[Post], key: &str) -> Result<Tokens, Error> {
     let client = Client::builder(TokioExecutor::new()).build::<_, String>(connector()?);
     let response = client.request(request).await;
     let response = response.map_err(|error| format!("cannot reach the model: {error}"))?;
-    if !response.status().is_success() {
-        return Err(format!("the model responded with {}", response.status()).into());
+    let (head, body) = response.map(Body::new).into_parts();
+    if head.status.is_success() {
+        return Ok(tokens(body));
     }
-    Ok(tokens(Body::new(response.into_body())))
+    let body = to_bytes(body, MAX_LINE_BYTES).await.unwrap_or_default();
+    let reason = reason_in(&serde_json::from_slice(&body).unwrap_or_default());
+    let reason = reason.unwrap_or_else(|| format!("the model responded with {}", head.status));
+    let seconds = head.headers.get("retry-after");
+    let seconds = seconds.and_then(|seconds| seconds.to_str().ok()?.parse().ok());
+    Err(
+        match (head.status.as_u16(), seconds.map(Duration::from_secs)) {
+            (429 | 500.., None) => Failure::Transient(reason),
+            (429 | 500.., Some(delay)) if delay <= MAX_DELAY => {
+                Failure::Throttled { delay, reason }
+            }
+            _ => Failure::Final(reason),
+        },
+    )
+}
+
+/// Returns the API's own message, if this is an error.
+fn reason_in(body: &Value) -> Option<String> {
+    let error = body.get("error").filter(|error| !error.is_null())?;
+    let message = error.get("message").unwrap_or(error).as_str();
+    let message = message
+        .unwrap_or("the model reported an error")
+        .trim_end_matches('.');
+    Some(message.chars().take(MAX_REASON_CHARS).collect())
 }
 
 fn script() -> Tokens {
     let words: Vec<String> = SCRIPT.split_inclusive(' ').map(str::to_owned).collect();
     Box::pin(stream::iter(words).then(|word| async move {
         tokio::time::sleep(WORD_DELAY).await;
-        Ok::<_, Error>(word)
+        Ok(word)
     }))
 }
 
@@ -68,7 +108,8 @@ fn request(url: &str, posts: &[Post], key: &str) -> Result<Request<String>, Erro
             json!({ "role": "user", "content": format!("{}: {}", post.author, post.text) })
         }
     };
-    let messages: Vec<Value> = posts.iter().map(message).collect();
+    let posts = posts.iter().filter(|post| !post.is_error);
+    let messages: Vec<Value> = posts.map(message).collect();
     let model = setting("ROOMS_MODEL").unwrap_or_default();
     let body = json!({ "model": model, "messages": messages, "stream": true });
     let mut request = Request::post(format!("{}/chat/completions", url.trim_end_matches('/')))
@@ -100,7 +141,7 @@ fn tokens(body: Body) -> Tokens {
     };
     Box::pin(stream::try_unfold(events, |mut events| async move {
         let token = events.next_token().await?;
-        Ok::<_, Error>(token.map(|token| (token, events)))
+        Ok(token.map(|token| (token, events)))
     }))
 }
 
@@ -111,7 +152,7 @@ struct Events {
 }
 
 impl Events {
-    async fn next_token(&mut self) -> Result<Option<String>, Error> {
+    async fn next_token(&mut self) -> Result<Option<String>, Failure> {
         loop {
             let line = self.next_line().await?;
             let event: Value = match line.strip_prefix("data:").map(str::trim) {
@@ -119,8 +160,11 @@ impl Events {
                 Some("[DONE]") => return Ok(None),
                 Some(data) => serde_json::from_str(data)?,
             };
-            if event.get("error").is_some_and(|error| !error.is_null()) {
-                return Err("the model reported an error".into());
+            if let Some(reason) = reason_in(&event) {
+                return Err(Failure::Transient(reason));
+            }
+            if event.pointer("/choices/0/finish_reason") == Some(&json!("content_filter")) {
+                return Err(Failure::Final("the answer was filtered".to_owned()));
             }
             if let Some(Value::String(token)) = event.pointer("/choices/0/delta/content") {
                 return Ok(Some(token.clone()));
@@ -143,12 +187,12 @@ impl Events {
 
 #[cfg(test)]
 mod tests {
-    use super::{Body, Error, TryStreamExt, stream, tokens};
+    use super::{Body, Error, Failure, TryStreamExt, stream, tokens};
 
     const TOKEN: &str = r#"data: {"choices":[{"delta":{"content":"né"}}]}"#;
 
     /// Delivers the response one byte at a time.
-    async fn read(response: String) -> Result<String, Error> {
+    async fn read(response: String) -> Result<String, Failure> {
         let bytes = response.into_bytes().into_iter();
         let chunks = stream::iter(bytes.map(|byte| Ok::<_, Error>(vec![byte])));
         tokens(Body::from_stream(chunks)).try_collect().await

@@ -38,6 +38,23 @@ impl Model {
     /// Waits for the next request, which must be for `question`, and starts the response.
     #[track_caller]
     pub fn accept(&mut self, question: &str) -> Completion {
+        self.respond(
+            question,
+            "200 OK\r\ncontent-type: text/event-stream\r\n\r\n",
+        )
+    }
+
+    #[track_caller]
+    pub fn refuse(&mut self, question: &str, status: u16, message: &str) {
+        let body = json!({ "error": { "message": message } });
+        self.respond(
+            question,
+            &format!("{status} No\r\nretry-after: 1\r\n\r\n{body}"),
+        );
+    }
+
+    #[track_caller]
+    fn respond(&mut self, question: &str, response: &str) -> Completion {
         let (mut stream, _) = eventually(|| self.listener.accept(), Result::is_ok).unwrap();
         self.requests += 1;
         stream.set_nonblocking(false).unwrap();
@@ -59,13 +76,13 @@ impl Model {
             last["content"].as_str().unwrap().ends_with(question),
             "{body}"
         );
+        assert!(!body.to_string().contains("No answer"), "{body}");
         assert_eq!(body["model"], "fake");
         assert_eq!(body["stream"], true);
         assert_eq!(after("authorization: "), "Bearer secret");
         let node = after("POST /").strip_suffix("/v1/chat/completions HTTP/1.1");
 
-        let response = b"HTTP/1.0 200 OK\r\ncontent-type: text/event-stream\r\n\r\n";
-        stream.write_all(response).unwrap();
+        write!(stream, "HTTP/1.0 {response}").unwrap();
         Completion {
             node: node.unwrap().parse().unwrap(),
             key: after("idempotency-key: ").to_owned(),
@@ -98,6 +115,13 @@ impl Completion {
     pub fn finish(mut self) -> String {
         self.stream.write_all(b"data: [DONE]\n\n").unwrap();
         self.text
+    }
+
+    pub fn filter(mut self) {
+        let event = json!({ "choices": [{ "delta": {}, "finish_reason": "content_filter" }] });
+        self.stream
+            .write_all(format!("data: {event}\n\ndata: [DONE]\n\n").as_bytes())
+            .unwrap();
     }
 
     pub fn expect_disconnect(mut self) {

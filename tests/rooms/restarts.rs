@@ -167,11 +167,29 @@ impl Chat {
         self.bob.browser.click("#stop");
         self.expect_post("No answer: it was stopped. The credit was refunded.");
         completion.expect_disconnect();
+    }
 
+    fn retry_and_refund(&mut self) {
         let completion = self.ask("fail");
         self.ada.browser.expect("#credits", "11 credits");
         drop(completion);
-        self.expect_post("No answer: the model's response is incomplete. The credit was refunded.");
+        self.model.refuse("fail", 429, "Slow down.");
+        self.model.refuse("fail", 429, "Still too fast.");
+        self.expect_post("No answer: Still too fast. The credit was refunded.");
+
+        drop(self.ask("refuse"));
+        self.model.refuse("refuse", 400, "Too long");
+        self.expect_post("No answer: Too long. The credit was refunded.");
+
+        let completion = self.ask("filter");
+        self.ada.browser.expect("#draft-text", &completion.text);
+        // No token follows, so the draft must come with the view.
+        self.bob
+            .browser
+            .open(&format!("http://{}/?late", self.cluster.nginx.address));
+        self.bob.browser.expect("#draft-text", &completion.text);
+        completion.filter();
+        self.expect_post("No answer: the answer was filtered. The credit was refunded.");
         self.ada.browser.expect("#credits", "12 credits");
     }
 
@@ -229,10 +247,11 @@ fn chat_survives_a_rolling_restart_and_a_kill() {
     chat.rolling_restart();
     chat.crash();
     chat.stop_and_refund();
+    chat.retry_and_refund();
     chat.html_stays_text();
     chat.remove_member();
     chat.reload();
-    assert_eq!(chat.model.requests(), 12);
+    assert_eq!(chat.model.requests(), 17);
     chat.cluster.nodes.clear();
     chat.ada.browser.expect("#connection", "Out of date");
     chat.ada.browser.screenshot("rooms-stale");

@@ -12,6 +12,7 @@ import { connect } from "/api/client.js";
  * @property {Post[]} posts
  * @property {bigint | null} question
  * @property {string} assistant
+ * @property {string} draft
  */
 
 const RETRY_MS = 120_000;
@@ -124,7 +125,8 @@ class OpenRoom {
     $("#members").replaceChildren(...overview.members.map((member) => this.renderMember(member, overview)));
     $("#draft strong").textContent = overview.assistant;
     this.question = overview.question;
-    this.showDraft(this.draft);
+    const hasBroadcast = this.draft?.question === overview.question;
+    this.showDraft(hasBroadcast ? this.draft : { question: overview.question ?? -1n, text: overview.draft });
 
     const last = this.posts.at(-1)?.position ?? -1n;
     const added = overview.posts.filter((post) => post.position > last);
