@@ -23,7 +23,8 @@ use tokio::task::JoinSet;
 const GRAINS: u32 = 1000;
 const CALLERS: u32 = 256;
 const LIVE_TASKS: u32 = 20_000;
-const PEER_JOBS: u32 = 5000;
+const PEER_LIVE_JOBS: u32 = 2000;
+const PEER_BACKLOG: u32 = 5000;
 const IDLE_BACKLOG: u32 = 50_000;
 const IDLE_TIME: Duration = Duration::from_secs(65);
 
@@ -37,6 +38,8 @@ enum Work {
     Write,
     Task,
     LimitedTask,
+    /// Two calls, which add and delete a record as a task does.
+    Record,
 }
 
 #[message]
@@ -74,13 +77,23 @@ struct Tally(u64);
 #[handlers]
 impl Tally {
     #[handler]
-    pub fn add(&mut self, work: Work, ctx: &mut Ctx<Self>) {
+    pub fn add(&mut self, work: Work, ctx: &mut Ctx<Self>) -> u64 {
         self.0 += 1;
         match work {
             Work::Write => drop(RESULTS.fetch_add(1, Ordering::Relaxed)),
             Work::Task => ctx.start_task(&self.0.to_string(), Empty),
             Work::LimitedTask => ctx.start_task(&self.0.to_string(), Limited),
+            Work::Record => ctx
+                .reminder(&self.0.to_string())
+                .once(IDLE_TIME, |tally| tally.total()),
         }
+        self.0
+    }
+
+    #[handler]
+    pub fn cancel(&mut self, reminder: u64, ctx: &mut Ctx<Self>) {
+        ctx.cancel_reminder(&reminder.to_string());
+        self.add(Work::Write, ctx);
     }
 
     #[handler]
@@ -93,10 +106,11 @@ async fn add_all(node: &'static Node, work: Work, count: u32) {
     RESULTS.store(0, Ordering::Relaxed);
     let callers = (0..CALLERS).map(|first| async move {
         for number in (first..count).step_by(CALLERS as usize) {
-            node.grain::<Tally>(number % GRAINS)
-                .add(work)
-                .await
-                .unwrap();
+            let tally = node.grain::<Tally>(number % GRAINS);
+            let total = tally.add(work).await.unwrap();
+            if let Work::Record = work {
+                tally.cancel(total).await.unwrap();
+            }
         }
     });
     JoinSet::from_iter(callers).join_all().await;
@@ -183,14 +197,14 @@ impl Table {
         }
     }
 
-    fn add_graphile(&mut self, url: &str, workload: &str) {
+    fn add_graphile(&mut self, url: &str, workload: &str, jobs: u32) {
         let Ok(script) = std::env::var("GRAPHILE") else {
             return;
         };
         for work in ["empty", "result"] {
             let mut node = std::process::Command::new("node");
             let output = node
-                .args([&script, url, workload, work, &PEER_JOBS.to_string()])
+                .args([&script, url, workload, work, &jobs.to_string()])
                 .output()
                 .unwrap();
             assert!(output.status.success(), "{output:?}");
@@ -223,16 +237,16 @@ async fn main() {
         for argument in std::env::args() {
             add_all(node, Work::Write, GRAINS).await;
             if argument == "live" {
-                for work in [Work::Write, Work::Task, Work::LimitedTask] {
+                for work in [Work::Write, Work::Record, Work::Task, Work::LimitedTask] {
                     table.add(format!("{work:?}"), live(node, work).await);
                 }
-                table.add_graphile(&url, "live");
+                table.add_graphile(&url, "live", PEER_LIVE_JOBS);
             } else if argument == "idle" && round == 0 {
                 idle(node, &url).await;
             } else if let Ok(count) = argument.parse() {
                 table.add(format!("Draining {count}"), drain(node, count).await);
-                if count == PEER_JOBS {
-                    table.add_graphile(&url, "drain");
+                if count == PEER_BACKLOG {
+                    table.add_graphile(&url, "drain", count);
                 }
             }
         }

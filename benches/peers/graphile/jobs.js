@@ -1,6 +1,6 @@
 // Prints Graphile Worker's rate for one workload of the `tasks` benchmark:
 // `node jobs.js URL (live | drain) (empty | result) JOBS`.
-// Each job is added in the statement that updates its row. With `result`, the job updates that row again, as a task's result does.
+// With `live`, each job is added in the statement that updates its row. With `result`, the job updates that row again, as a task's result does.
 
 import { Logger, run, runMigrations } from "graphile-worker";
 import pg from "pg";
@@ -47,8 +47,10 @@ async function empty({ id }) {
 }
 
 if (workload === "drain") {
-  await addAll();
-  await pool.query("ANALYZE");
+  await pool.query(`
+    SELECT count(graphile_worker.add_job('empty', json_build_object('id', n % ${ROWS}))) FROM generate_series(1, ${jobs}) n;
+    ANALYZE graphile_worker._private_jobs`);
+  added = jobs;
 }
 const batching = { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 };
 const preset = { worker: { concurrentJobs: 64, ...batching } };
