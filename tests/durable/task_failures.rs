@@ -24,6 +24,7 @@ enum Job {
     HasLargeResult,
     ResultHandlerPanics,
     RestartHandlerPanics,
+    ResultCanceledByOperator,
     FailureHookPanics,
     HasNoFailureCall,
     Streams,
@@ -64,6 +65,10 @@ impl Task for Job {
             Self::ClaimsTakenTitle => return task.finish(|desk| desk.set_title(TAKEN.into())),
             Self::HasLargeResult => return task.finish(|desk| desk.ended("x".repeat(300_000))),
             Self::ResultHandlerPanics => return task.finish(|desk| desk.explode()),
+            Self::ResultCanceledByOperator => {
+                log.add(CANCEL);
+                return task.finish(|desk| desk.explode());
+            }
             Self::RestartHandlerPanics => return task.retry("again"),
             Self::FailureHookPanics if attempt <= 2 => return task.retry(BREAKS_HOOK),
             Self::HasNoFailureCall => return task.retry(IGNORED),
@@ -159,6 +164,8 @@ async fn is_busy(node: Node, cancels: bool) -> bool {
     };
     if cancels {
         let _repaired = stored.drop_call(call.id).await.unwrap();
+        // A second click must not delete the call that tells the grain.
+        stored.drop_call(call.id).await.unwrap_err();
     }
     true
 }
@@ -229,6 +236,7 @@ fn every_task_ends_and_its_grain_learns_how() {
         (&[Job::FailureHookPanics], &["attempt 3, 2 failed"]),
         (&[Job::HasNoFailureCall], &[]),
         (&[Job::Streams], &["attempt 2, 1 failed [0, 1, 2]"]),
+        (&[Job::ResultCanceledByOperator], &["t0 Canceled"]),
         (&[Job::CanceledByOperator], &["t0 Canceled"]),
     ];
     for (jobs, expected) in table {

@@ -200,6 +200,8 @@ enum Upset {
     Crashes,
     Outage,
     StoreCut,
+    /// One node never gets the store back.
+    LastingStoreCut,
     Partition,
 }
 
@@ -209,6 +211,7 @@ impl Upset {
             match self {
                 Self::Deploy => sim.shutdown(node),
                 Self::Crashes | Self::Outage => sim.crash(node),
+                Self::LastingStoreCut => return sim.cut_store(0),
                 Self::StoreCut => sim.cut_store(node),
                 Self::Partition => sim.partition(&[0]),
             }
@@ -244,7 +247,14 @@ fn await_results(sim: &mut Simulation, node: usize, outboxes: u64, count: usize)
 #[test]
 fn limits_hold_and_all_tasks_end() {
     use Upset::*;
-    for (seed, upset) in (1..).zip([Deploy, Crashes, Outage, StoreCut, Partition]) {
+    for (seed, upset) in (1..).zip([
+        Deploy,
+        Crashes,
+        Outage,
+        StoreCut,
+        LastingStoreCut,
+        Partition,
+    ]) {
         let provider = Provider::default();
         let shared = provider.clone();
         let mut sim = Simulation::new(seed, 3, move |_, node| shared.host(node));

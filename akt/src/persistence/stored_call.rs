@@ -27,6 +27,7 @@ const FAILURES: &str = "akt.failures";
 const TICK: &str = "akt.tick";
 const CAUSE: &str = "akt.cause";
 const TAKEN: &str = "akt.taken";
+const ROLLBACKS: &str = "akt.rollbacks";
 const RESULT_OF: &str = "akt.result_of";
 
 /// A reminder or a durable send.
@@ -48,6 +49,8 @@ pub(crate) struct StoredCall {
     pub(super) taken_index: Option<String>,
     /// For the result of a task, the `NAME` of its type.
     pub(super) result_of: Option<String>,
+    /// For the same, how many of the `failures` were those of its handler.
+    pub(super) rollbacks: Option<u32>,
 }
 
 /// When a reminder fires again.
@@ -147,6 +150,7 @@ impl StoredCall {
             cause: None,
             taken_index: None,
             result_of: None,
+            rollbacks: None,
         }
     }
 
@@ -236,6 +240,7 @@ impl StoredCall {
             (TICK, self.tick.as_ref().map(format::note)),
             (CAUSE, self.cause.as_ref().map(format::note)),
             (TAKEN, self.taken_index.as_ref().map(format::note)),
+            (ROLLBACKS, self.rollbacks.as_ref().map(format::note)),
             (RESULT_OF, self.result_of.as_ref().map(format::note)),
         ];
         let notes: Vec<_> = notes
@@ -266,6 +271,7 @@ impl StoredCall {
             call.tick = format::read_note(&body, TICK);
             call.cause = format::read_note(&body, CAUSE);
             call.taken_index = format::read_note(&body, TAKEN);
+            call.rollbacks = format::read_note(&body, ROLLBACKS);
             call.result_of = format::read_note(&body, RESULT_OF);
         }
         Ok(call)

@@ -326,6 +326,13 @@ impl Report {
         encoded
     }
 
+    pub(super) fn record_name(encoded: &[u8]) -> Option<Bytes> {
+        static NAME: Arguments = Arguments::new(&["name"]);
+        format::decode_fields(encoded, &NAME)
+            .ok()
+            .map(|(name,)| name)
+    }
+
     pub(super) fn decode(encoded: &[u8]) -> Option<Self> {
         let (name, key, number, node, action, method, body): (_, _, _, _, u8, u32, Bytes) =
             format::decode_fields(encoded, &REPORT_REQUIRED).ok()?;

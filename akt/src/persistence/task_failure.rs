@@ -9,7 +9,7 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use super::journal::Journal;
-use super::store::EntityId;
+use super::store::{EntityId, Record};
 use super::stored_call::StoredCall;
 use super::task::{StoredTask, name_in};
 use crate::base::backoff::Backoff;
@@ -178,4 +178,16 @@ impl Policy {
             tracing::error!(task = self.name, %error, "`Task::on_failure` has failed");
         })
     }
+}
+
+/// Notes that the handler of a task's result has failed. A result that is postponed for another reason, such
+/// as a deploy or an incomplete index, must not be given up.
+pub(super) fn count_rollback(mut record: Record) -> Record {
+    if let Ok(mut call) = StoredCall::decode(&record.data)
+        && call.result_of.is_some()
+    {
+        call.rollbacks = Some(call.rollbacks.unwrap_or(0).saturating_add(1));
+        record.data = call.encode().unwrap_or(record.data);
+    }
+    record
 }

@@ -152,7 +152,7 @@ fn request_label(world: &World, op: OpId) -> Arc<()> {
             .plan
             .faults
             .iter()
-            .filter(|fault| kinds.contains(&fault.kind))
+            .filter(|fault| !world.is_healthy_since(time) && kinds.contains(&fault.kind))
             .count()
     };
     // Each side of a partition has its own limits. A restore or a clock that is ahead loses recent starts.

@@ -26,7 +26,7 @@ use crate::base::panic::discard;
 use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::format::{self, Envelope, payload};
-use crate::persistence::journal::{Journal, unix_millis};
+use crate::persistence::journal::Journal;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::task::{Action, AttemptId, EarlyClaim, Report, StoredTask, name_in};
@@ -36,6 +36,9 @@ use crate::wire::{KindId, NamedError, NamedReader, UnknownFields};
 
 pub(super) const RETRY: Backoff =
     Backoff::exponential(Duration::from_millis(50), Duration::from_secs(2));
+
+/// Limits how fast a queue is retried during an outage.
+const UNREAD_PAUSE: Duration = Duration::from_secs(1);
 
 pub(super) struct Attempt {
     pub(super) runner: Runner,
@@ -63,6 +66,23 @@ pub(super) enum Launch {
         task: Option<StoredTask>,
         claim: EarlyClaim,
     },
+}
+
+/// What must be queued after an attempt that has not begun.
+pub(super) enum Requeue {
+    /// The task that the store has now.
+    Stored(StoredTask),
+    /// The same attempt, behind the other tasks of its key.
+    Later,
+}
+
+/// Keeps other isolated tasks from starting on this node.
+struct Isolation<'a>(&'a watch::Sender<bool>);
+
+impl Drop for Isolation<'_> {
+    fn drop(&mut self) {
+        self.0.send_replace(false);
+    }
 }
 
 /// An attempt's share of the limits. It must be dropped after the task's future.
@@ -123,9 +143,8 @@ impl Attempt {
         self.runner.system()
     }
 
-    /// Completes when the attempt's outcome is committed or no longer matters. Returns a task that must be
-    /// queued instead.
-    pub(super) async fn run(self: &Arc<Self>, launch: Launch) -> Option<StoredTask> {
+    /// Completes when the attempt's outcome is committed or no longer matters.
+    pub(super) async fn run(self: &Arc<Self>, launch: Launch) -> Option<Requeue> {
         let work = match launch {
             Launch::Queued(permit) => self.run_queued(self.capacity(permit)).boxed(),
             Launch::Claimed { task, claim } => self.run_claimed(task, claim).boxed(),
@@ -148,7 +167,7 @@ impl Attempt {
         self: &Arc<Self>,
         mut task: Option<StoredTask>,
         claim: EarlyClaim,
-    ) -> Option<StoredTask> {
+    ) -> Option<Requeue> {
         let mut permit = Arc::clone(&self.kind.running).try_acquire_owned().ok();
         if permit.is_none() {
             let acquire = Arc::clone(&self.kind.running).acquire_owned();
@@ -161,7 +180,8 @@ impl Attempt {
             return self
                 .read_with_retries()
                 .await
-                .filter(StoredTask::is_waiting);
+                .filter(StoredTask::is_waiting)
+                .map(Requeue::Stored);
         };
         drop(claim);
         task.take_if(|_| self.recheck.notified().now_or_never().is_some());
@@ -169,28 +189,42 @@ impl Attempt {
         None
     }
 
-    async fn run_queued(self: &Arc<Self>, capacity: Capacity<'_>) -> Option<StoredTask> {
+    async fn run_queued(self: &Arc<Self>, capacity: Capacity<'_>) -> Option<Requeue> {
         // A queue can be outdated, and a claim would activate a deleted grain.
-        let mut task = self.read_with_retries().await?;
+        let task = match self.read().await {
+            Ok(task) => task?,
+            // The wait is short, because another node may be able to use the capacity.
+            Err(error) if error.is_transient() => {
+                time::sleep(UNREAD_PAUSE).await;
+                return Some(Requeue::Later);
+            }
+            Err(error) => {
+                tracing::error!(task = self.kind.spec.policy.name, %error, "failed to read a waiting task");
+                return None;
+            }
+        };
         if !task.can_be_claimed_by(&self.id) {
             // The queue may have dropped the current task for this one.
-            return task.is_waiting().then_some(task);
+            return task.is_waiting().then_some(Requeue::Stored(task));
         }
-        let lock = &self.runner.registry.isolation;
-        let Ok(isolation) = task.is_isolated().then(|| lock.try_lock()).transpose() else {
+        let is_isolating = &self.runner.registry.is_isolating;
+        if task.is_isolated() && is_isolating.send_replace(true) {
             drop(capacity);
-            drop(lock.lock().await);
-            return Some(task);
-        };
+            drop(
+                is_isolating
+                    .subscribe()
+                    .wait_for(|is_isolating| !is_isolating)
+                    .await,
+            );
+            return Some(Requeue::Later);
+        }
+        let isolation = task.is_isolated().then(|| Isolation(is_isolating));
         tokio::select! {
             biased;
             () = self.watch_while(StoredTask::can_be_claimed_by) => return None,
             () = self.commit(Action::Claim) => {}
             // A grain that is stuck must not keep the capacity from the tasks of others.
-            () = time::sleep(TASK_COMMIT_TIMEOUT) => {
-                task.since = Some(unix_millis(self.system().wall_time()));
-                return task.node.is_none().then_some(task);
-            }
+            () = time::sleep(TASK_COMMIT_TIMEOUT) => return Some(Requeue::Later),
         }
         // Until the claim, an attempt that had not ended could add a checkpoint.
         let task = task.node.is_none().then_some(task);

@@ -43,9 +43,9 @@ impl TaskLimit {
 
     /// Lets at most `starts` attempts begin in any interval of length `period`. Retries count too.
     ///
-    /// Each start takes about 40 bytes in the store until its period has passed, and at most 300 in the
-    /// memory of one node. An attempt that was about to begin when a node joined, left or crashed may be
-    /// counted twice.
+    /// Each start takes at most 300 bytes in the memory of one node, and about 40 in the store. It is stored
+    /// unencrypted, as a time and a hash of its key, until later starts find that its period has passed. An
+    /// attempt that was about to begin when a node joined, left or crashed may be counted twice.
     ///
     /// # Panics
     /// Panics if `starts` or `period` is zero.

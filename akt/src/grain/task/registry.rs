@@ -33,8 +33,8 @@ pub(super) struct Registry {
     /// The attempts that have yet to commit their outcome. Removing one aborts it.
     pub(super) jobs: Mutex<OrderedMap<Job, Spawned>>,
     pub(super) is_stopping: watch::Sender<bool>,
-    /// Held by the attempt of a task that may be crashing its nodes.
-    pub(super) isolation: tokio::sync::Mutex<()>,
+    /// Set while the node runs a task that may be crashing its nodes.
+    pub(super) is_isolating: watch::Sender<bool>,
 }
 
 /// Returns the markers by which this node announces its task types.

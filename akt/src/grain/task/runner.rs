@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 
-use super::attempt::{Attempt, Launch, RETRY, send_report};
+use super::attempt::{Attempt, Launch, RETRY, Requeue, send_report};
 use super::kind::Kind;
 use super::protocol::{
     Command, Entry, Job, Listed, Location, NoReply, Reply, SchedulerRequest, Stage, TaskRequest,
@@ -23,7 +23,7 @@ use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
 use crate::grain::service::Service;
-use crate::persistence::journal::Journal;
+use crate::persistence::journal::{Journal, unix_millis};
 use crate::persistence::store::EntityId;
 use crate::persistence::task::{Action, EarlyClaim, Report, StoredTask, TaskEvent};
 use crate::persistence::task_failure::{Failure, Policy, TaskErrorKind};
@@ -222,7 +222,11 @@ impl Runner {
             return self.detach(self.clone().offer(job).boxed());
         };
         let entry = kind.spec.entry(self.system(), job, task);
-        if !kind.spec.limits.is_any_set() || self.is_elected(&kind) {
+        self.enqueue(kind, entry);
+    }
+
+    fn enqueue(&self, kind: Arc<Kind>, entry: Entry) {
+        if self.schedules(&kind) {
             return kind.push(entry);
         }
         let runner = self.clone();
@@ -242,9 +246,10 @@ impl Runner {
         self.detach(time::within(TASK_COMMIT_TIMEOUT, notify).map(drop).boxed());
     }
 
-    fn is_elected(&self, kind: &Kind) -> bool {
+    /// Returns `true` if this node has a scheduler for the type.
+    pub(super) fn schedules(&self, kind: &Kind) -> bool {
         let coordinator = self.service.coordinator();
-        kind.hosts(coordinator).elected == Some(coordinator.me)
+        !kind.spec.limits.is_any_set() || kind.hosts(coordinator).elected == Some(coordinator.me)
     }
 
     /// Finds a host for a task whose type this node lacks.
@@ -323,7 +328,7 @@ impl Runner {
         // Held throughout, so that a new term either lists an attempt or prevents it.
         let mut current = kind.term.lock();
         let reply = match command {
-            Command::Queue(entry) if self.is_elected(kind) => {
+            Command::Queue(entry) if self.schedules(kind) => {
                 kind.push(entry);
                 Reply::Done
             }
@@ -407,10 +412,17 @@ fn run(attempt: Arc<Attempt>, launch: Launch) -> BoxFuture<'static, ()> {
         // Removed first, because the same attempt may come back to this node.
         let spawned = attempt.runner.registry.jobs.lock().remove(job);
         drop(spawned);
-        if let Ok(Some(task)) = waiting.map_err(discard) {
-            attempt
-                .runner
-                .submit(Job::of(job.location.clone(), &task), &task);
+        let runner = &attempt.runner;
+        match waiting.map_err(discard) {
+            Ok(Some(Requeue::Stored(task))) => {
+                runner.submit(Job::of(job.location.clone(), &task), &task)
+            }
+            Ok(Some(Requeue::Later)) => {
+                let mut entry = attempt.entry.clone();
+                entry.since = unix_millis(runner.system().wall_time());
+                runner.enqueue(Arc::clone(&attempt.kind), entry);
+            }
+            Ok(None) | Err(()) => {}
         }
     })
 }

@@ -58,7 +58,7 @@ pub(super) async fn run(runner: Runner, first: Arc<Kind>) {
             }
             Ok(_) if began < settled => TASK_CHECK_INTERVAL,
             // The time of a small scan is that of the store's latency, which may be unusual.
-            Ok(1) => TASK_WAITING_CHECK_INTERVAL,
+            Ok(..=1) => TASK_WAITING_CHECK_INTERVAL,
             Ok(_) => (duration * PAUSE_PER_DURATION)
                 .clamp(TASK_WAITING_CHECK_INTERVAL, TASK_SCAN_INTERVAL_MAX),
         };
@@ -74,6 +74,13 @@ pub(super) async fn run(runner: Runner, first: Arc<Kind>) {
 
 /// Returns the number of pages that it has read.
 async fn scan(runner: &Runner, journal: &Journal, owner: &str) -> Result<usize, StoreError> {
+    let kinds = runner.registry.kinds.read().clone();
+    if !kinds
+        .iter()
+        .any(|kind| kind.spec.owner == owner && runner.schedules(kind))
+    {
+        return Ok(0);
+    }
     let store = inspectable(&*journal.connect().await?.store)?;
     let mut after = RecordId {
         entity: EntityId::new(owner, Bytes::new()),

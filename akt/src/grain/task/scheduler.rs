@@ -58,9 +58,7 @@ pub(super) async fn run(runner: Runner, kind: Arc<Kind>) {
                 .filter(|node| term.id.is_some() || Some(**node) != me);
             term.hosts = hosts.map(|node| (node.addr, Host::default())).collect();
             let Err(error) = term.run().await;
-            tracing::debug!(task = kind.spec.policy.name, %error, "restarting a task scheduler");
-            // The jitter lets one of two competing schedulers make progress.
-            time::sleep(Backoff::fixed(RETRY).jitter(0.5).delays().advance()).await;
+            pause_after(&kind, &error).await;
         };
         tokio::select! {
             biased;
@@ -68,6 +66,16 @@ pub(super) async fn run(runner: Runner, kind: Arc<Kind>) {
             () = term => {}
         }
     }
+}
+
+async fn pause_after(kind: &Kind, error: &StoreError) {
+    if error.is_transient() {
+        tracing::debug!(task = kind.spec.policy.name, %error, "restarting a task scheduler");
+    } else {
+        tracing::error!(task = kind.spec.policy.name, %error, "failed to store the starts of tasks");
+    }
+    // The jitter lets one of two competing schedulers make progress.
+    time::sleep(Backoff::fixed(RETRY).jitter(0.5).delays().advance()).await;
 }
 
 struct Term<'a> {
@@ -138,7 +146,10 @@ impl<'a> Term<'a> {
             while self.kind.queue.lock().is_empty() {
                 self.kind.changed.notified().await;
             }
-            self.take_over(id).await?;
+            // A failure leaves the queue unchanged, so it needs no scan.
+            while let Err(error) = self.take_over(id).await {
+                pause_after(self.kind, &error).await;
+            }
         }
         loop {
             let now = self.now();

@@ -215,8 +215,8 @@ impl StoredEntity {
     /// Deletes a reminder, a waiting durable send or the record of a failed call. The sender is not
     /// told.
     ///
-    /// A task is canceled. If this node has registered its type, the grain gets the call of
-    /// `Task::on_failure`.
+    /// A task or its stored result is canceled. If this node has registered its type, the grain gets the call
+    /// of `Task::on_failure`. That call has the same ID, and can be dropped only once it has failed.
     ///
     /// # Errors
     /// Fails if the store does, or if the grain has no such call.
@@ -225,7 +225,7 @@ impl StoredEntity {
             Box::pin(async move {
                 let records = self.waiting_records().chain(self.failure_records());
                 let record = self.find_call(records.boxed(), id).await?;
-                match self.cancellation(&record) {
+                match self.cancellation(&record)? {
                     Some(call) => write.put.push(Record {
                         data: call.encode()?,
                         due: Some(write.time),
@@ -240,14 +240,29 @@ impl StoredEntity {
     }
 
     /// If `record` is a task, returns the call that tells its grain of the cancellation.
-    fn cancellation(&self, record: &Record) -> Option<StoredCall> {
-        let call = StoredCall::decode(&record.data).ok();
-        let call = call.filter(|call| call.method == task::METHOD)?;
-        let task = StoredTask::from_call(&call).ok()?;
+    fn cancellation(&self, record: &Record) -> Result<Option<StoredCall>, DataError> {
+        let Ok(call) = StoredCall::decode(&record.data) else {
+            return Ok(None);
+        };
+        let is_of_task =
+            task::name_in(&record.name).is_some() && !self.kind.task_types().is_empty();
+        let kind = if call.method == task::METHOD {
+            StoredTask::from_call(&call).ok().map(|task| task.kind)
+        } else if is_of_task && call.result_of.is_none() && call.failures == 0 {
+            let detail = format!(
+                "the task has ended, and {} has yet to learn that",
+                self.path()
+            );
+            return Err(DataError::Invalid(detail));
+        } else {
+            call.result_of
+        };
         let failure = Failure::new(TaskErrorKind::Canceled, &"an operator canceled the task");
-        Policy::of(&self.kind.journal, &self.id, &task.kind)
-            .failure_call(&self.kind.system, &self.id, &record.name, &failure)
-            .ok()?
+        Ok(kind.and_then(|kind| {
+            Policy::of(&self.kind.journal, &self.id, &kind)
+                .failure_call(&self.kind.system, &self.id, &record.name, &failure)
+                .ok()?
+        }))
     }
 
     async fn find_call(

@@ -32,6 +32,7 @@ use crate::persistence::journal::millis;
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::{CallFailure, Callback, ReplyTo, StoredCall};
+use crate::persistence::task_failure::count_rollback;
 use crate::wire::inspect::{Composite, TEXT_BYTES, describe};
 use crate::wire::{AlignedBuffer, EncodeError, MethodId};
 
@@ -67,7 +68,7 @@ pub(crate) fn not_handled(
         Ok(ReplyTo::Requester(to)) => {
             core.response_record(&entity.context(), to, Err(CallFailure::NotHandled(reason)))
         }
-        _ => postponed(entity, record, &reason),
+        _ => postponed(entity, count_rollback(record), &reason),
     };
     replace(name, vec![instead])
 }

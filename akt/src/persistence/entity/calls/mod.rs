@@ -27,7 +27,7 @@ pub(super) fn is_known(entity: &Entity, envelope: &InboundCall) -> bool {
     };
     let mut core = entity.core();
     if let Envelope::Task(report) = &opened {
-        return Report::decode(report).is_none_or(|report| core.pin_task(report.attempt.name));
+        return Report::record_name(report).is_none_or(|name| core.pin_task(name));
     }
     let key = core.key_in(entity.methods, &opened);
     key.is_none_or(|key| core.pin_key(key))

@@ -237,10 +237,11 @@ pub(super) fn result_refused(
     Some(record)
 }
 
-/// The same for a result that was postponed as often as its task may fail.
+/// The same for a result whose handler has failed as often as its task may.
 pub(super) fn result_exhausted(entity: &Entity, name: &Bytes, call: &StoredCall) -> Option<Record> {
-    let kind = call.result_of.as_ref().filter(|_| call.failures > 0)?;
-    if !Policy::of(&entity.journal, &entity.id, kind).is_exhausted(call.failures) {
+    let rollbacks = call.rollbacks?;
+    let kind = call.result_of.as_ref()?;
+    if !Policy::of(&entity.journal, &entity.id, kind).is_exhausted(rollbacks) {
         return None;
     }
     let method = entity.method_name(call.method);
