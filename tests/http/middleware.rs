@@ -38,6 +38,9 @@ async fn guard(State(state): State<Arc<AtomicU16>>, mut request: Request, next: 
         || path.ends_with("/events")
         || (request.method() == Method::POST && path.ends_with("/deposit"));
     match state.load(Ordering::SeqCst) {
+        VALID if is_restricted && user == "guest" => {
+            return StatusCode::UNAUTHORIZED.into_response();
+        }
         VALID if is_restricted && user != "ada" => return StatusCode::FORBIDDEN.into_response(),
         VALID => drop(request.extensions_mut().insert(Session(user))),
         EXPIRED => {}
@@ -138,6 +141,14 @@ async fn middleware_restricts_calls_and_subscriptions() {
 }
 
 #[tokio::test]
+async fn unauthenticated_call_closes_the_socket() {
+    let site = Guarded::start(|api| with_sessions(api.socket_middleware(true))).await;
+    let mut page = Page::connect(site.address, "guest").await;
+    assert_error(&page.ask(deposit()).await, "not-delivered");
+    assert_eq!(page.receive().await["close"], 4401);
+}
+
+#[tokio::test]
 async fn socket_ends_with_the_session_of_a_middleware() {
     let site = Guarded::start(|api| with_sessions(api.socket_middleware(true))).await;
     for (state, code) in [
@@ -145,6 +156,7 @@ async fn socket_ends_with_the_session_of_a_middleware() {
         (401, 4401),
         (302, 4401),
         (200, 4401),
+        (408, 1013),
         (429, 1013),
         (503, 1013),
     ] {

@@ -43,7 +43,8 @@ impl Api {
     /// | Before a call or subscription | To its route: a `GET` if the route has one, and otherwise a `POST` | It is `forbidden` |
     /// | At each [authentication](Self::reauthenticate_after) | The handshake, which `authenticate` then gets | The socket closes |
     ///
-    /// After the status 429 or 5xx, the client retries. A route of your own with the same path would
+    /// The status 401 closes the socket, so that the client authenticates again.
+    /// After 408, 429 or 5xx, the client retries. A route of your own with the same path would
     /// handle the request. This needs `serve`; under another server, the handshake gets 500.
     pub fn socket_middleware(mut self, applies: bool) -> Self {
         self.socket_middleware = Some(applies);
@@ -129,7 +130,8 @@ impl Handshake {
         let response = time::within(api.timeout, Box::pin(response)).await;
         let Ok(mut response) = response.ok_or_else(Problem::unavailable)?;
         match response.status().as_u16() {
-            429 | 500.. => Err(Problem::unavailable()),
+            401 => Err(Problem::unauthenticated()),
+            408 | 429 | 500.. => Err(Problem::unavailable()),
             _ => response
                 .extensions_mut()
                 .remove()

@@ -89,6 +89,7 @@ struct Details {
     field: Option<String>,
     error: Option<Value>,
     allow: Option<&'static str>,
+    is_incompatible: bool,
 }
 
 impl From<Class> for Problem {
@@ -99,6 +100,7 @@ impl From<Class> for Problem {
             field: None,
             error: None,
             allow: None,
+            is_incompatible: false,
         }))
     }
 }
@@ -201,6 +203,12 @@ impl Problem {
         Class::INTERNAL.into()
     }
 
+    /// Tells the client that two nodes have different handlers or types, which ends with their deploy.
+    pub(super) fn mark_incompatible(mut self) -> Self {
+        self.0.is_incompatible = true;
+        self
+    }
+
     /// Returns the HTTP status.
     #[must_use]
     pub fn status(&self) -> StatusCode {
@@ -232,6 +240,7 @@ impl Problem {
             detail,
             field,
             error,
+            is_incompatible,
             ..
         } = *self.0;
         let members = [
@@ -241,6 +250,7 @@ impl Problem {
             ("detail", detail.map(Value::from)),
             ("field", field.map(Value::from)),
             ("error", error),
+            ("incompatible", is_incompatible.then_some(Value::Bool(true))),
         ];
         let members = members.into_iter();
         let members = members.filter_map(|(name, value)| Some((name.to_owned(), value?)));
@@ -332,6 +342,9 @@ impl Problem {
                 StoreErrorKind::OutcomeUnknown => Class::OUTCOME_UNKNOWN,
                 _ => return Self::internal(fault),
             },
+            AskFault::Incompatible { .. } | AskFault::Decode(_) | AskFault::Refused(_) => {
+                return Self::internal(fault).mark_incompatible();
+            }
             AskFault::Panicked => return Self::internal(fault),
             _ if !fault.is_transient() => return Self::internal(fault),
             _ if fault.not_delivered() => Class::NOT_DELIVERED,

@@ -230,6 +230,7 @@ async function openRoom() {
   current?.close();
   const opened = new OpenRoom(new URLSearchParams(location.hash.slice(1)).get("room") || "general");
   current = opened;
+  Object.assign($("#connection"), { textContent: "Connecting…", className: "" });
   // The first visitor creates the default room. Later ones are refused, and just join it.
   if (opened.id === "general") await opened.room.create({ name: "general" }).catch(report);
   await Promise.all([opened.join().catch(report), listRooms()]);

@@ -143,3 +143,18 @@ async fn excess_subscription_is_not_to_be_retried() {
     }
     assert_error(&page.ask(shouts(4)).await, "too-large");
 }
+
+#[tokio::test(start_paused = true)]
+async fn view_is_stale_while_acknowledgments_are_late() {
+    let site = Site::start().await;
+    site.note(&"a".repeat(20_000)).await;
+    let mut page = open(&site).await;
+    page.follow(subscribe(1, "Board a latest", json!({}))).await;
+    let bytes = receive_text(&mut page).await.len();
+    pass(Duration::from_secs(3)).await;
+    site.note("late").await;
+    assert_eq!(page.receive().await["value"], "late");
+    assert_eq!(page.receive().await["type"], "stale");
+    acknowledge(&mut page, bytes).await;
+    assert_eq!(page.receive().await["type"], "current");
+}

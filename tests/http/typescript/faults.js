@@ -18,7 +18,7 @@ const problem = (code, status, error) => ({ type: `urn:akt:${code}`, title: code
 const codeOf = (call) => call.catch((error) => error.code);
 
 function setup(t, options = {}, settings = {}) {
-  t.mock.timers.enable({ apis: ["setTimeout"] });
+  t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
   const sockets = [];
   globalThis.WebSocket = class {
     static OPEN = 1;
@@ -153,11 +153,11 @@ test("subscriptions resume after a connection goes silent", async (t) => {
 
 test("an expired token is replaced, and a second refusal fails a call", async (t) => {
   let tokens = 0;
-  const { room, sockets, accept, advance } = setup(t, { token: async ({ isRefused }) => `t${++tokens} ${isRefused}` });
+  const { room, sockets, accept, advance } = setup(t, { token: async (forceRefresh = false) => `t${++tokens} ${forceRefresh}` });
   const code = codeOf(room.keyed());
   (await accept()).onclose({ code: 4401 });
   const second = await accept();
-  assert.equal(second.hello.authorization, "Bearer t2 true");
+  assert.equal(second.hello.authorization, "Bearer t2 false");
   second.onclose({ code: 4401 });
   await advance(5000);
   sockets[2].onclose({ code: 4401 });
@@ -269,6 +269,121 @@ test("a slow upload keeps its connection", async (t) => {
   assert.equal(socket.readyState, 1);
 });
 
+for (const [name, ready, failure, errors] of [
+  ["a panic a few times", { protocol: 2 }, problem("internal", 500), 1],
+  ["an incompatible host without limit", { protocol: 2 }, { ...problem("internal", 500), incompatible: true }, 0],
+  ["a route that an older server lacks", {}, problem("not-found", 404), 0],
+]) {
+  test(`a view retries ${name}`, async (t) => {
+    const { room, accept, advance } = setup(t);
+    const onError = t.mock.fn();
+    room.view.watch({}, assert.fail, { onError, onStale() {} });
+    const socket = await accept(ready);
+    for (let round = 0; round < 12; round++) {
+      socket.reply({ type: "error", problem: failure }, socket.sent.findLastIndex((sent) => sent.id));
+      await advance(5000);
+    }
+    assert.equal(onError.mock.callCount(), errors);
+  });
+}
+
+test("without onStale, the refusal of a renewed token ends a view", async (t) => {
+  const { room, sockets, advance } = setup(t, { token: () => "t" });
+  t.mock.method(console, "error", () => {});
+  const seen = [];
+  room.view.watch({}, assert.fail, { onError: (error) => seen.push(error.code) });
+  for (const index of [0, 1]) {
+    sockets[index].onclose({ code: 4401 });
+    await advance(1000);
+  }
+  assert.deepEqual([seen, sockets.length], [["unauthenticated"], 2]);
+});
+
+test("a closing socket is replaced while its calls finish", async (t) => {
+  const { room, sockets, accept, advance } = setup(t);
+  const controller = new AbortController();
+  const finished = room.plain();
+  const lost = codeOf(room.plain());
+  codeOf(room.plain({}, { signal: controller.signal }));
+  room.view.watch({}, () => {});
+  const first = await accept({ protocol: 2 });
+  first.reply({ type: "closing" });
+  controller.abort();
+  assert.deepEqual(first.sent.at(-1), { type: "cancel", id: 3 });
+  room.keyed();
+  await advance(300);
+  assert.equal(sockets.length, 2);
+  const second = await accept({ protocol: 2 });
+  first.reply({ type: "result", value: "1" }, 0);
+  first.onclose({ code: 4401 });
+  await advance(100);
+  assert.deepEqual(second.sent.map((sent) => sent.type), ["subscribe", "call", "sync"]);
+  second.reply({ type: "result" });
+  assert.deepEqual([(await finished).value, await lost, second.readyState], [1n, "outcome-unknown", 1]);
+});
+
+test("lost connections to an older server do not delay the next detection", async (t) => {
+  const { room, accept, advance } = setup(t);
+  room.view.watch({}, () => {});
+  for (let round = 0; round < 3; round++) {
+    const socket = await accept();
+    for (let item = 0; item < 15; item++) {
+      await advance(1000);
+      socket.reply({ type: "item", value: "1" });
+    }
+    await advance(7100);
+    assert.equal(socket.readyState, 3);
+  }
+});
+
+test("a pong does not shorten the time for an older server's downloads", async (t) => {
+  const { room, accept, advance } = setup(t);
+  room.view.watch({}, () => {});
+  await accept();
+  const socket = await accept();
+  for (let round = 0; round < 4; round++) {
+    await advance(9000);
+    socket.reply({ type: "item", value: "1" }, 0);
+    socket.reply({ type: "pong" });
+  }
+  assert.equal(socket.readyState, 1);
+});
+
+test("authentication is timed from hello, and gets longer after a timeout", async (t) => {
+  const { room, sockets, advance } = setup(t, { token: () => new Promise((resolve) => setTimeout(resolve, 3000)) });
+  room.view.watch({}, () => {});
+  for (const [index, millis] of [9000, 16_000].entries()) {
+    sockets[index].onopen();
+    await advance(millis);
+    assert.notEqual(sockets[index].readyState, 3);
+    await advance(2000);
+  }
+});
+
+test("a sync is not retried", async (t) => {
+  const { room, accept, advance } = setup(t, { fetch: async () => new Response("1") });
+  room.view.watch({}, () => {});
+  const first = await accept({ protocol: 2 });
+  const call = room.keyed({ text: "a".repeat(70_000) });
+  await advance(500);
+  first.reply({ type: "error", problem: problem("not-delivered", 503) });
+  first.onclose({ code: 1001 });
+  const second = await accept();
+  await advance(1000);
+  assert.deepEqual(second.sent.map((sent) => sent.type), ["subscribe"]);
+  assert.equal((await call).value, 1n);
+});
+
+test("the time for an upload counts from when it was sent", async (t) => {
+  const { room, accept, advance } = setup(t);
+  room.keyed({ text: "a".repeat(60_000) });
+  const socket = await accept({ protocol: 2 });
+  await advance(15_000);
+  socket.reply({ type: "pong" });
+  await advance(7100);
+  assert.equal(socket.readyState, 3);
+});
+
 test("a store is shared, and watches only while it has listeners", async (t) => {
   const { api, room, accept } = setup(t);
   const store = room.view.store({ page: 1 });
@@ -320,7 +435,8 @@ for (const status of [429, 502, 520, 521, 522, 523, 524]) {
 test("a token that is refused over HTTP is replaced", async (t) => {
   const refusal = Response.json(problem("unauthenticated", 401), { status: 401, headers: { "content-type": "application/problem+json" } });
   const fetch = async (_, { headers }) => (headers.get("authorization") === "Bearer new" ? new Response("1") : refusal);
-  const { room, advance } = setup(t, { fetch, websocket: false, token: (last) => (last?.isRefused ? "new" : "old") });
+  let token = "old";
+  const { room, advance } = setup(t, { fetch, websocket: false, token: () => token, onTokenRefused: () => (token = "new") });
   const call = codeOf(room.plain());
   await advance(1000);
   assert.deepEqual(await call, { ok: true, value: 1n });

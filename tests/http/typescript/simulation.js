@@ -18,6 +18,7 @@ class Clock {
   timers = new Set();
 
   constructor() {
+    Date.now = () => this.now;
     globalThis.clearTimeout = (timer) => this.timers.delete(timer);
     globalThis.setTimeout = (run, delay) => {
       const timer = { run, due: this.now + delay };
@@ -86,11 +87,11 @@ class FakeSocket {
 
   handle({ type, id, ...message }) {
     const { faults, keys } = this.world;
-    const refuse = (code, status) => this.reply({ type: "error", id, problem: { type: `urn:akt:${code}`, title: code, status } });
+    const refuse = (code, status, incompatible) => this.reply({ type: "error", id, problem: { type: `urn:akt:${code}`, title: code, status, incompatible } });
     if (type === "hello") {
       if (faults.has("expired") || message.authorization !== `Bearer ${this.world.token}`) return this.end(4401);
       this.protocol = this.isOld ? undefined : message.protocol;
-      this.reply({ type: "ready", protocol: this.protocol, outdated: this.isOld });
+      this.reply({ type: "ready", protocol: this.protocol });
     } else if (type === "ack") {
       this.unacknowledged -= message.bytes;
       assert(this.protocol && this.unacknowledged >= 0);
@@ -103,7 +104,7 @@ class FakeSocket {
       this.publish();
       this.reply({ type: "result", id, value: keys.get(message.idempotency_key) });
     } else if (this.isOld) refuse("not-found", 404);
-    else if (faults.has("old-host")) refuse("internal", 500);
+    else if (faults.has("old-host")) refuse("internal", 500, true);
     else {
       this.views.set(id, { isStale: false });
       this.reply({ type: "subscribed", id });
@@ -146,10 +147,9 @@ class World {
     }
   }
 
-  async getToken(last) {
+  async getToken() {
     if (this.faults.has("token-throws")) throw new Error("the identity provider is down");
     if (this.faults.has("token-hangs")) await new Promise(() => {});
-    if (last?.isRefused) this.cachedToken = this.token;
     return String(this.cachedToken);
   }
 }
@@ -162,7 +162,7 @@ function seedRandom(seed) {
 async function run(history) {
   const clock = new Clock();
   const world = (FakeSocket.world = new World());
-  const api = createClient(schema, { url: "http://127.0.0.1/", token: (last) => world.getToken(last) });
+  const api = createClient(schema, { url: "http://127.0.0.1/", token: () => world.getToken(), onTokenRefused: () => (world.cachedToken = world.token) });
   const room = api.Room("a");
   const stores = [1, 2].map((page) => room.view.store({ page }));
   const stops = stores.map((store) => store.subscribe(() => {}));

@@ -20,10 +20,12 @@ const MAX_TIMER = 2 ** 31 - 1;
 const FIRST_BACKOFF = 200;
 const MAX_BACKOFF = 3_000;
 const SLOW_RETRY = 5_000;
+const INTERNAL_RETRIES = 2;
 const STABLE_AFTER = 10_000;
 const PING_AFTER = 3_000;
 const PONG_TIMEOUT = 4_000;
 const MAX_PONG_TIMEOUT = 320_000;
+const SILENCE_EXPIRY = 600_000;
 const UPLOAD_RATE = 4;
 const STALE_AFTER = 2_000;
 const ACK_BYTES = 16_384;
@@ -45,7 +47,7 @@ function hadNoEffect(problem) {
 }
 function mayEndWithDeploy(route, { problem, isOutdated }, isOpen) {
     if (codeOf(problem) === "internal")
-        return route.mode !== "stream";
+        return route.mode !== "stream" && problem.incompatible === true;
     return isOutdated === true && !isOpen && ["not-found", "wrong-method", "invalid-input", "outdated"].includes(codeOf(problem));
 }
 function needsNewToken(options, problem) {
@@ -79,7 +81,9 @@ function notify(callback) {
     }
 }
 async function authorization(options) {
-    const token = typeof options.token === "function" ? await options.token({ isRefused: options.isTokenRefused }) : options.token;
+    if (options.isTokenRefused)
+        await options.onTokenRefused?.();
+    const token = typeof options.token === "function" ? await options.token() : options.token;
     options.isTokenRefused = false;
     return token ? `Bearer ${token}` : undefined;
 }
@@ -311,12 +315,42 @@ function whyNoSocket(schema, options) {
         return "the option `websocket` is false";
     return typeof WebSocket === "undefined" ? "this runtime has none; use Node.js 22, or pass --experimental-websocket" : undefined;
 }
+class PongTimeout {
+    lastMessage = 0;
+    connected = 0;
+    measured = 0;
+    measuredAt = 0;
+    extended = 0;
+    get millis() {
+        return Math.min(Math.max(PONG_TIMEOUT, this.measured, this.extended), MAX_PONG_TIMEOUT);
+    }
+    start() {
+        this.connected = Date.now();
+        this.lastMessage = this.connected;
+    }
+    recordMessage() {
+        const now = Date.now();
+        const needed = 2 * Math.min(now - this.lastMessage - PING_AFTER, this.millis);
+        if (needed >= this.measured || now - this.measuredAt > SILENCE_EXPIRY) {
+            this.measured = needed;
+            this.measuredAt = now;
+        }
+        if (now - this.connected > Math.max(this.extended, STABLE_AFTER))
+            this.extended = 0;
+        this.lastMessage = now;
+    }
+    extend() {
+        this.extended = 2 * this.millis;
+    }
+}
 class Socket {
     options;
     attempts = new Map();
     socket;
     lastId = 0;
-    pongTimeout = PONG_TIMEOUT;
+    draining = new Set();
+    pongTimeout = new PongTimeout();
+    readyTimeout = PING_AFTER + PONG_TIMEOUT;
     server;
     isBehind = false;
     failures = 0;
@@ -340,11 +374,12 @@ class Socket {
             text: JSON.stringify({ ...request, id }),
             receive,
             isSent: false,
-            hasReply: false,
+            isCall: request.type === "call",
+            uploadEnd: 0,
             status: "current",
             cancel: () => {
-                if (this.attempts.delete(id) && this.isReady)
-                    this.socket?.send(JSON.stringify({ type: "cancel", id }));
+                if (this.attempts.delete(id) && attempt.socket?.readyState === WebSocket.OPEN)
+                    attempt.socket.send(JSON.stringify({ type: "cancel", id }));
             },
         };
         if (!this.socket && this.reconnect === undefined)
@@ -355,17 +390,25 @@ class Socket {
         return attempt;
     }
     close() {
+        this.reset();
+        this.draining.forEach((socket) => socket?.close());
+        this.draining.clear();
+    }
+    reset() {
         for (const timer of [this.heartbeat, this.reconnect, this.stable, this.download])
             clearTimeout(timer);
         this.server = undefined;
         this.isBehind = false;
         const socket = this.socket;
         this.socket = undefined;
-        socket?.close();
+        if (!this.draining.has(socket))
+            socket?.close();
     }
     write(attempt) {
-        if (this.socket?.readyState !== WebSocket.OPEN)
+        if (attempt.isSent || this.socket?.readyState !== WebSocket.OPEN)
             return;
+        attempt.socket = this.socket;
+        attempt.uploadEnd = Date.now() + byteLength(attempt.text) / UPLOAD_RATE;
         attempt.isSent = true;
         this.socket.send(attempt.text);
     }
@@ -374,7 +417,11 @@ class Socket {
         this.socket = socket;
         const drop = (code) => {
             if (this.socket === socket)
-                this.disconnect(code, backoff(this.failures++));
+                return this.disconnect(code, backoff(this.failures++));
+            if (!this.draining.delete(socket))
+                return;
+            this.options.isTokenRefused ||= code === CLOSE_UNAUTHENTICATED;
+            this.fail(Array.from(this.attempts).filter(([, attempt]) => attempt.socket === socket), false);
         };
         this.expectData();
         socket.binaryType = "arraybuffer";
@@ -382,7 +429,12 @@ class Socket {
             this.expectData();
             const hello = { type: "hello", protocol: PROTOCOL, fingerprint: this.options.fingerprint };
             authorization(this.options)
-                .then((credentials) => socket.send(JSON.stringify({ ...hello, authorization: credentials })))
+                .then((credentials) => {
+                if (this.socket !== socket)
+                    return;
+                socket.send(JSON.stringify({ ...hello, authorization: credentials }));
+                this.expectReady();
+            })
                 .catch((error) => {
                 console.error(error);
                 drop();
@@ -397,8 +449,21 @@ class Socket {
         let parts = "";
         let unacknowledged = 0;
         return ({ data }) => {
+            if (this.draining.has(socket)) {
+                parts += typeof data === "string" ? data : decoder.decode(data, { stream: true });
+                if (typeof data !== "string")
+                    return;
+                const message = JSON.parse(parts);
+                parts = "";
+                if (message.type === "result" || message.type === "error")
+                    message.isFromOldSocket = true;
+                if (isLast(message))
+                    this.dispatch(message);
+            }
             if (this.socket !== socket)
                 return;
+            if (this.server && !this.hasProtocol)
+                this.pongTimeout.recordMessage();
             this.expectData();
             unacknowledged += typeof data === "string" ? byteLength(data) : data.byteLength;
             if (unacknowledged >= ACK_BYTES && this.hasProtocol) {
@@ -419,18 +484,25 @@ class Socket {
                 this.setBehind(false);
         };
     }
+    expectReady() {
+        clearTimeout(this.heartbeat);
+        this.heartbeat = setTimeout(() => {
+            this.readyTimeout = Math.min(2 * this.readyTimeout, MAX_PONG_TIMEOUT);
+            this.disconnect(undefined, backoff(1));
+        }, this.readyTimeout);
+    }
     expectData() {
         const giveUp = () => {
             if (this.server && !this.hasProtocol)
-                this.pongTimeout = Math.min(2 * this.pongTimeout, MAX_PONG_TIMEOUT);
+                this.pongTimeout.extend();
             this.disconnect(undefined, backoff(1));
         };
         const ping = () => {
             if (this.server)
                 this.socket?.send(JSON.stringify({ type: "ping" }));
-            const unanswered = Array.from(this.attempts.values()).filter((attempt) => attempt.isSent && !attempt.hasReply);
-            const upload = unanswered.reduce((most, attempt) => Math.max(most, byteLength(attempt.text) / UPLOAD_RATE), 0);
-            const patience = this.server ? Math.max(this.pongTimeout, upload) : PONG_TIMEOUT;
+            const uploadEnd = Array.from(this.attempts.values()).reduce((latest, attempt) => Math.max(latest, attempt.uploadEnd), 0);
+            const pongTimeout = this.hasProtocol ? PONG_TIMEOUT : this.pongTimeout.millis;
+            const patience = this.server ? Math.max(pongTimeout, uploadEnd + PING_AFTER - Date.now()) : PONG_TIMEOUT;
             this.heartbeat = setTimeout(() => {
                 if (patience === PONG_TIMEOUT)
                     return giveUp();
@@ -444,30 +516,27 @@ class Socket {
     dispatch(message) {
         if (message.type === "ready") {
             this.server = message;
-            if (this.hasProtocol)
-                this.pongTimeout = PONG_TIMEOUT;
+            this.pongTimeout.start();
+            this.readyTimeout = PING_AFTER + PONG_TIMEOUT;
             this.stable = setTimeout(() => (this.failures = 0), STABLE_AFTER);
             this.attempts.forEach((attempt) => this.write(attempt));
             this.setReady(true);
             if (message.outdated)
                 notify(this.options.onOutdated);
         }
-        else if (message.type === "pong") {
-            this.pongTimeout = PONG_TIMEOUT;
-        }
         else if (message.type === "closing") {
-            this.setReady(false);
-            this.attempts.forEach((_, id) => this.dispatch({ type: "stale", id }));
+            this.draining.add(this.socket);
+            this.disconnect(undefined, backoff(this.failures++));
         }
-        else {
+        else if (message.type !== "pong") {
             const attempt = this.attempts.get(message.id);
             if (!attempt)
                 return;
-            attempt.hasReply = true;
+            attempt.uploadEnd = 0;
             if (message.type === "stale" || message.type === "current")
                 attempt.status = message.type;
             if (message.type === "error")
-                message.isOutdated = this.server?.outdated === true;
+                message.isOutdated = this.server?.outdated === true || !this.hasProtocol;
             if (isLast(message))
                 this.attempts.delete(message.id);
             attempt.receive(message);
@@ -476,14 +545,17 @@ class Socket {
     disconnect(code, delay) {
         this.options.isTokenRefused ||= code === CLOSE_UNAUTHENTICATED;
         const isRefused = code === CLOSE_UNAUTHENTICATED && !this.server;
-        this.close();
+        this.reset();
         this.reconnect = setTimeout(() => {
             this.reconnect = undefined;
             if (this.attempts.size > 0)
                 this.connect();
         }, delay);
-        const attempts = Array.from(this.attempts);
+        const attempts = Array.from(this.attempts).filter(([, attempt]) => !(attempt.isCall && this.draining.has(attempt.socket)));
         this.setReady(false);
+        this.fail(attempts, isRefused);
+    }
+    fail(attempts, isRefused) {
         for (const [id, attempt] of attempts) {
             const problem = isRefused
                 ? problemOf("unauthenticated", 401, "the credentials were refused")
@@ -622,11 +694,19 @@ class Session {
     async call(kind, key, route, input, options = {}) {
         const request = this.request("call", kind, key, route, input);
         request.idempotency_key = keyOf(route.repeat, options);
-        const result = await this.complete(route, options, this.sender(route, request));
+        const send = this.sender(route, request);
+        let isFromOldSocket = false;
+        const result = await this.complete(route, options, (receive) => send((message) => {
+            isFromOldSocket = "isFromOldSocket" in message;
+            receive(message);
+        }));
         const socket = this.socket;
-        if (socket?.hasProtocol && !fitsSocket(request)) {
-            const sync = (receive) => socket.send({ ...request, type: "sync", input: undefined, idempotency_key: undefined }, receive);
-            await this.complete({ ...route, repeat: "never" }, options, sync).catch(() => { });
+        if (socket?.hasProtocol && (isFromOldSocket || !fitsSocket(request))) {
+            const sync = (receive) => socket.send({ ...request, type: "sync", input: undefined, idempotency_key: undefined }, (message) => {
+                if (isLast(message))
+                    receive({ type: "result", value: null });
+            });
+            await this.complete(route, options, sync).catch(() => { });
         }
         return this.reply(route, result);
     }
@@ -647,6 +727,8 @@ class Session {
         const send = this.sender(route, request);
         const staleness = new Staleness(options.onStale);
         let wasOpen = false;
+        let refusals = 0;
+        let internalErrors = 0;
         let progress = {};
         const stop = () => {
             retrier.stop();
@@ -660,10 +742,12 @@ class Session {
         const fail = (failure) => {
             const problem = failure.problem;
             const mayRepeat = route.repeat === "always" || (!wasOpen && hadNoEffect(problem));
-            const awaitsDeploy = mayEndWithDeploy(route, failure, progress.isOpen === true);
+            const mayEndLater = mayEndWithDeploy(route, failure, progress.isOpen === true) ||
+                (codeOf(problem) === "internal" && route.mode !== "stream" && ++internalErrors <= INTERNAL_RETRIES);
+            const awaitsToken = needsNewToken(this.options, problem) && (options.onStale !== undefined || ++refusals === 1);
             progress = {};
-            if (mayRepeat && (isTransient(problem) || needsNewToken(this.options, problem) || awaitsDeploy)) {
-                retrier.retry(awaitsDeploy ? { retryAfter: SLOW_RETRY } : failure);
+            if (mayRepeat && (isTransient(problem) || awaitsToken || mayEndLater)) {
+                retrier.retry(mayEndLater ? { retryAfter: SLOW_RETRY } : failure);
                 return staleness.report(true, isTransient(problem) ? undefined : new AktError(problem));
             }
             staleness.report(true);
@@ -677,6 +761,7 @@ class Session {
                 return fail(message);
             if (message.type === "subscribed") {
                 progress.isOpen = true;
+                refusals = 0;
                 if (wasOpen && route.mode === "broadcast")
                     notify(options.onGap);
                 wasOpen = true;
@@ -685,6 +770,7 @@ class Session {
             }
             else if (message.type === "item") {
                 retrier.failures = 0;
+                internalErrors = 0;
                 const id = message.event_id;
                 request.last_event_id = id;
                 if (route.mode === "view")

@@ -5,8 +5,10 @@ export type Result<T, E> = { ok: true; value: T } | { ok: false; error: E };
 export interface Options {
   /** Where the API is served. In a browser, it may be relative to the page. */
   url: string;
-  /** A bearer token. A function is called for each connection and HTTP request, and is told if its last token was refused. */
-  token?: string | ((last: { isRefused: boolean }) => string | undefined | Promise<string | undefined>);
+  /** A bearer token. A function is called for each connection and HTTP request. */
+  token?: string | (() => string | undefined | Promise<string | undefined>);
+  /** Called and awaited before `token` if the last token was refused, for example to clear a cache. */
+  onTokenRefused?: () => unknown;
   /** Called when the WebSocket connects, and when it disconnects or cannot connect. */
   onConnection?: (isConnected: boolean) => void;
   /** Called once, when a server turns out to have other routes or types than this client was generated for. */
@@ -33,7 +35,8 @@ export interface SubscribeOptions<E = never> {
   onError?: (error: AktError<E>) => void;
   /**
    * Called when the subscription becomes current or stale. It is stale at first. `error` is a cause that may need
-   * attention, such as `unauthenticated`. Without this callback, that goes to `console.error`.
+   * attention, such as `unauthenticated`. Without this callback, that goes to `console.error`, and the refusal
+   * of a renewed token ends the subscription.
    * Only a view also learns that its grain is unreachable.
    */
   onStale?: (isStale: boolean, error?: AktError<never>) => void;
@@ -82,6 +85,8 @@ export interface Problem {
   detail?: string;
   field?: string;
   error?: unknown;
+  /** Set for `internal` if two nodes have different handlers or types. */
+  incompatible?: boolean;
 }
 
 /** The failure of a call or subscription. */
@@ -181,7 +186,7 @@ interface Outgoing {
 
 /** A message in the WebSocket's format. HTTP responses are converted to it. */
 type Incoming =
-  | { type: "result"; value: unknown }
+  | { type: "result"; value: unknown; isFromOldSocket?: boolean }
   | { type: "pending" | "subscribed" | "end" | "stale" | "current" }
   | { type: "item"; value?: unknown; patch?: PatchOperation[]; event_id?: string | undefined; problem?: Problem }
   | { type: "gap"; last?: string }
@@ -191,6 +196,7 @@ interface Failure {
   type: "error";
   problem: Problem;
   isDisconnect?: boolean;
+  isFromOldSocket?: boolean;
   /** Whether the server has other routes or types than this client. */
   isOutdated?: boolean;
   /** In milliseconds. */
@@ -221,11 +227,15 @@ const FIRST_BACKOFF = 200;
 const MAX_BACKOFF = 3_000;
 /** The delay after a failure that is unlikely to end by itself. */
 const SLOW_RETRY = 5_000;
+/** Each attempt at a view whose handler panics restarts its grain. */
+const INTERNAL_RETRIES = 2;
 /** Only a connection that has lasted this long resets the backoff. */
 const STABLE_AFTER = 10_000;
 const PING_AFTER = 3_000;
 const PONG_TIMEOUT = 4_000;
 const MAX_PONG_TIMEOUT = 320_000;
+/** How long a slow download from an older server extends the pong timeout. */
+const SILENCE_EXPIRY = 600_000;
 /** The slowest supported upload, in bytes per millisecond. */
 const UPLOAD_RATE = 4;
 const STALE_AFTER = 2_000;
@@ -257,7 +267,7 @@ function hadNoEffect(problem: Problem): boolean {
 
 /** During a deploy, the page, its server and the grain's node can each have another release. */
 function mayEndWithDeploy(route: Route, { problem, isOutdated }: Failure, isOpen: boolean): boolean {
-  if (codeOf(problem) === "internal") return route.mode !== "stream";
+  if (codeOf(problem) === "internal") return route.mode !== "stream" && problem.incompatible === true;
   // Once a subscription is open, `not-found` means that its grain was deleted.
   return isOutdated === true && !isOpen && ["not-found", "wrong-method", "invalid-input", "outdated"].includes(codeOf(problem));
 }
@@ -301,7 +311,8 @@ function notify(callback: (() => void) | undefined): void {
 }
 
 async function authorization(options: TransportOptions): Promise<string | undefined> {
-  const token = typeof options.token === "function" ? await options.token({ isRefused: options.isTokenRefused }) : options.token;
+  if (options.isTokenRefused) await options.onTokenRefused?.();
+  const token = typeof options.token === "function" ? await options.token() : options.token;
   options.isTokenRefused = false;
   return token ? `Bearer ${token}` : undefined;
 }
@@ -517,7 +528,11 @@ function whyNoSocket(schema: Schema, options: Options): string | undefined {
 interface SocketAttempt extends Attempt {
   text: string;
   receive: Receive;
-  hasReply: boolean;
+  isCall: boolean;
+  /** The connection that it was sent on. */
+  socket?: WebSocket;
+  /** When it has arrived at the slowest supported rate, or 0 unless it awaits its first reply. */
+  uploadEnd: number;
   /** What the server reported last. */
   status: "stale" | "current";
 }
@@ -528,13 +543,52 @@ interface Ready {
   outdated?: boolean;
 }
 
+/** An older server does not split a large message, so on a slow link a pong can be far behind its ping. */
+class PongTimeout {
+  private lastMessage = 0;
+  private connected = 0;
+  /** Twice the longest recent wait that ended in a message. */
+  private measured = 0;
+  private measuredAt = 0;
+  /** Lets the next connection finish a download that may have caused a timeout. */
+  private extended = 0;
+
+  get millis(): number {
+    return Math.min(Math.max(PONG_TIMEOUT, this.measured, this.extended), MAX_PONG_TIMEOUT);
+  }
+
+  start(): void {
+    this.connected = Date.now();
+    this.lastMessage = this.connected;
+  }
+
+  recordMessage(): void {
+    const now = Date.now();
+    // A longer wait means that the device was asleep.
+    const needed = 2 * Math.min(now - this.lastMessage - PING_AFTER, this.millis);
+    if (needed >= this.measured || now - this.measuredAt > SILENCE_EXPIRY) {
+      this.measured = needed;
+      this.measuredAt = now;
+    }
+    if (now - this.connected > Math.max(this.extended, STABLE_AFTER)) this.extended = 0;
+    this.lastMessage = now;
+  }
+
+  extend(): void {
+    this.extended = 2 * this.millis;
+  }
+}
+
 /** A WebSocket that connects, or reconnects, whenever it has a request. */
 class Socket {
   private readonly options: TransportOptions;
   private readonly attempts = new Map<number, SocketAttempt>();
   private socket: WebSocket | undefined;
   private lastId = 0;
-  private pongTimeout = PONG_TIMEOUT;
+  /** Replaced connections, which the server closes after the replies of their running calls. */
+  private readonly draining = new Set<WebSocket | undefined>();
+  private readonly pongTimeout = new PongTimeout();
+  private readyTimeout = PING_AFTER + PONG_TIMEOUT;
   private server: Ready | undefined;
   /** Whether a slow transfer holds up all other messages. */
   private isBehind = false;
@@ -563,10 +617,11 @@ class Socket {
       text: JSON.stringify({ ...request, id }),
       receive,
       isSent: false,
-      hasReply: false,
+      isCall: request.type === "call",
+      uploadEnd: 0,
       status: "current",
       cancel: () => {
-        if (this.attempts.delete(id) && this.isReady) this.socket?.send(JSON.stringify({ type: "cancel", id }));
+        if (this.attempts.delete(id) && attempt.socket?.readyState === WebSocket.OPEN) attempt.socket.send(JSON.stringify({ type: "cancel", id }));
       },
     };
     if (!this.socket && this.reconnect === undefined) this.connect();
@@ -576,17 +631,25 @@ class Socket {
   }
 
   close(): void {
+    this.reset();
+    this.draining.forEach((socket) => socket?.close());
+    this.draining.clear();
+  }
+
+  private reset(): void {
     for (const timer of [this.heartbeat, this.reconnect, this.stable, this.download]) clearTimeout(timer);
     this.server = undefined;
     this.isBehind = false;
     const socket = this.socket;
     this.socket = undefined;
-    socket?.close();
+    if (!this.draining.has(socket)) socket?.close();
   }
 
   private write(attempt: SocketAttempt): void {
     // A closing socket discards messages, so the attempt waits for the next one.
-    if (this.socket?.readyState !== WebSocket.OPEN) return;
+    if (attempt.isSent || this.socket?.readyState !== WebSocket.OPEN) return;
+    attempt.socket = this.socket;
+    attempt.uploadEnd = Date.now() + byteLength(attempt.text) / UPLOAD_RATE;
     attempt.isSent = true;
     this.socket.send(attempt.text);
   }
@@ -595,7 +658,10 @@ class Socket {
     const socket = new WebSocket(`${this.options.url.replace(/^http/, "ws")}/socket`);
     this.socket = socket;
     const drop = (code?: number): void => {
-      if (this.socket === socket) this.disconnect(code, backoff(this.failures++));
+      if (this.socket === socket) return this.disconnect(code, backoff(this.failures++));
+      if (!this.draining.delete(socket)) return;
+      this.options.isTokenRefused ||= code === CLOSE_UNAUTHENTICATED;
+      this.fail(Array.from(this.attempts).filter(([, attempt]) => attempt.socket === socket), false);
     };
     this.expectData();
     socket.binaryType = "arraybuffer";
@@ -603,7 +669,11 @@ class Socket {
       this.expectData();
       const hello = { type: "hello", protocol: PROTOCOL, fingerprint: this.options.fingerprint };
       authorization(this.options)
-        .then((credentials) => socket.send(JSON.stringify({ ...hello, authorization: credentials })))
+        .then((credentials) => {
+          if (this.socket !== socket) return;
+          socket.send(JSON.stringify({ ...hello, authorization: credentials }));
+          this.expectReady();
+        })
         .catch((error: unknown) => {
           console.error(error);
           drop();
@@ -621,7 +691,16 @@ class Socket {
     let parts = "";
     let unacknowledged = 0;
     return ({ data }) => {
+      if (this.draining.has(socket)) {
+        parts += typeof data === "string" ? data : decoder.decode(data, { stream: true });
+        if (typeof data !== "string") return;
+        const message = JSON.parse(parts) as Incoming & { id: number };
+        parts = "";
+        if (message.type === "result" || message.type === "error") message.isFromOldSocket = true;
+        if (isLast(message)) this.dispatch(message);
+      }
       if (this.socket !== socket) return;
+      if (this.server && !this.hasProtocol) this.pongTimeout.recordMessage();
       this.expectData();
       unacknowledged += typeof data === "string" ? byteLength(data) : data.byteLength;
       if (unacknowledged >= ACK_BYTES && this.hasProtocol) {
@@ -642,20 +721,28 @@ class Socket {
     };
   }
 
+  private expectReady(): void {
+    clearTimeout(this.heartbeat);
+    this.heartbeat = setTimeout(() => {
+      // The server may need longer to authenticate.
+      this.readyTimeout = Math.min(2 * this.readyTimeout, MAX_PONG_TIMEOUT);
+      this.disconnect(undefined, backoff(1));
+    }, this.readyTimeout);
+  }
+
   /** A browser hides ping frames, and may not notice a broken connection for minutes. */
   private expectData(): void {
     const giveUp = (): void => {
-      // An older server does not split a large message, so the pong may be behind one on a slow link.
-      if (this.server && !this.hasProtocol) this.pongTimeout = Math.min(2 * this.pongTimeout, MAX_PONG_TIMEOUT);
+      if (this.server && !this.hasProtocol) this.pongTimeout.extend();
       // The wait has served as the backoff.
       this.disconnect(undefined, backoff(1));
     };
     const ping = (): void => {
       if (this.server) this.socket?.send(JSON.stringify({ type: "ping" }));
       // The ping may be behind a large request. The page is told at the usual time, but the upload may finish.
-      const unanswered = Array.from(this.attempts.values()).filter((attempt) => attempt.isSent && !attempt.hasReply);
-      const upload = unanswered.reduce((most, attempt) => Math.max(most, byteLength(attempt.text) / UPLOAD_RATE), 0);
-      const patience = this.server ? Math.max(this.pongTimeout, upload) : PONG_TIMEOUT;
+      const uploadEnd = Array.from(this.attempts.values()).reduce((latest, attempt) => Math.max(latest, attempt.uploadEnd), 0);
+      const pongTimeout = this.hasProtocol ? PONG_TIMEOUT : this.pongTimeout.millis;
+      const patience = this.server ? Math.max(pongTimeout, uploadEnd + PING_AFTER - Date.now()) : PONG_TIMEOUT;
       this.heartbeat = setTimeout(() => {
         if (patience === PONG_TIMEOUT) return giveUp();
         this.heartbeat = setTimeout(giveUp, patience - PONG_TIMEOUT);
@@ -669,22 +756,22 @@ class Socket {
   private dispatch(message: Ready | { type: "pong" } | { type: "closing" } | (Incoming & { id: number })): void {
     if (message.type === "ready") {
       this.server = message;
-      if (this.hasProtocol) this.pongTimeout = PONG_TIMEOUT;
+      this.pongTimeout.start();
+      this.readyTimeout = PING_AFTER + PONG_TIMEOUT;
       this.stable = setTimeout(() => (this.failures = 0), STABLE_AFTER);
       this.attempts.forEach((attempt) => this.write(attempt));
       this.setReady(true);
       if (message.outdated) notify(this.options.onOutdated);
-    } else if (message.type === "pong") {
-      this.pongTimeout = PONG_TIMEOUT;
     } else if (message.type === "closing") {
-      this.setReady(false);
-      this.attempts.forEach((_, id) => this.dispatch({ type: "stale", id }));
-    } else {
+      this.draining.add(this.socket);
+      this.disconnect(undefined, backoff(this.failures++));
+    } else if (message.type !== "pong") {
       const attempt = this.attempts.get(message.id);
       if (!attempt) return;
-      attempt.hasReply = true;
+      attempt.uploadEnd = 0;
       if (message.type === "stale" || message.type === "current") attempt.status = message.type;
-      if (message.type === "error") message.isOutdated = this.server?.outdated === true;
+      // An older server does not compare fingerprints.
+      if (message.type === "error") message.isOutdated = this.server?.outdated === true || !this.hasProtocol;
       if (isLast(message)) this.attempts.delete(message.id);
       attempt.receive(message);
     }
@@ -694,14 +781,18 @@ class Socket {
     this.options.isTokenRefused ||= code === CLOSE_UNAUTHENTICATED;
     // After `ready`, the code means that the token has expired, and a new one may be accepted.
     const isRefused = code === CLOSE_UNAUTHENTICATED && !this.server;
-    this.close();
+    this.reset();
     this.reconnect = setTimeout(() => {
       this.reconnect = undefined;
       if (this.attempts.size > 0) this.connect();
     }, delay);
-    const attempts = Array.from(this.attempts);
+    const attempts = Array.from(this.attempts).filter(([, attempt]) => !(attempt.isCall && this.draining.has(attempt.socket)));
     this.setReady(false);
     // Unsent attempts fail too, so that the retries keep their order.
+    this.fail(attempts, isRefused);
+  }
+
+  private fail(attempts: [number, SocketAttempt][], isRefused: boolean): void {
     for (const [id, attempt] of attempts) {
       const problem = isRefused
         ? problemOf("unauthenticated", 401, "the credentials were refused")
@@ -867,12 +958,23 @@ class Session {
   async call(kind: Kind, key: string, route: Route, input: unknown, options: CallOptions = {}): Promise<unknown> {
     const request = this.request("call", kind, key, route, input);
     request.idempotency_key = keyOf(route.repeat, options);
-    const result = await this.complete(route, options, this.sender(route, request));
+    const send = this.sender(route, request);
+    let isFromOldSocket = false;
+    const result = await this.complete(route, options, (receive) =>
+      send((message) => {
+        isFromOldSocket = "isFromOldSocket" in message;
+        receive(message);
+      }),
+    );
     const socket = this.socket;
-    if (socket?.hasProtocol && !fitsSocket(request)) {
-      // The socket's node has not seen this call. The call has succeeded, whatever happens to the views.
-      const sync = (receive: Receive): Attempt => socket.send({ ...request, type: "sync", input: undefined, idempotency_key: undefined }, receive);
-      await this.complete({ ...route, repeat: "never" }, options, sync).catch(() => {});
+    if (socket?.hasProtocol && (isFromOldSocket || !fitsSocket(request))) {
+      // The socket has not seen this call. The call has succeeded, whatever happens to the views.
+      // A failure is not retried, because an older server would close the next connection.
+      const sync = (receive: Receive): Attempt =>
+        socket.send({ ...request, type: "sync", input: undefined, idempotency_key: undefined }, (message) => {
+          if (isLast(message)) receive({ type: "result", value: null });
+        });
+      await this.complete(route, options, sync).catch(() => {});
     }
     return this.reply(route, result);
   }
@@ -895,6 +997,8 @@ class Session {
     const send = this.sender(route, request);
     const staleness = new Staleness(options.onStale);
     let wasOpen = false;
+    let refusals = 0;
+    let internalErrors = 0;
     let progress: Progress = {};
     const stop = (): void => {
       retrier.stop();
@@ -908,10 +1012,14 @@ class Session {
     const fail = (failure: Failure): void => {
       const problem = failure.problem;
       const mayRepeat = route.repeat === "always" || (!wasOpen && hadNoEffect(problem));
-      const awaitsDeploy = mayEndWithDeploy(route, failure, progress.isOpen === true);
+      const mayEndLater =
+        mayEndWithDeploy(route, failure, progress.isOpen === true) ||
+        (codeOf(problem) === "internal" && route.mode !== "stream" && ++internalErrors <= INTERNAL_RETRIES);
+      // Without `onStale`, only `onError` can tell the page of a logout.
+      const awaitsToken = needsNewToken(this.options, problem) && (options.onStale !== undefined || ++refusals === 1);
       progress = {};
-      if (mayRepeat && (isTransient(problem) || needsNewToken(this.options, problem) || awaitsDeploy)) {
-        retrier.retry(awaitsDeploy ? { retryAfter: SLOW_RETRY } : failure);
+      if (mayRepeat && (isTransient(problem) || awaitsToken || mayEndLater)) {
+        retrier.retry(mayEndLater ? { retryAfter: SLOW_RETRY } : failure);
         return staleness.report(true, isTransient(problem) ? undefined : new AktError<never>(problem));
       }
       staleness.report(true);
@@ -923,11 +1031,13 @@ class Session {
       if (message.type === "error") return fail(message);
       if (message.type === "subscribed") {
         progress.isOpen = true;
+        refusals = 0;
         if (wasOpen && route.mode === "broadcast") notify(options.onGap);
         wasOpen = true;
         if (this.pending.has(close)) notify(options.onOpen);
       } else if (message.type === "item") {
         retrier.failures = 0;
+        internalErrors = 0;
         const id = message.event_id;
         request.last_event_id = id;
         if (route.mode === "view") this.showResult(route, message, progress, listener, options);

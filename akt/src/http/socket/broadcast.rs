@@ -58,7 +58,7 @@ impl Broadcast {
         match payload.json.get_or_init(render) {
             Some(json) => Reply::item(json.clone()),
             // The socket that tried to render it has logged the cause.
-            None => Reply::error(Class::INTERNAL),
+            None => Reply::error(Problem::from(Class::INTERNAL).mark_incompatible()),
         }
     }
 

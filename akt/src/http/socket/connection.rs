@@ -8,6 +8,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::http::StatusCode;
 use axum::http::request::Parts;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, OptionFuture, poll_immediate};
@@ -130,6 +131,7 @@ impl Connection {
                 return Err(close);
             }
             self.update_eviction();
+            self.exchanges.is_lagging = self.transport.is_lagging();
             tokio::select! {
                 outgoing = self.exchanges.next_reply(self.transport.is_congested()) => {
                     self.send_batch(outgoing).await?;
@@ -196,13 +198,18 @@ impl Connection {
         let Err(close) = self.identity.verify(&self.service).await else {
             return Ok(true);
         };
+        self.begin_close(close).await?;
+        Ok(false)
+    }
+
+    async fn begin_close(&mut self, close: Close) -> Result<(), Close> {
         self.closing = Some(close);
         self.exchanges.cancel_subscriptions();
         // The running calls can delay the close frame.
         if self.transport.protocol == Protocol::V2 {
             self.transport.text(CLOSING).boxed().await?;
         }
-        Ok(false)
+        Ok(())
     }
 
     async fn handle(&mut self, text: &str) -> Result<(), Close> {
@@ -230,8 +237,12 @@ impl Connection {
                 }
                 match self.start(id, header.command, text).await {
                     Ok(()) => Ok(()),
-                    Err(problem) => {
+                    Err(mut problem) => {
                         measures::count_refusal(&self.service.api.system, problem.status());
+                        if problem.status() == StatusCode::UNAUTHORIZED {
+                            self.begin_close(Close::UNAUTHENTICATED).await?;
+                            problem = Problem::unavailable();
+                        }
                         self.transport.reply(id, &Reply::error(problem)).await
                     }
                 }

@@ -22,14 +22,22 @@ pub(super) struct Exchange {
 }
 
 impl Exchange {
-    fn poll_reply(&mut self, cx: &mut Context<'_>, is_congested: bool) -> Poll<Reply> {
+    fn poll_reply(
+        &mut self,
+        cx: &mut Context<'_>,
+        is_congested: bool,
+        is_lagging: bool,
+    ) -> Poll<Reply> {
         if (self.is_call || !is_congested)
             && let Poll::Ready(reply) = self.replies.poll_next_unpin(cx)
         {
             // A source that is complete says so with its last reply.
             return Poll::Ready(reply.unwrap_or_else(|| Reply::error(Class::INTERRUPTED)));
         }
-        let status = self.slot.as_ref().and_then(|slot| slot.take_status());
+        let status = self
+            .slot
+            .as_ref()
+            .and_then(|slot| slot.take_status(is_lagging));
         status.map_or(Poll::Pending, Poll::Ready)
     }
 }
@@ -48,6 +56,8 @@ pub(super) struct Exchanges {
     canceled: Vec<Exchange>,
     /// The index of the exchange that is polled first.
     first: usize,
+    /// Whether results reach the client late, which makes all views stale.
+    pub(super) is_lagging: bool,
 }
 
 impl Exchanges {
@@ -104,7 +114,7 @@ impl Exchanges {
         for offset in 0..count {
             let index = (self.first + offset) % count;
             if let Some(exchange) = self.open.get_mut(index)
-                && let Poll::Ready(reply) = exchange.poll_reply(cx, is_congested)
+                && let Poll::Ready(reply) = exchange.poll_reply(cx, is_congested, self.is_lagging)
             {
                 let outgoing = Outgoing {
                     id: exchange.id,

@@ -92,12 +92,13 @@ impl Slot {
     }
 
     /// Returns the message to send if the view has become stale or current.
-    pub(super) fn take_status(&self) -> Option<Reply> {
+    pub(super) fn take_status(&self, is_lagging: bool) -> Option<Reply> {
         let mut state = self.state.lock();
         let is_held_back = state.waiting_since.is_some_and(|since| {
             state.is_reported_stale || time::now().duration_since(since) >= STALE_AFTER
         });
-        let is_stale = is_held_back || state.is_read_late || state.sent < state.overdue;
+        let is_stale =
+            is_lagging || is_held_back || state.is_read_late || state.sent < state.overdue;
         let was_stale = std::mem::replace(&mut state.is_reported_stale, is_stale);
         (is_stale != was_stale).then_some(if is_stale {
             Reply::Stale

@@ -15,7 +15,8 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig
 use tokio_tungstenite::tungstenite::{Error, Message, Utf8Bytes};
 
 use super::protocol::{Close, Id, Protocol, Reply};
-use crate::base::limits::socket::WINDOW_BYTES;
+use crate::base::limits::socket::{STALE_AFTER, WINDOW_BYTES};
+use crate::base::time::{self, Instant};
 use crate::http::capacity::{self, Budget, SMALL_BYTES};
 use crate::server::unread;
 
@@ -25,6 +26,21 @@ const MESSAGE_BYTES: usize = 64 << 10;
 const READ_BUFFER_BYTES: usize = 1 << 10;
 /// Replies that are ready together are written together, up to this size.
 const WRITE_BUFFER_BYTES: usize = 4 << 10;
+/// A client need not acknowledge less than this.
+const ACK_BYTES: usize = WINDOW_BYTES / 4;
+
+/// Times the acknowledgment of what had been sent at one moment.
+struct RoundTrip {
+    start: Instant,
+    unacknowledged: usize,
+    was_previous_slow: bool,
+}
+
+impl RoundTrip {
+    fn is_slow(&self) -> bool {
+        time::now().duration_since(self.start) >= STALE_AFTER
+    }
+}
 
 pub(super) struct Transport {
     stream: Box<WebSocketStream<TokioIo<Upgraded>>>,
@@ -32,6 +48,7 @@ pub(super) struct Transport {
     pub(super) protocol: Protocol,
     /// The bytes that may still be in the buffers of the kernel or a proxy.
     unacknowledged: usize,
+    round_trip: Option<RoundTrip>,
 }
 
 impl Transport {
@@ -48,6 +65,7 @@ impl Transport {
             budget,
             protocol: Protocol::V1,
             unacknowledged: 0,
+            round_trip: None,
         }
     }
 
@@ -57,6 +75,34 @@ impl Transport {
 
     pub(super) fn acknowledge(&mut self, bytes: usize) {
         self.unacknowledged = self.unacknowledged.saturating_sub(bytes);
+        if let Some(trip) = &mut self.round_trip {
+            trip.unacknowledged = trip.unacknowledged.saturating_sub(bytes);
+        }
+        if let Some(trip) = self
+            .round_trip
+            .take_if(|trip| trip.unacknowledged < ACK_BYTES)
+        {
+            self.start_round_trip(trip.is_slow());
+        }
+    }
+
+    pub(super) fn is_lagging(&self) -> bool {
+        self.round_trip
+            .as_ref()
+            .is_some_and(|trip| trip.was_previous_slow || trip.is_slow())
+    }
+
+    fn start_round_trip(&mut self, was_previous_slow: bool) {
+        if self.protocol == Protocol::V2
+            && self.round_trip.is_none()
+            && self.unacknowledged >= ACK_BYTES
+        {
+            self.round_trip = Some(RoundTrip {
+                start: time::now(),
+                unacknowledged: self.unacknowledged,
+                was_previous_slow,
+            });
+        }
     }
 
     /// Returns `None` for a control frame. Flush after it, or replies to pings could pile up.
@@ -129,6 +175,7 @@ impl Transport {
             Message::Frame(frame) => frame.payload().len(),
             other => other.len(),
         };
+        self.start_round_trip(false);
         write(&self.budget, &mut self.stream.feed(message)).await
     }
 
