@@ -53,7 +53,7 @@ async fn messages_match_the_golden_file() {
             ("<", message) => assert_eq!(receive_text(&mut page).await, message),
             ("!", "the grain stalls") => {
                 let board = site.node.grain::<Board>("a".to_owned());
-                task(async move { board.stall().await });
+                drop(task(async move { board.stall().await }));
                 page.idle(1).await;
             }
             ("!", "the grain continues") => site.shared().gate.add_permits(2),

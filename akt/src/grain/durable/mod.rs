@@ -104,11 +104,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     if durable.kinds.is_empty() {
         return tasks;
     }
-    let runner = Runner::of(Arc::clone(service));
-    for job in maintenance(service)
-        .into_iter()
-        .chain(runner.background_jobs())
-    {
+    for job in maintenance(service) {
         let durable = Arc::clone(&durable);
         tasks.push(task::spawn_on(system.runtime(), async move {
             if durable.verified().await.is_ok() {
@@ -116,7 +112,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
             }
         }));
     }
-    tasks.extend(runner.start());
+    tasks.extend(Runner::of(Arc::clone(service)).start());
     let schemas = schema::record(Arc::clone(service), Arc::clone(&durable));
     tasks.push(task::spawn_on(system.runtime(), schemas));
     let renames = renamed::check(Arc::clone(service));
@@ -141,9 +137,9 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     tasks
 }
 
-/// Returns the jobs that delete stored data in the background.
+/// Returns the jobs that schedule tasks and delete stored data in the background.
 fn maintenance(service: &Arc<Service>) -> Vec<BoxFuture<'static, ()>> {
-    let mut jobs: Vec<BoxFuture<'static, ()>> = Vec::new();
+    let mut jobs = Runner::of(Arc::clone(service)).background_jobs();
     for kind in stored_kinds(service) {
         if let Some(marker) = dropped::marker(&*kind.types) {
             jobs.push(Box::pin(dropped::run(

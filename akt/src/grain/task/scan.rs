@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use super::kind::Kind;
 use super::protocol::{Job, Location};
 use super::runner::Runner;
-use crate::actor::{StoreError, StoreErrorKind};
+use crate::actor::StoreError;
 use crate::base::limits::{
     STORE_PAGE, TASK_CHECK_INTERVAL, TASK_SCAN_INTERVAL_MAX, TASK_WAITING_CHECK_INTERVAL,
 };
@@ -43,13 +43,7 @@ pub(super) async fn run(runner: Runner, first: Arc<Kind>) {
         let duration = time::now() - began;
         let pause = match result {
             // The records of such a store are due periodically instead.
-            Err(error)
-                if error.kind() == StoreErrorKind::Config
-                    && journal.is_open()
-                    && !journal.is_inspectable() =>
-            {
-                return;
-            }
+            Err(_) if journal.is_open() && !journal.is_inspectable() => return,
             Err(error) => {
                 if !error.is_transient() {
                     tracing::error!(kind = first.spec.owner, %error, "failed to read the waiting tasks");
