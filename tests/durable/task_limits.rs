@@ -320,7 +320,7 @@ async fn waiting_tasks_cause_no_writes_and_survive_a_restart() {
                 .unwrap()
         };
         let before = rows().await;
-        pass(200).await;
+        pass(201).await;
         assert_eq!(rows().await, before);
         assert_eq!(node.grains().count(), 1);
 
@@ -331,8 +331,15 @@ async fn waiting_tasks_cause_no_writes_and_survive_a_restart() {
             .purge()
             .await
             .unwrap();
+        let crashed = store.backup();
+        // The last host leaves the tasks due, for a release that does not scan.
+        let next_check = store.claim("Outbox", 0, 0, 0).await.unwrap().next.unwrap();
+        let soon = next_check - 23 * 3_600_000;
         node.shutdown().await;
-        let node = provider.start(&store).await;
+        let due = store.claim("Outbox", soon, soon, 99).await.unwrap();
+        assert_eq!(due.keys.len() as u64, WAITING);
+
+        let node = provider.start(&crashed).await;
         pass(200).await;
         for key in 0..WAITING {
             assert_eq!(node.grain::<Outbox>(key).attempts().await.unwrap(), [1]);

@@ -4,12 +4,16 @@ use std::any::TypeId;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::future::{OptionFuture, join};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::watch;
 
 use super::attempt::Attempt;
 use super::kind::{Kind, Spec};
 use super::protocol::{Job, Location};
+use super::runner::Runner;
+use super::scan;
 use crate::base::limits::TASK_RESULT_GRACE;
 use crate::base::ordered::OrderedMap;
 use crate::base::time;
@@ -170,16 +174,28 @@ impl Registry {
         self.abort_all();
     }
 
-    pub(super) fn drain_on_shutdown(self: &Arc<Self>, system: &ActorSystem) {
+    pub(super) fn drain_on_shutdown(self: &Arc<Self>, service: &Arc<Service>) {
+        let system = service.coordinator().cluster.system();
         // The drain ends by itself, and the default timeouts would cut a long grace period short.
         let deadline = self.drain_timeout().saturating_mul(2);
         let phase = PhaseSpec::new(PHASE)
             .after(Phase::BEFORE_STOP)
             .before(Phase::LEAVE);
         let registry = Arc::clone(self);
+        let service = Arc::downgrade(service);
         let hook = ShutdownHook::new("tasks", move || {
             let registry = Arc::clone(&registry);
-            async move { registry.drain().await }
+            let scan = service
+                .upgrade()
+                .map(|service| scan::before_stop(Runner::of(service)).boxed());
+            async move {
+                // The drain is polled first, and marks the node as stopping.
+                join(
+                    registry.drain(),
+                    time::within(TASK_RESULT_GRACE, OptionFuture::from(scan)),
+                )
+                .await;
+            }
         });
         let added = system
             .add_shutdown_phase(phase.deadline(deadline))

@@ -90,7 +90,7 @@ impl Runner {
                 reply.unwrap_or_else(|| ready(Reply::Refused).boxed())
             });
         }
-        self.registry.drain_on_shutdown(self.system());
+        self.registry.drain_on_shutdown(&self.service);
         let shutting_down = self.system().shutting_down();
         let guard = AbortOnDrop(Arc::clone(&self.registry));
         Some(task::spawn_on(self.system().runtime(), async move {
@@ -123,6 +123,7 @@ impl Runner {
         let kind = self.registry.kind(owner, kind)?;
         let mut policy = kind.spec.policy;
         if kind.hosts(self.service.coordinator()).is_complete
+            && !self.is_stopping()
             && Journal::of(self.system()).is_inspectable()
         {
             policy.waiting_check = TASK_SCANNED_CHECK_INTERVAL;

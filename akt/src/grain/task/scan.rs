@@ -66,6 +66,21 @@ pub(super) async fn run(runner: Runner, first: Arc<Kind>) {
     }
 }
 
+/// Makes the waiting tasks due if this node is their last host, since the next one may not scan.
+pub(super) async fn before_stop(runner: Runner) {
+    let journal = Journal::of(runner.system());
+    let mut kinds = runner.registry.kinds.read().clone();
+    kinds.retain(|kind| is_last_to_stop(&runner, kind) && !kind.queue.lock().is_empty());
+    for kind in kinds {
+        // After a failure, such a host finds the tasks at their next check.
+        drop(scan(&runner, &journal, kind.spec.owner).await);
+    }
+}
+
+fn is_last_to_stop(runner: &Runner, kind: &Kind) -> bool {
+    runner.is_stopping() && kind.hosts(runner.service.coordinator()).nodes.len() == 1
+}
+
 /// Returns the number of pages that it has read.
 async fn scan(runner: &Runner, journal: &Journal, owner: &str) -> Result<usize, StoreError> {
     let kinds = runner.registry.kinds.read().clone();
@@ -101,7 +116,7 @@ async fn scan(runner: &Runner, journal: &Journal, owner: &str) -> Result<usize, 
 }
 
 /// Queues `record` if it is a waiting task that this node schedules. Returns its job if the record must become
-/// due, because a host that does not scan has joined, as in a rollback.
+/// due, because a host that does not scan has joined or may follow, as in a rollback.
 fn queue(runner: &Runner, record: &Record) -> Option<Job> {
     name_in(&record.name)?;
     let coordinator = runner.service.coordinator();
@@ -118,7 +133,8 @@ fn queue(runner: &Runner, record: &Record) -> Option<Job> {
     let job = Job::of(Location::new(&record.entity, &record.name), &task);
     let soon =
         || unix_millis(runner.system().wall_time()) + millis(2 * TASK_WAITING_CHECK_INTERVAL);
-    let hidden = (!hosts.is_complete && record.due > Some(soon())).then(|| job.clone());
+    let must_be_due = !hosts.is_complete || is_last_to_stop(runner, &kind);
+    let hidden = (must_be_due && record.due > Some(soon())).then(|| job.clone());
     kind.push(kind.spec.entry(runner.system(), job, &task));
     hidden
 }
