@@ -119,3 +119,37 @@ fn writes_of_the_smaller_side_are_read_after_a_partition() {
         cluster.verify();
     });
 }
+
+#[test]
+#[ignore = "slow; run by .ci/full"]
+fn node_that_barely_runs_withdraws() {
+    isolated(|mut cluster| {
+        cluster.start(url);
+        let fault = Instant::now();
+        while cluster.harness.history.count(1, "Starved") == 0 {
+            assert!(fault.elapsed() < 2 * LIMIT, "the node did not withdraw");
+            barely_run(&mut cluster);
+        }
+        println!("stopped node: it withdrew after {:.1?}", fault.elapsed());
+        (0..4).for_each(|_| barely_run(&mut cluster));
+        cluster.harness.pause(1);
+        cluster.wait_for_keys(&[0, 2]);
+        cluster.harness.resume(1);
+        let slowest = cluster.harness.history.latency(100, |ack| ack.node != 1);
+        println!("stopped node: the slowest call took {slowest:.1?}");
+
+        let repair = Instant::now();
+        cluster.wait_for_all();
+        check_time("running node: every node served", repair, 2 * LIMIT);
+        cluster.verify();
+    });
+}
+
+/// Stops node 1 for 1.9 s of the next 2 s.
+fn barely_run(cluster: &mut Cluster) {
+    cluster.harness.pause(1);
+    wait(Duration::from_millis(1900));
+    cluster.harness.resume(1);
+    wait(Duration::from_millis(100));
+    cluster.harness.record_pending();
+}

@@ -45,6 +45,14 @@ pub fn check_time(what: &str, fault: Instant, limit: Duration) {
     assert!(time <= limit, "{what} only after {time:?}");
 }
 
+/// Lets a fault last for `length`.
+pub fn wait(length: Duration) {
+    let began = Instant::now();
+    while let Some(left) = length.checked_sub(began.elapsed()) {
+        std::thread::park_timeout(left);
+    }
+}
+
 pub fn url(node: usize) -> String {
     format!("postgres://akt@{}:{PRIMARY}/postgres", address(node))
 }

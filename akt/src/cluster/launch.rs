@@ -185,7 +185,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         wire,
         view,
         monitor: Monitor::new(me, &detection),
-        lag: LagMeter::default(),
+        lag: LagMeter::start(),
         membership: Arc::clone(&membership),
         commands: commanded,
         notices: noticed,

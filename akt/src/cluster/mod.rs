@@ -45,6 +45,7 @@ mod proto;
 #[cfg(any(feature = "crdt", feature = "pubsub"))]
 pub(crate) mod service;
 mod slices;
+mod stops;
 
 #[cfg(test)]
 mod tests;

@@ -16,9 +16,12 @@ use crate::grain::Grains;
 /// fails to start unless it can return within 30 s.
 ///
 /// # CPU starvation
-/// A node is starved while its timers are at least 250 ms late, its threads wait for a CPU at least half of
-/// the time, and it gets less than 5% of a core. It returns after about 13 s on time, and later if it is
-/// starved again within five minutes.
+/// A node is starved while its whole process is stopped for 250 ms or more at a time. It is also starved
+/// while it gets less than 7% of a core, if shorter stops take three quarters of the time, or if its timers
+/// are 250 ms late and its threads wait for a CPU half of the time.
+///
+/// It withdraws if it is starved for more than two thirds of the time, which takes 10 to 20 s at four fifths
+/// or more. It returns after about 14 s on time, and later if it is starved again within five minutes.
 ///
 /// # Loss of the store
 /// A node hands over its durable grains if it could not write for 4 s, and another node then reaches the

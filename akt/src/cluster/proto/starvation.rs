@@ -13,12 +13,12 @@ use super::health::{Health, Neighbor, Workload};
 const LAGGING_AFTER: Duration = Duration::from_secs(1);
 
 /// The score of starved ticks at which a node counts as starved.
-const STARVED_AFTER: Duration = Duration::from_secs(6);
+const STARVED_AFTER: Duration = Duration::from_secs(5);
 
 const SCORE_MAX: Duration = Duration::from_secs(12);
 
 /// The most that one tick adds to a score, so that a single pause is not starvation.
-const GAP_MAX: Duration = Duration::from_secs(2);
+const GAP_MAX: Duration = Duration::from_secs(4);
 
 /// How long the conclusion must hold. If all nodes are starved, their reports arrive late.
 const SETTLE: Duration = Duration::from_secs(4);
@@ -33,7 +33,7 @@ pub(crate) enum Lag {
     None,
     /// The process was working, blocked or at its quota, or the cause is unknown.
     Busy,
-    /// The process was runnable, but hardly ran.
+    /// The process was stopped, or was runnable but hardly ran.
     Starved,
 }
 
@@ -92,8 +92,9 @@ impl Starvation {
         let has_substitutes = 2 * substitutes.count() > hosts.count()
             && each_kind_has_host(workload, neighbors, is_substitute);
         let should_withdraw = self.starved.0 >= STARVED_AFTER && has_substitutes;
+        // The reports are stale after a pause, so one tick must not decide.
         self.must_withdraw
-            .update(should_withdraw, elapsed, SETTLE, RECOVERY);
+            .update(should_withdraw, elapsed.min(SETTLE / 2), SETTLE, RECOVERY);
     }
 }
 
@@ -129,8 +130,14 @@ mod tests {
     }
 
     /// Repeats `lags` for a minute. Returns `true` if the node withdraws at any time.
-    /// The first `sharing` of the `others` also host its kind.
     fn withdraws(lags: &[Lag], sharing: u16, others: &[Health]) -> bool {
+        let ticks: Vec<_> = lags.iter().map(|lag| (1000, *lag)).collect();
+        !changes(&ticks.repeat(60 / lags.len()), sharing, others).is_empty()
+    }
+
+    /// Runs ticks with the given gaps, and returns when the node withdraws or returns, all in
+    /// milliseconds. The first `sharing` of the `others` also host its kind.
+    fn changes(ticks: &[(u64, Lag)], sharing: u16, others: &[Health]) -> Vec<u64> {
         let node = |port: u16| NodeId {
             addr: ([127, 0, 0, 1], port).into(),
             incarnation: 1,
@@ -147,11 +154,44 @@ mod tests {
         });
         let neighbors: Vec<_> = neighbors.collect();
         let mut starvation = Starvation::default();
-        lags.iter().cycle().take(60).any(|lag| {
+        let mut now = 0;
+        let changes = ticks.iter().filter_map(|(gap, lag)| {
+            let before = starvation.must_withdraw();
+            now += gap;
             workload.lag = *lag;
-            starvation.handle_tick(Duration::from_secs(1), &workload, &neighbors);
-            starvation.must_withdraw()
-        })
+            starvation.handle_tick(Duration::from_millis(*gap), &workload, &neighbors);
+            (starvation.must_withdraw() != before).then_some(now)
+        });
+        changes.collect()
+    }
+
+    #[test]
+    fn node_that_is_mostly_stopped_withdraws_and_returns() {
+        let on_time = |millis: usize| vec![(100, Lag::None); millis / 100];
+        for (stopped, running, cycles, must_withdraw) in [
+            (100, 0, 600, true),
+            (450, 100, 100, true),
+            (900, 100, 60, true),
+            (1900, 100, 30, true),
+            (1600, 400, 30, true),
+            (4000, 1000, 12, true),
+            (4500, 500, 12, true),
+            (5900, 100, 10, true),
+            (1000, 1000, 30, false),
+            (5000, 5000, 6, false),
+            (5000, 100, 2, false),
+            (600_000, 0, 1, false),
+        ] {
+            let cycle = [vec![(stopped, Lag::Starved)], on_time(running)].concat();
+            let ticks = [cycle.repeat(cycles), on_time(15_000)].concat();
+            let times = changes(&ticks, 2, &[host(), host()]);
+            let case = format!("{stopped} ms stopped, {running} ms running: {times:?}");
+            assert_eq!(times.len(), if must_withdraw { 2 } else { 0 }, "{case}");
+            assert!(times.first() <= Some(&20_000), "{case}");
+            let lagging = Health::parse("kinds=1 0.1.3 lagging");
+            assert!(changes(&ticks, 1, &[lagging]).is_empty(), "{case}");
+            assert!(changes(&ticks, 0, &[]).is_empty(), "{case}");
+        }
     }
 
     #[test]
