@@ -236,7 +236,13 @@ impl Run {
     }
 
     fn crash(&mut self, nodes: std::ops::Range<usize>, length: Duration) {
-        nodes.clone().for_each(|node| self.sim.crash(node));
+        for node in nodes.clone() {
+            // A killed process fails over before its heartbeats time out.
+            match self.sim.random(2) {
+                0 => self.sim.crash(node),
+                _ => self.sim.kill(node),
+            }
+        }
         self.run_for(length);
         nodes.for_each(|node| self.sim.start(node));
     }

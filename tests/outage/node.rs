@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use akt::Node;
+use akt::grain::GrainKind;
 use akt::prelude::*;
 use akt::projection::{Feed, Projection};
 use akt::saga::{Saga, SagaCtx, SagaError};
@@ -46,6 +47,18 @@ impl Counter {
     }
 }
 
+/// Set for the nodes that host [`Leased`], and so run the control log. They also print warnings.
+pub const HAS_STRICT: &str = "OUTAGE_HAS_STRICT";
+
+#[grain(key = u64, factory, consistency = strict)]
+struct Leased;
+
+#[handlers]
+impl Leased {
+    #[handler]
+    pub fn ping(&self) {}
+}
+
 #[message(name = "Delay")]
 struct Delay;
 
@@ -66,10 +79,16 @@ pub async fn serve(_: &Path) {
         sql.execute("INSERT INTO seen VALUES ($1, $2)", (event.id(), MARKER));
         Ok(())
     });
-    let builder = Node::builder("outage")
+    let mut builder = Node::builder("outage")
         .grain::<Counter>()
         .saga::<Delay>()
         .projection(projection.setup_sql(["CREATE TABLE seen (id TEXT, marker TEXT)"]));
+    if std::env::var_os(HAS_STRICT).is_some() {
+        tracing_subscriber::fmt()
+            .with_max_level(tracing::Level::WARN)
+            .init();
+        builder = builder.grain_kind(GrainKind::new(|_: &u64| Leased).singleton(0_u64));
+    }
     let node = match builder.start().await {
         Ok(node) => node,
         Err(error) => return println!("start failed: {error:?}"),
@@ -130,6 +149,32 @@ async fn add(node: &Node, key: u64, call: u64) -> u64 {
     }
 }
 
+/// Repeats a call to each of 24 keys until it succeeds. Every node is likely to own some of them.
+async fn call_all<F: Future<Output = Result<T, AskError>>, T>(call: impl Fn(u64) -> F) {
+    let call = &call;
+    join_all((0..24).map(|key| async move {
+        let mut ticks = tokio::time::interval(Duration::from_millis(20));
+        while call(key).await.is_err() {
+            ticks.reset();
+            ticks.tick().await;
+        }
+    }))
+    .await;
+}
+
+async fn print_leader(node: &Node) {
+    let mut ticks = ticks();
+    loop {
+        ticks.tick().await;
+        if let Ok(Some(quorum)) = node.cluster().quorum().await
+            && quorum.voters.len() == 3
+            && quorum.missing == 0
+        {
+            return println!("the leader is {}", quorum.leader.addr);
+        }
+    }
+}
+
 async fn start_saga(node: &Node, id: u64) {
     let saga = node.saga::<Delay>(id.to_string());
     let mut ticks = ticks();
@@ -148,6 +193,13 @@ async fn run(node: Node, command: String) {
         "add" => {
             let values = join_all(QUIET_KEYS.map(|key| add(node, key, 0))).await;
             println!("added {values:?}");
+        }
+        "leader" => print_leader(node).await,
+        "call all" => {
+            call_all(|key| async move { node.grain::<Counter>(key).get().await }).await;
+            println!("durable grains replied");
+            call_all(|key| async move { node.grain::<Leased>(key).ping().await }).await;
+            println!("strict grains replied");
         }
         "read 2" => {
             let mut ticks = ticks();

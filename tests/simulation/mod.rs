@@ -8,6 +8,7 @@ mod bootstrap;
 mod clocks;
 mod consistency;
 mod control;
+mod crashes;
 mod data_dir;
 mod disk;
 mod durable;

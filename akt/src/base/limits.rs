@@ -475,6 +475,14 @@ pub const REMOTE_HOPS: u8 = 8;
 /// How long a node retains the state of an inactive peer.
 pub const REMOTE_FORGET: Duration = Duration::from_secs(60);
 
+/// The number of addresses that are remembered to have refused a packet.
+#[cfg(feature = "remote")]
+pub(crate) const REMOTE_CLOSED_PORTS: usize = 1024;
+
+/// How long asks to a crashed peer fail without waiting for a dial. It covers their one retry.
+#[cfg(feature = "cluster")]
+pub(crate) const REMOTE_FAIL_FAST: Duration = Duration::from_millis(500);
+
 /// Number of known peers at which inbound connections from new peers are rejected. Outbound
 /// connections are not limited.
 pub const REMOTE_PEERS: usize = 16_384;

@@ -19,7 +19,7 @@ use crate::cluster::gossip::Carrier;
 use crate::cluster::handle::Cluster;
 use crate::cluster::launch::{Link, Settings, launch};
 use crate::cluster::member::{APP_VERSION, RESERVED, ROLE};
-use crate::remote::{GossipPort, Remote, dns};
+use crate::remote::{Evidence, GossipPort, NodeId, Remote, dns};
 use crate::system::ActorSystem;
 
 /// Options for joining a cluster, created by [`Cluster::builder`].
@@ -230,6 +230,12 @@ impl ClusterBuilder {
     ///
     /// The value is at least [`suspect_after`](Self::suspect_after). Any extra time that a slow
     /// member gets before it is suspected is added here too.
+    ///
+    /// A member is marked down sooner if its host refuses the packets of all other members, at least two,
+    /// and none hears from it for a fifteenth of this time, at least 400 ms and two gossip intervals.
+    /// A refusal is an ICMP "port unreachable" from the member's address, which only Linux reports, or a
+    /// refused TCP reconnection. A firewall that does this to every member, and also blocks all that
+    /// the node sends, cannot be told from a crash.
     pub fn down_after(mut self, silence: Duration) -> Self {
         self.settings.down_after = silence;
         self
@@ -312,6 +318,14 @@ pub(crate) fn check_app_version(version: &str) -> Result<(), String> {
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Carrier for GossipPort {
+    fn take_evidence(&self, node: NodeId) -> Option<Evidence> {
+        Self::take_evidence(self, node)
+    }
+
+    fn crashed(&self, node: NodeId) {
+        Self::crashed(self, node);
+    }
+
     fn canonical(&self, addr: SocketAddr) -> SocketAddr {
         Self::canonical(self, addr)
     }

@@ -21,7 +21,7 @@ use crate::cluster::error::JoinError;
 use crate::cluster::gossip::{Agent, Notice, Wire};
 use crate::cluster::lag::LagMeter;
 use crate::cluster::membership::Membership;
-use crate::cluster::proto::{Duplicate, Health, Join, Monitor, Phase, Verdict, View};
+use crate::cluster::proto::{Crashes, Duplicate, Health, Join, Monitor, Phase, Verdict, View};
 
 const DATA_DIRECTORY: &str = "The data directory";
 
@@ -61,6 +61,7 @@ pub(super) struct Driver {
     pub(super) wire: Wire,
     pub(super) view: View,
     pub(super) monitor: Monitor,
+    pub(super) crashes: Crashes,
     pub(super) lag: LagMeter,
     pub(super) membership: Arc<Membership>,
     pub(super) commands: mpsc::Receiver<Command>,
@@ -187,6 +188,32 @@ impl Driver {
         Verdict::Wait
     }
 
+    fn check_crashes(&mut self, now: Duration) {
+        let members = self.view.neighbors(now);
+        let mut reported = self.crashes.refused();
+        reported.extend(members.iter().flat_map(|member| member.refused()));
+        for node in self.view.peers() {
+            if let Some(evidence) = self.wire.carrier.take_evidence(node) {
+                self.crashes.handle_evidence(now, node, evidence);
+            }
+            // The ping is either refused too, or its reply refutes the report.
+            if reported.contains(&node) {
+                self.wire.ping(node.addr);
+            }
+        }
+        let crashed = self.crashes.handle_tick(now, &members);
+        let suspect = self.crashes.suspect();
+        let published = &self.membership.crash_suspect;
+        published.send_if_modified(|old| std::mem::replace(old, suspect) != suspect);
+        if let Some(node) = crashed {
+            warn!(%node, "a member has crashed: its host refuses the packets of all members");
+            self.view.handle_crash(node);
+            // First, so that the callers that fail next retry at the new owners.
+            self.publish();
+            self.wire.carrier.crashed(node);
+        }
+    }
+
     /// Updates this node's health, and tests the links that have been quiet.
     async fn check_health(&mut self, now: Duration) {
         let neighbors = self.view.neighbors(now);
@@ -223,6 +250,7 @@ impl Driver {
     /// The local snapshot changes first, so that this node stops serving before others take over.
     async fn announce_health(&mut self) {
         let health = Health {
+            refused: self.crashes.refused(),
             origins: self.view.origins().clone(),
             is_at_least_0_1_3: true,
             ..self.monitor.health().clone()
@@ -256,7 +284,16 @@ impl Driver {
         let now = self.now();
         self.view.handle_observations(now, &observations);
         self.view.handle_tick(now);
+        let reported = self.crashes.refused();
+        self.check_crashes(now);
         self.check_health(now).await;
+        // Every member needs a new report or a retraction at once, and then recent heartbeats.
+        let is_news = |node| reported.contains(&node) != self.crashes.refused().contains(&node);
+        if self.view.peers().any(is_news) || self.crashes.suspect().is_some() {
+            for node in self.view.peers() {
+                self.agent.gossip_with(node.addr);
+            }
+        }
         // A copy can have joined while the original was paused or cut off.
         let misconfigurations = &self.membership.misconfigurations;
         match self.copied_directory(now) {

@@ -22,7 +22,7 @@ pub enum MemberEvent {
     Recovered(Member),
     /// A member left gracefully. This is final for the incarnation.
     Left(Member),
-    /// A member's heartbeats timed out, or a newer incarnation took its address.
+    /// A member's heartbeats timed out, its process was killed, or a newer incarnation took its address.
     Down(Member),
 }
 

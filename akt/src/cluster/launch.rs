@@ -18,7 +18,7 @@ use crate::cluster::gossip::{Agent, AgentConfig, Carrier, Wire};
 use crate::cluster::lag::LagMeter;
 use crate::cluster::member::Metadata;
 use crate::cluster::membership::Membership;
-use crate::cluster::proto::{Detection, Join, Monitor, View};
+use crate::cluster::proto::{Crashes, Detection, Join, Monitor, View};
 use crate::dispatch::task;
 use crate::remote::NodeId;
 
@@ -185,6 +185,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         wire,
         view,
         monitor: Monitor::new(me, &detection),
+        crashes: Crashes::new(detection),
         lag: LagMeter::start(),
         membership: Arc::clone(&membership),
         commands: commanded,

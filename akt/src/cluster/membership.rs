@@ -56,6 +56,8 @@ pub(crate) struct Membership {
     /// The live members with which this node has no direct link, by either's report.
     pub(super) unreachable: Mutex<Vec<SocketAddr>>,
     pub(super) is_starved: AtomicBool,
+    /// The member whose host refuses the packets of all others, until it is marked down.
+    pub(super) crash_suspect: watch::Sender<Option<NodeId>>,
     /// Runs once the snapshot shows this node as withdrawn, before the other members are told.
     pub(super) on_withdrawal: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
@@ -84,6 +86,7 @@ impl Membership {
             origins: Mutex::default(),
             unreachable: Mutex::default(),
             is_starved: AtomicBool::new(false),
+            crash_suspect: watch::Sender::default(),
             on_withdrawal: OnceLock::new(),
         }
     }

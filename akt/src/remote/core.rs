@@ -31,6 +31,7 @@ use crate::remote::peer::table::Peers;
 use crate::remote::peer::{Peer, now};
 use crate::remote::proto::association::Why;
 use crate::remote::proto::handshake::Hello;
+use crate::remote::quic::closed_ports::ClosedPorts;
 use crate::remote::quic::endpoint::QuicEndpoint;
 use crate::remote::stats::Stats;
 use crate::remote::streams::Streams;
@@ -103,6 +104,7 @@ pub(crate) struct Core {
     gossip_sender: flume::Sender<(SocketAddr, Bytes)>,
     /// Gone once the node is shut down.
     pub(super) endpoint: Mutex<Option<QuicEndpoint>>,
+    pub(super) closed_ports: Arc<ClosedPorts>,
     /// Without the protocols: see [`Core::hello`].
     pub(super) hello: Hello,
     pub(crate) protocols: Protocols,
@@ -168,6 +170,7 @@ impl Core {
             gossip_receiver,
             gossip_sender,
             endpoint: Mutex::new(Some(endpoint.clone())),
+            closed_ports: Arc::clone(&endpoint.closed_ports),
             hello,
             protocols: Protocols::default(),
             peers: Peers::default(),

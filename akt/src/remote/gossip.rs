@@ -40,6 +40,16 @@ impl GossipPort {
         self.core.peer(addr).expect_restart();
     }
 
+    #[cfg(feature = "cluster")]
+    pub(crate) fn take_evidence(&self, node: super::NodeId) -> Option<super::Evidence> {
+        self.core.peer(node.addr).take_evidence(node)
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(crate) fn crashed(&self, node: super::NodeId) {
+        self.core.peer(node.addr).crashed(node);
+    }
+
     /// Sends a payload: as a datagram when it fits, over the control lane otherwise. Dials in the
     /// background and never waits. Payloads beyond [`limits::REMOTE_GOSSIP_BYTES`] are dropped and
     /// counted.

@@ -63,6 +63,8 @@ pub(crate) use gossip::GossipPort;
 pub use handle::{Lookup, Remote};
 pub use node_id::NodeId;
 pub use ops::{ActorKind, NodeInfo, OperationError, RemoteActorStats, RemoteSpawn, Spawnable};
+#[cfg(feature = "cluster")]
+pub(crate) use peer::crash::Evidence;
 pub(crate) use proto::cbor;
 pub use proto::compression::Compression;
 pub use proto::handshake::RefusalReason;

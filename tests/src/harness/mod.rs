@@ -34,7 +34,7 @@ pub struct Harness {
     pub env: Vec<(&'static str, &'static str)>,
     processes: BTreeMap<usize, Child>,
     network: Network,
-    /// If the nodes use TCP, their addresses. The relay carries only UDP, so they bypass it.
+    /// The nodes' addresses, if they bypass the relay.
     direct: Vec<SocketAddr>,
     folder: PathBuf,
     sender: Sender<(usize, String)>,
@@ -70,12 +70,17 @@ impl Harness {
 
     /// Makes up to `nodes` nodes use TCP. Network faults then have no effect.
     pub fn use_tcp(&mut self, nodes: usize) {
+        self.bypass_relay(nodes);
+        self.env.push(("AKT_TRANSPORT", "tcp"));
+    }
+
+    /// Connects up to `nodes` nodes directly. The relay carries neither TCP nor ICMP.
+    pub fn bypass_relay(&mut self, nodes: usize) {
         // Below the ephemeral range, so that no connection takes the port of a restarting node.
         let first = 20_000 + (std::process::id() % 100) as u16 * 100;
         let all = (first..32_000).map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
         let free = all.filter(|addr| TcpListener::bind(addr).is_ok());
         self.direct = free.take(nodes).collect();
-        self.env.push(("AKT_TRANSPORT", "tcp"));
     }
 
     /// Returns the addresses that `node` listens on and advertises.

@@ -14,10 +14,17 @@ pub(crate) trait Machine {
     /// Applies the jumps of the wall clock to a time that a steady clock shows.
     fn with_jumps(&self, steady: SystemTime) -> SystemTime;
     fn random(&self) -> u64;
-    fn bind(&self, addr: SocketAddr) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>>;
+    fn bind(
+        &self,
+        addr: SocketAddr,
+        on_refusal: OnRefusal,
+    ) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>>;
     /// Opens a database that survives restarts.
     fn open(&self, path: &std::path::Path) -> Result<redb::Database, redb::DatabaseError>;
 }
+
+/// Called with the destination of each packet that is refused.
+pub(crate) type OnRefusal = Box<dyn Fn(SocketAddr) + Send + Sync>;
 
 thread_local! {
     static CURRENT: RefCell<Option<Arc<dyn Machine>>> = const { RefCell::new(None) };

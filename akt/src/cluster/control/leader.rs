@@ -142,8 +142,9 @@ pub(super) fn run(
                 false
             };
             let leading = async {
-                if let Some(term) = term {
-                    lead(&control, &replica, term, init.clone()).await;
+                match term {
+                    Some(term) => lead(&control, &replica, term, init.clone()).await,
+                    None => replica.replace_crashed_leaders(&control).await,
                 }
                 std::future::pending().await
             };

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures_core::future::BoxFuture;
 use futures_util::FutureExt;
 use openraft::alias::{SnapshotMetaOf, SnapshotOf, VoteOf};
+use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption};
 use openraft::raft::{
@@ -28,6 +29,7 @@ use super::runtime::{LogFilter, Runtime};
 use super::state::{Command, Outcome};
 use super::storage::{LogStore, Machine};
 use super::{Control, LogId, Served};
+use crate::base::time;
 use crate::cluster::disk::{DiskError, VoterId};
 use crate::remote::{NodeId, Request, cbor};
 
@@ -125,6 +127,35 @@ impl Replica {
             biased;
             _ = is_stopping.wait_for(|is_stopping| *is_stopping) => None,
             response = self.log_filter.apply(request) => response,
+        }
+    }
+
+    /// Starts an election as soon as the leader seems to have crashed, because its lease is counted
+    /// from the next one. An election is safe at any time.
+    pub(super) async fn replace_crashed_leaders(&self, control: &Control) {
+        let mut suspects = control.membership.crash_suspect.subscribe();
+        let me = control.disk.id;
+        while suspects.changed().await.is_ok() {
+            let suspect = *suspects.borrow_and_update();
+            let before = self.raft.server_metrics().borrow_watched().clone();
+            let leader = before.current_leader;
+            if suspect.is_none() || suspect != leader.and_then(|id| control.member(id)) {
+                continue;
+            }
+            // The voters take turns, so that they do not split the vote. The first may lack an entry.
+            let voters = before.membership_config.voter_ids();
+            let Some(turn) = voters
+                .filter(|id| Some(*id) != leader)
+                .position(|id| id == me)
+            else {
+                continue;
+            };
+            time::sleep(HEARTBEAT * u32::try_from(turn).unwrap_or(0)).await;
+            // Unlike an ordinary election, a transfer does not wait for the voters' timeouts. It has
+            // no effect if this voter has voted since.
+            let transfer = TransferLeaderRequest::new(before.vote, me, None);
+            self.until_stopped(pin!(self.handle(Rpc::Transfer(transfer))))
+                .await;
         }
     }
 

@@ -21,7 +21,7 @@ use super::guard::Guard;
 use super::rounds::Rounds;
 use crate::base::is_simulated;
 use crate::base::ordered::OrderedSet;
-use crate::remote::NodeId;
+use crate::remote::{Evidence, NodeId};
 
 type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
@@ -41,6 +41,14 @@ const TAG_PONG: u8 = 6;
 pub(in crate::cluster) trait Carrier: Send + Sync + 'static {
     /// Queues `bytes` for `to`; drops them when the queue is full or there is no connection yet.
     fn send(&self, to: SocketAddr, bytes: Bytes);
+
+    /// Returns what the connection to the address of `node` shows, if there is one.
+    fn take_evidence(&self, _node: NodeId) -> Option<Evidence> {
+        None
+    }
+
+    /// Closes the connection to `node`, so that its callers need not wait for a timeout.
+    fn crashed(&self, _node: NodeId) {}
 
     /// Keeps connecting to `addr` without a growing backoff.
     fn expect_restart(&self, _addr: SocketAddr) {}

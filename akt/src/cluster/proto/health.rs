@@ -45,6 +45,8 @@ const KINDS_MAX: usize = 256;
 pub(crate) struct Health {
     /// The live members that it does not hear directly.
     pub(crate) unreachable: Vec<SocketAddr>,
+    /// The members whose hosts refuse its packets.
+    pub(crate) refused: Vec<NodeId>,
     /// The number of grain and actor kinds that it hosts.
     pub(crate) kinds: usize,
     /// No other node hosts one of them.
@@ -62,6 +64,9 @@ impl fmt::Display for Health {
         write!(f, "kinds={}", self.kinds)?;
         for addr in &self.unreachable {
             write!(f, " unreachable={addr}")?;
+        }
+        for node in &self.refused {
+            write!(f, " refused={node}")?;
         }
         if self.is_at_least_0_1_3 {
             f.write_str(" 0.1.3")?;
@@ -98,6 +103,7 @@ impl Health {
             match word.split_once('=').unwrap_or((word, "")) {
                 ("kinds", count) => health.kinds = count.parse().unwrap_or(0),
                 ("unreachable", addr) => health.unreachable.extend(addr.parse::<SocketAddr>()),
+                ("refused", node) => health.refused.extend(parse_node(node)),
                 ("0.1.3", _) => health.is_at_least_0_1_3 = true,
                 ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
@@ -112,6 +118,14 @@ impl Health {
         }
         health
     }
+}
+
+fn parse_node(text: &str) -> Option<NodeId> {
+    let (addr, incarnation) = text.split_once('#')?;
+    Some(NodeId {
+        addr: addr.parse().ok()?,
+        incarnation: parse_ids(incarnation).next()?,
+    })
 }
 
 fn write_ids(f: &mut fmt::Formatter<'_>, mut ids: impl Iterator<Item = u64>) -> fmt::Result {
@@ -144,6 +158,12 @@ pub(crate) struct Neighbor<'a> {
     pub(crate) health: Option<&'a Health>,
     /// The time since its heartbeat advanced, by whichever path that was learned.
     pub(crate) heartbeat_age: Duration,
+}
+
+impl Neighbor<'_> {
+    pub(crate) fn refused(&self) -> &[NodeId] {
+        self.health.map_or(&[], |health| &health.refused)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -446,7 +466,7 @@ mod tests {
 
     #[test]
     fn report_keeps_its_text() {
-        let text = "kinds=2 unreachable=[::1]:7 store withdrawn without_store=a,ff, origins=0,1b,";
+        let text = "kinds=2 unreachable=[::1]:7 refused=[::1]:8#1f store withdrawn without_store=a,ff, origins=0,1b,";
         assert_eq!(Health::parse(&format!("later=1 {text}")).to_string(), text);
     }
 }

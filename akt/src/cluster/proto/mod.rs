@@ -5,6 +5,7 @@
 //!
 //! [`Duration`]: std::time::Duration
 
+mod crashes;
 mod debounce;
 mod detector;
 mod health;
@@ -15,6 +16,7 @@ mod starvation;
 mod tests;
 mod view;
 
+pub(crate) use crashes::Crashes;
 pub(crate) use detector::Detection;
 pub(crate) use health::{Health, Monitor, Workload};
 pub(crate) use join::{Join, Verdict};

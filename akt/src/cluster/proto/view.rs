@@ -350,6 +350,15 @@ impl View {
         }
     }
 
+    /// Marks a member down without waiting for the timeout.
+    pub(crate) fn handle_crash(&mut self, node: NodeId) {
+        if let Some(peer) = self.peers.get_mut(&node) {
+            peer.bury();
+            let member = peer.member(node);
+            self.emit(MemberEvent::Down(member));
+        }
+    }
+
     /// Runs failure detection. Call it at regular intervals: a long gap is treated as a local pause
     /// and does not count toward the members' timeouts.
     pub(crate) fn handle_tick(&mut self, now: Duration) {

@@ -137,11 +137,19 @@ impl Roster {
     pub(in crate::grain) fn handle_status(&mut self, now: Duration, node: NodeId, status: Status) {
         let peer = self.peer(now, node);
         peer.status = peer.status.take().max(Some(status));
-        let first = NodeId {
-            incarnation: 0,
+        // An incarnation that is gone replaces none: after a clock was set back, its successor has
+        // the earlier start time.
+        let is_running = peer.status != Some(Status::Gone);
+        let is_member = peer.is_member;
+        let at = |incarnation| NodeId {
+            incarnation,
             ..node
         };
-        for (_, replaced) in self.peers.range_mut(first..node) {
+        for (other, replaced) in self.peers.range_mut(at(0)..=at(u64::MAX)) {
+            let has_left_address = *other > node && is_member && !replaced.is_present();
+            if !(is_running && (*other < node || has_left_address)) {
+                continue;
+            }
             // A node that restarts before its heartbeats time out has served nothing on its own.
             let was_away = replaced.was_down && now > replaced.down_since + Duration::from_secs(1);
             self.has_contest_ended |= was_away && replaced.status != Some(Status::Gone);

@@ -19,6 +19,8 @@
 
 pub(super) mod backlog;
 mod barrier;
+#[cfg(feature = "cluster")]
+pub(super) mod crash;
 mod flow;
 mod flush;
 pub(super) mod table;

@@ -24,6 +24,8 @@ pub(crate) const CONTROL_LANE: usize = 0;
 /// The control lane backlog at which gossip is dropped.
 const GOSSIP_BACKLOG: u64 = 16;
 
+const CRASHED: &str = "the node has crashed";
+
 /// Bounds of one association.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Bounds {
@@ -111,6 +113,8 @@ pub(crate) struct Association<R> {
     queued_bytes: usize,
     queued_frames: u64,
     next_sweep: Option<Instant>,
+    /// The peer has crashed, so until this time, asks do not wait for a connection.
+    fail_fast_until: Option<Instant>,
     events: VecDeque<Event<R>>,
 }
 
@@ -124,12 +128,18 @@ impl<R> Association<R> {
             queued_bytes: 0,
             queued_frames: 0,
             next_sweep: None,
+            fail_fast_until: None,
             events: VecDeque::new(),
         }
     }
 
     pub(crate) fn open(&self) -> Option<Ticket> {
         self.link.open()
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(crate) fn connected_peer(&self) -> Option<NodeId> {
+        self.link.connected_peer()
     }
 
     /// Whether requests are refused for now.
@@ -327,7 +337,23 @@ impl<R> Association<R> {
         }
     }
 
+    /// Fails everything that waits for `node`, unless another incarnation has connected.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn handle_crash(&mut self, now: Instant, node: NodeId) {
+        if let Some(ticket) = self.open()
+            && self.connected_peer() == Some(node)
+        {
+            self.link.lost(now, ticket, 0);
+            self.events.push_back(Event::Close(ticket, CRASHED));
+            self.fail_all(&CRASHED.into());
+            self.fail_fast_until = Some(now + limits::REMOTE_FAIL_FAST);
+        }
+    }
+
     pub(crate) fn handle_timeout(&mut self, now: Instant) {
+        if self.open().is_none() && self.fail_fast_until.is_some_and(|until| now < until) {
+            self.fail_all(&CRASHED.into());
+        }
         if self.next_sweep.is_some_and(|sweep| sweep <= now) {
             for ask in self.pending.take_if(|ask| ask.deadline <= now) {
                 self.events

@@ -48,8 +48,7 @@ pub enum RefusalReason {
     Format,
     /// Both nodes dialed at once, and the other connection is used. Nothing is lost.
     Duplicate,
-    /// A newer incarnation is known at the node's address. Incarnations are ordered by start time,
-    /// so this also occurs if the node's clock was set back.
+    /// An incarnation with a later start time is still connected from the node's address.
     OldIncarnation,
     /// The node dialed its own address.
     SelfConnect,

@@ -110,6 +110,11 @@ impl Link {
         }
     }
 
+    /// The incarnation at the other end of the connection in use.
+    pub(crate) fn connected_peer(&self) -> Option<NodeId> {
+        self.open().and(self.peer)
+    }
+
     pub(crate) fn is_closed(&self) -> bool {
         self.state == State::Closed
     }
@@ -148,12 +153,13 @@ impl Link {
                 "the node is shutting down; dial it again later",
             ));
         }
-        if let Some(known) = self.peer
+        // Once the known incarnation is gone, an earlier start time means that a clock was set back.
+        if let Some(known) = self.connected_peer()
             && from.incarnation < known.incarnation
         {
             let text = format!(
                 "{from} has an earlier start time than the known incarnation {known}; stop the older process, or if \
-                 it is the newer one, correct its clock and restart it"
+                 it is the newer one, check its clock"
             );
             return Err(Refusal::new(RefusalReason::OldIncarnation, text));
         }

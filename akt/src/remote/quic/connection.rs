@@ -58,6 +58,8 @@ pub(super) async fn run(
         permissions,
     } = established;
     let node = hello.node;
+    // An earlier refusal belongs to another connection.
+    core.closed_ports.take(connection.remote_address());
     peer.negotiated(&hello, core.foreign(&hello));
     if let Some(datacenter) = hello
         .terms

@@ -18,6 +18,7 @@ use crate::base::{limits, time};
 use crate::remote::proto::association::Why;
 use crate::remote::proto::handshake::{Refusal, RefusalReason};
 use crate::remote::quic::abandoned::Unfinished;
+use crate::remote::quic::closed_ports::ClosedPorts;
 use crate::remote::quic::driver::EndpointRuntime;
 use crate::remote::quic::identity::{Identity, IdentityError};
 use crate::remote::quic::socket::{MAX_UDP_PAYLOAD, Socket, SocketEnd};
@@ -80,6 +81,7 @@ pub(crate) struct QuicEndpoint {
     pub(super) identity: Identity,
     is_client: bool,
     pub(crate) unfinished: Unfinished,
+    pub(crate) closed_ports: Arc<ClosedPorts>,
 }
 
 impl QuicEndpoint {
@@ -95,7 +97,9 @@ impl QuicEndpoint {
         let (server, client) = configs(identity, Arc::clone(&transport))?;
         let bind_error = |source| RemoteError::Bind { addr, source };
         let runtime = quinn::default_runtime().ok_or(RemoteError::NoRuntime)?;
-        let (outgoing, secondary) = open_sockets(addr, settings).map_err(bind_error)?;
+        let closed_ports = Arc::default();
+        let (outgoing, secondary) =
+            open_sockets(addr, settings, &closed_ports).map_err(bind_error)?;
         let start = |Opened { socket, tcp }| -> io::Result<Port> {
             let config = endpoint_config(identity, socket.local_addr()?, advertise);
             let server = (!is_client).then(|| server.clone());
@@ -112,6 +116,7 @@ impl QuicEndpoint {
             identity: identity.clone(),
             is_client,
             unfinished: Unfinished::default(),
+            closed_ports,
         })
     }
 
@@ -203,12 +208,17 @@ struct Opened {
 }
 
 /// Returns the socket that makes connections, and the other transport's if the node accepts both.
-fn open_sockets(addr: SocketAddr, settings: Settings) -> io::Result<(Opened, Option<Opened>)> {
-    let udp = |addr| open_udp(addr).map(|socket| Opened { socket, tcp: None });
+fn open_sockets(
+    addr: SocketAddr,
+    settings: Settings,
+    closed: &Arc<ClosedPorts>,
+) -> io::Result<(Opened, Option<Opened>)> {
+    let udp = |addr| open_udp(addr, closed).map(|socket| Opened { socket, tcp: None });
     #[cfg(all(feature = "testkit", feature = "cluster"))]
     if let Some(machine) = crate::base::sim::machine() {
         // A simulated network carries only datagrams.
-        let socket = machine.bind(addr)?;
+        let closed = Arc::clone(closed);
+        let socket = machine.bind(addr, Box::new(move |to| closed.insert(to)))?;
         return Ok((Opened { socket, tcp: None }, None));
     }
     let transport = match settings.transport {
@@ -217,13 +227,13 @@ fn open_sockets(addr: SocketAddr, settings: Settings) -> io::Result<(Opened, Opt
     };
     match transport {
         Transport::Udp => return Ok((udp(addr)?, None)),
-        Transport::Tcp => return Ok((open_tcp(addr, settings)?, None)),
+        Transport::Tcp => return Ok((open_tcp(addr, settings, closed)?, None)),
         Transport::UdpAcceptTcp | Transport::TcpAcceptUdp => {}
     }
     let mut attempts = if addr.port() == 0 { BIND_ATTEMPTS } else { 1 };
     loop {
         attempts -= 1;
-        let tcp = open_tcp(addr, settings)?;
+        let tcp = open_tcp(addr, settings, closed)?;
         match udp(tcp.socket.local_addr()?) {
             Ok(udp) if transport.outgoing() == Transport::Udp => return Ok((udp, Some(tcp))),
             Ok(udp) => return Ok((tcp, Some(udp))),
@@ -233,7 +243,7 @@ fn open_sockets(addr: SocketAddr, settings: Settings) -> io::Result<(Opened, Opt
     }
 }
 
-fn open_tcp(addr: SocketAddr, settings: Settings) -> io::Result<Opened> {
+fn open_tcp(addr: SocketAddr, settings: Settings, closed: &Arc<ClosedPorts>) -> io::Result<Opened> {
     let listener = (!settings.is_client).then(|| tcp::listen(addr));
     let listener = listener.transpose()?;
     let local = listener.as_ref().map_or(Ok(addr), |it| it.local_addr())?;
@@ -243,21 +253,28 @@ fn open_tcp(addr: SocketAddr, settings: Settings) -> io::Result<Opened> {
         connect_timeout: settings.dial_timeout,
         handshakes: settings.max_handshakes,
     };
-    let (socket, tcp) = TcpSocket::new(local, listener, limits);
+    let (socket, tcp) = TcpSocket::new(local, listener, limits, Arc::clone(closed));
     Ok(Opened {
         socket,
         tcp: Some(tcp),
     })
 }
 
-fn open_udp(addr: SocketAddr) -> io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
+#[cfg_attr(
+    not(target_os = "linux"),
+    allow(unused_variables, reason = "only Linux reports ICMP errors")
+)]
+fn open_udp(
+    addr: SocketAddr,
+    closed: &Arc<ClosedPorts>,
+) -> io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
     let socket = UdpSocket::bind(addr)?;
     let options = socket2::SockRef::from(&socket);
     // Smaller buffers only cost throughput.
     let _ = options.set_recv_buffer_size(SOCKET_BUFFER);
     let _ = options.set_send_buffer_size(SOCKET_BUFFER);
     #[cfg(target_os = "linux")]
-    return Ok(Arc::new(super::udp::Udp::new(socket)?));
+    return Ok(Arc::new(super::udp::Udp::new(socket, Arc::clone(closed))?));
     #[cfg(not(target_os = "linux"))]
     quinn::Runtime::wrap_udp_socket(&quinn::TokioRuntime, socket)
 }

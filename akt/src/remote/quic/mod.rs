@@ -6,11 +6,14 @@
 pub(crate) mod abandoned;
 mod accept;
 mod bounded_yield;
+pub(crate) mod closed_ports;
 pub(crate) mod connection;
 pub(super) mod dial;
 mod driver;
 pub(crate) mod endpoint;
 pub(crate) mod handshake;
+#[cfg(target_os = "linux")]
+mod icmp;
 pub(crate) mod identity;
 mod reader;
 pub(super) mod reload;

@@ -20,7 +20,7 @@ pub(super) const MAX_UDP_PAYLOAD: u16 = 6500;
 /// The number of such packets that fit the 64 KiB of one segmented send.
 const MAX_SEGMENTS: usize = 10;
 /// The bit in the first byte of a QUIC packet that is set only during the handshake.
-const LONG_HEADER: u8 = 0x80;
+pub(super) const LONG_HEADER: u8 = 0x80;
 /// The number of reads that are offloaded after a large read or write. During a bulk transfer, even a
 /// small acknowledgment makes a driver encrypt a whole window.
 const BULK_READS: u8 = 32;

@@ -32,6 +32,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc};
 use crate::base::{limits, time};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::remote::node_id::is_client;
+use crate::remote::quic::closed_ports::ClosedPorts;
 use crate::remote::quic::socket::MAX_UDP_PAYLOAD;
 
 const PREAMBLE: [u8; 8] = *b"akt/tcp1";
@@ -67,6 +68,7 @@ pub(super) struct TcpSocket {
     links: Mutex<HashMap<SocketAddr, Running>>,
     inbound: mpsc::Sender<Packet>,
     received: Mutex<mpsc::Receiver<Packet>>,
+    closed: Arc<ClosedPorts>,
     _accepting: TaskHandle,
 }
 
@@ -95,6 +97,7 @@ impl TcpSocket {
         local: SocketAddr,
         listener: Option<TcpListener>,
         limits: Limits,
+        closed: Arc<ClosedPorts>,
     ) -> (Arc<Self>, Tcp) {
         let (inbound, received) = mpsc::channel(limits::REMOTE_TCP_RECEIVE_PACKETS);
         // The task must not look at the socket before it exists.
@@ -111,6 +114,7 @@ impl TcpSocket {
             links: Mutex::default(),
             inbound,
             received: Mutex::new(received),
+            closed,
             _accepting: TaskHandle::new(&accepting),
         });
         let tcp = Tcp(Arc::downgrade(&socket));
@@ -137,6 +141,7 @@ impl TcpSocket {
             confirmed: Notify::new(),
             advertised: OnceLock::new(),
             inbound: self.inbound.clone(),
+            closed: Arc::clone(&self.closed),
         });
         let work = work(Arc::clone(&link));
         let own = Arc::clone(&link);
@@ -232,6 +237,7 @@ struct Link {
     confirmed: Notify,
     /// Where the authenticated peer of an incoming link listens, unless it is a client.
     advertised: OnceLock<SocketAddr>,
+    closed: Arc<ClosedPorts>,
     inbound: mpsc::Sender<Packet>,
 }
 
@@ -307,6 +313,10 @@ impl Link {
 
     fn log_end(&self, ended: io::Result<()>) {
         if let Err(error) = ended {
+            // A reset alone could come from a proxy, so only a refused reconnection counts.
+            if error.kind() == io::ErrorKind::ConnectionRefused {
+                self.closed.insert(self.peer);
+            }
             tracing::debug!(peer = %self.peer, %error, "a TCP connection ended");
         }
     }

@@ -22,6 +22,8 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
 use crate::base::time;
+use crate::remote::quic::closed_ports::ClosedPorts;
+use crate::remote::quic::icmp::Icmp;
 
 /// How long a sender waits if it cannot ask the kernel when the buffer has capacity.
 const RETRY_DELAY: Duration = Duration::from_millis(1);
@@ -30,6 +32,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(1);
 pub(super) struct Udp {
     readable: AsyncFd<UdpSocket>,
     state: UdpSocketState,
+    icmp: Icmp,
     /// A send has found the buffer full, and no sender has waited for it since.
     is_full: AtomicBool,
 }
@@ -43,10 +46,11 @@ fn register(socket: UdpSocket, interest: Interest) -> io::Result<AsyncFd<UdpSock
 }
 
 impl Udp {
-    pub(super) fn new(socket: UdpSocket) -> io::Result<Self> {
+    pub(super) fn new(socket: UdpSocket, closed: Arc<ClosedPorts>) -> io::Result<Self> {
         // This also makes the socket nonblocking.
         let state = UdpSocketState::new((&socket).into())?;
         Ok(Self {
+            icmp: Icmp::new(&socket, closed),
             readable: register(socket, Interest::READABLE)?,
             state,
             is_full: AtomicBool::new(false),
@@ -81,6 +85,12 @@ impl AsyncUdpSocket for Udp {
     }
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
+        self.icmp.note_sent(transmit.destination, transmit.contents);
+        if self.state.try_send(self.socket().into(), transmit).is_ok() {
+            return Ok(());
+        }
+        // An ICMP error fails the next send to any address, so the packet is sent again.
+        self.icmp.read_errors(self.socket());
         // The only error is `WouldBlock`, after which quinn polls for writability.
         self.state
             .send(self.socket().into(), transmit)
@@ -105,7 +115,7 @@ impl AsyncUdpSocket for Udp {
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => readiness.clear_ready(),
                 // Such an error concerns one packet, but quinn would close the endpoint.
-                Err(_) => {}
+                Err(_) => self.icmp.read_errors(self.socket()),
             }
         }
     }
@@ -166,7 +176,7 @@ mod tests {
     const DEADLINE: Duration = Duration::from_secs(20);
 
     fn open() -> Arc<Udp> {
-        Arc::new(Udp::new(UdpSocket::bind("127.0.0.1:0").unwrap()).unwrap())
+        Arc::new(Udp::new(UdpSocket::bind("127.0.0.1:0").unwrap(), Arc::default()).unwrap())
     }
 
     fn send(from: &Udp, to: &Udp, byte: u8) {

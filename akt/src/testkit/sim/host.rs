@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use super::disk::Disk;
 use super::network::{Network, Socket};
 use crate::base::rng::Rng;
-use crate::base::sim::Machine;
+use crate::base::sim::{Machine, OnRefusal};
 use crate::base::{sim, time};
 use crate::dispatch::task;
 use crate::node::{Node, NodeBuilder, NodeError};
@@ -67,8 +67,17 @@ impl Machine for Hardware {
         self.rng.lock().next_u64()
     }
 
-    fn bind(&self, addr: SocketAddr) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
-        Ok(Arc::new(Socket::bind(&self.network, self.ip, addr.port())?))
+    fn bind(
+        &self,
+        addr: SocketAddr,
+        on_refusal: OnRefusal,
+    ) -> std::io::Result<Arc<dyn quinn::AsyncUdpSocket>> {
+        Ok(Arc::new(Socket::bind(
+            &self.network,
+            self.ip,
+            addr.port(),
+            on_refusal,
+        )?))
     }
 
     fn open(&self, path: &Path) -> Result<redb::Database, redb::DatabaseError> {

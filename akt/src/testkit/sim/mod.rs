@@ -159,9 +159,16 @@ impl Simulation {
         });
     }
 
-    /// Kills a node's process. Its data directory is kept.
+    /// Stops a node's machine, which then drops all packets. Its data directory is kept.
     pub fn crash(&mut self, node: usize) {
         self.hosts[node].crash();
+    }
+
+    /// Kills a node's process, like `SIGKILL`. Unlike after a [`crash`](Self::crash), its machine
+    /// refuses packets, so the other nodes notice sooner.
+    pub fn kill(&mut self, node: usize) {
+        self.crash(node);
+        self.network.lock().killed.insert(self.addr(node).ip());
     }
 
     /// Shuts a node down gracefully, and waits until it has stopped.
@@ -211,6 +218,12 @@ impl Simulation {
             .insert((self.addr(from).ip(), self.addr(to).ip()));
     }
 
+    /// Like [`cut`](Self::cut), but a firewall refuses the packets as if the port were closed.
+    pub fn reject(&mut self, from: usize, to: usize) {
+        let link = (self.addr(from).ip(), self.addr(to).ip());
+        self.network.lock().rejecting.insert(link);
+    }
+
     /// Drops the packets between a node and the simulation's store.
     #[cfg(feature = "persistence")]
     pub fn cut_store(&mut self, node: usize) {
@@ -236,6 +249,7 @@ impl Simulation {
             .iter()
             .for_each(crate::persistence::MemoryStore::heal);
         self.network.lock().cut.clear();
+        self.network.lock().rejecting.clear();
     }
 
     /// Sets the share of packets that is lost, from 0 to 1.

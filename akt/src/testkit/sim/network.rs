@@ -19,14 +19,21 @@ use quinn::{AsyncUdpSocket, UdpPoller};
 
 use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::rng::Rng;
+use crate::base::sim::OnRefusal;
 
 /// The packets that a socket buffers, for example while its node is paused.
 const RECEIVE_BUFFER: usize = 4096;
 
-#[derive(Debug, Default)]
 struct Inbox {
     packets: VecDeque<(SocketAddr, Vec<u8>)>,
     waker: Option<Waker>,
+    on_refusal: OnRefusal,
+}
+
+impl std::fmt::Debug for Inbox {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Inbox").finish_non_exhaustive()
+    }
 }
 
 #[derive(Debug)]
@@ -37,6 +44,10 @@ pub(super) struct Network {
     pub(super) delay: Range<Duration>,
     /// The directed links that drop everything.
     pub(super) cut: OrderedSet<(IpAddr, IpAddr)>,
+    /// The directed links that refuse everything.
+    pub(super) rejecting: OrderedSet<(IpAddr, IpAddr)>,
+    /// The machines that run without their process.
+    pub(super) killed: OrderedSet<IpAddr>,
     sockets: OrderedMap<SocketAddr, Inbox>,
     /// By arrival time, source and destination.
     in_flight: OrderedMap<(Duration, SocketAddr, SocketAddr), Vec<Vec<u8>>>,
@@ -51,6 +62,8 @@ impl Network {
             loss: 0.0,
             delay: Duration::ZERO..Duration::ZERO,
             cut: OrderedSet::new(),
+            rejecting: OrderedSet::new(),
+            killed: OrderedSet::new(),
             sockets: OrderedMap::new(),
             in_flight: OrderedMap::new(),
             bytes: 0,
@@ -90,7 +103,13 @@ impl Network {
             .filter(|first| first.key().0 <= self.now)
         {
             let ((_, from, to), packets) = first.remove_entry();
-            if let Some(inbox) = self.sockets.get_mut(&to) {
+            let is_closed =
+                self.killed.contains(&to.ip()) && !self.cut.contains(&(to.ip(), from.ip()));
+            if is_closed || self.rejecting.contains(&(from.ip(), to.ip())) {
+                if let Some(sender) = self.sockets.get(&from) {
+                    (sender.on_refusal)(to);
+                }
+            } else if let Some(inbox) = self.sockets.get_mut(&to) {
                 inbox
                     .packets
                     .extend(packets.into_iter().map(|packet| (from, packet)));
@@ -103,6 +122,7 @@ impl Network {
 
     /// Closes a machine's sockets, so that it sends nothing while it is torn down.
     pub(super) fn unplug(&mut self, ip: IpAddr) -> impl Sized + use<> {
+        self.killed.remove(&ip);
         self.sockets
             .extract_if(.., |addr, _| addr.ip() == ip)
             .collect::<Vec<_>>()
@@ -116,7 +136,12 @@ pub(super) struct Socket {
 }
 
 impl Socket {
-    pub(super) fn bind(network: &Arc<Mutex<Network>>, ip: IpAddr, port: u16) -> io::Result<Self> {
+    pub(super) fn bind(
+        network: &Arc<Mutex<Network>>,
+        ip: IpAddr,
+        port: u16,
+        on_refusal: OnRefusal,
+    ) -> io::Result<Self> {
         let sockets = &mut network.lock().sockets;
         let ports = if port == 0 {
             49_152..=u16::MAX
@@ -127,7 +152,12 @@ impl Socket {
             .map(|port| SocketAddr::new(ip, port))
             .find(|addr| !sockets.contains_key(addr))
             .ok_or(io::ErrorKind::AddrInUse)?;
-        sockets.insert(addr, Inbox::default());
+        let inbox = Inbox {
+            packets: VecDeque::new(),
+            waker: None,
+            on_refusal,
+        };
+        sockets.insert(addr, inbox);
         Ok(Self {
             network: Arc::clone(network),
             addr,
