@@ -32,6 +32,7 @@ mod mailboxes;
 mod model;
 mod overload;
 mod pages;
+mod partial_failures;
 mod postgres;
 #[cfg(unix)]
 mod postgres_budget;

@@ -3,6 +3,9 @@
 //!
 //! A store may give up on a batch because a row is locked. Such a batch is set aside, so that later
 //! ones proceed. One more task halves it until the locked entities are alone, and retries those.
+//!
+//! A store may also fail a batch [only for](StoreError::only_for) some entities, whose shard is down.
+//! Those are not set aside, because they would keep their load permits and their transactions' locks.
 
 mod schedule;
 
@@ -12,6 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use futures_util::future::join_all;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
@@ -22,6 +26,7 @@ use super::store::{DueBy, EntityId, RecordId, Store, StoreFuture, Write};
 use super::{StoreError, StoreErrorKind};
 use crate::actor::admission::{Admission, Stall};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_RETRY, STORE_TIMEOUT};
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant, Pulse};
 use crate::dispatch::task;
@@ -48,30 +53,42 @@ type Caller<O> = oneshot::Sender<Result<O, StoreError>>;
 
 /// What a request passes to the store.
 pub(super) trait Input: Clone + Send + 'static {
+    fn writes(&self) -> &[Write] {
+        &[]
+    }
+
+    /// Returns `true` if this writes or looks up one of `entities`.
+    fn involves(&self, entities: &HashSet<EntityId>) -> bool {
+        let mut writes = self.writes().iter();
+        writes.any(|write| entities.contains(&write.entity))
+    }
+
     /// Returns a bit for each slice that this appends events to, in any kind.
     fn slices(&self) -> u64 {
-        0
+        let appends = self.writes().iter().filter(|it| !it.events.is_empty());
+        appends.fold(0, |slices, write| slices | (1 << write.entity.slice()))
     }
 }
 
 impl Input for super::epochs::Raise {}
 impl Input for EntityId {}
 impl Input for DueBy {}
-impl Input for Vec<RecordId> {}
+
+impl Input for Vec<RecordId> {
+    fn involves(&self, entities: &HashSet<EntityId>) -> bool {
+        self.iter().any(|record| entities.contains(&record.entity))
+    }
+}
 
 impl Input for Write {
-    fn slices(&self) -> u64 {
-        if self.events.is_empty() {
-            0
-        } else {
-            1 << self.entity.slice()
-        }
+    fn writes(&self) -> &[Write] {
+        std::slice::from_ref(self)
     }
 }
 
 impl Input for Vec<Write> {
-    fn slices(&self) -> u64 {
-        self.iter().fold(0, |slices, write| slices | write.slices())
+    fn writes(&self) -> &[Write] {
+        self
     }
 }
 
@@ -305,8 +322,10 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
     async fn work(self: Arc<Self>) {
         while let Some(Batch { requests, running }) = self.take() {
             let is_shared = requests.len() > 1;
+            let groups = self.split_by_commit_group(requests).into_iter();
+            let results = join_all(groups.map(|group| self.attempt(group))).await;
             // This comes before `finish`, so that no held request overtakes one that has met a lock.
-            if let Err(requests) = self.attempt(requests).await {
+            for requests in results.into_iter().filter_map(Result::err) {
                 self.set_aside(requests);
             }
             self.finish(&running);
@@ -325,11 +344,45 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
         state.release_held();
     }
 
-    /// Runs a batch and replies to its callers, or returns it if it has met a lock.
-    async fn attempt(&self, batch: Vec<Request<I, O>>) -> Result<(), Vec<Request<I, O>>> {
-        let inputs: Vec<_> = batch.iter().map(|request| request.input.clone()).collect();
-        let operation = async { (self.run)(&*self.store, inputs).await };
-        let result = bounded(IN_BATCH.scope((), operation)).await;
+    fn split_by_commit_group(&self, batch: Vec<Request<I, O>>) -> Vec<Vec<Request<I, O>>> {
+        let group_of = |request: &Request<I, O>| match request.input.writes() {
+            [] => 0,
+            writes => self.store.commit_group(writes),
+        };
+        if batch.iter().all(|request| group_of(request) == 0) {
+            return vec![batch];
+        }
+        let mut groups = OrderedMap::<u64, Vec<_>>::new();
+        for request in batch {
+            groups.entry(group_of(&request)).or_default().push(request);
+        }
+        groups.into_values().collect()
+    }
+
+    /// Runs a batch and replies to its callers, or returns those that remain if it has met a lock.
+    async fn attempt(&self, mut batch: Vec<Request<I, O>>) -> Result<(), Vec<Request<I, O>>> {
+        let result = loop {
+            let inputs: Vec<_> = batch.iter().map(|request| request.input.clone()).collect();
+            let operation = async { (self.run)(&*self.store, inputs).await };
+            let result = bounded(IN_BATCH.scope((), operation)).await;
+            let Some(partial) = result.as_ref().err().and_then(StoreError::as_partial) else {
+                break result;
+            };
+            let is_affected = |request: &mut Request<I, O>| {
+                partial.entities.contains(&request.entity)
+                    || request.input.involves(&partial.entities)
+            };
+            let size = batch.len();
+            for request in batch.extract_if(.., is_affected) {
+                drop(request.caller.send(Err(partial.source.clone())));
+            }
+            if batch.is_empty() {
+                return Ok(());
+            }
+            if batch.len() == size {
+                break result;
+            }
+        };
         if result.as_ref().is_err_and(StoreError::is_locked) {
             self.pulse.beat();
             return Err(batch);
@@ -377,12 +430,17 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
             let Some(batch) = self.state.lock().aside.take() else {
                 return;
             };
-            let entities: Vec<_> = batch.iter().map(|request| request.entity.clone()).collect();
-            match self.attempt(batch).await {
-                Ok(()) => {
-                    let aside = &mut self.state.lock().aside;
-                    entities.iter().for_each(|entity| aside.advance(entity));
-                }
+            let mut ended: OrderedSet<_> =
+                batch.iter().map(|request| request.entity.clone()).collect();
+            let result = self.attempt(batch).await;
+            for request in result.as_ref().err().into_iter().flatten() {
+                ended.remove(&request.entity);
+            }
+            for entity in &ended {
+                self.state.lock().aside.advance(entity);
+            }
+            match result {
+                Ok(()) => {}
                 Err(mut batch) if batch.len() > 1 => {
                     let second_half = batch.split_off(batch.len() / 2);
                     let aside = &mut self.state.lock().aside;

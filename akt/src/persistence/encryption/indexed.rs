@@ -42,6 +42,7 @@ impl Encrypted {
 impl IndexedStore for Encrypted {
     fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>> {
         Box::pin(async move {
+            self.require_keys(&entities).await?;
             // The keys are read second, so they are at least as new as the data. An unknown entity
             // gets no key either.
             let mut found = indexed(&*self.inner)?.load(entities.clone()).await?;

@@ -82,7 +82,11 @@ impl Encryption {
     /// Checks that the key store responds.
     pub(super) async fn probe(&self) -> Result<(), StoreError> {
         let marker = EntityId::new(ENCRYPTION_KIND, Vec::new());
-        self.keys.load(vec![marker]).await.map(drop)
+        match self.keys.load(vec![marker]).await {
+            // The key store still serves other entities.
+            Err(error) if error.as_partial().is_some() => Ok(()),
+            result => result.map(drop),
+        }
     }
 
     fn note_loaded(&self, entity: &EntityId, key: &cipher::DataKey) {

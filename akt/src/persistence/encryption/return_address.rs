@@ -105,7 +105,7 @@ impl Encrypted {
                 .encryption
                 .load(&[address.sender.clone()].into())
                 .await
-                .map_err(StoreError::unwritten)?;
+                .map_err(|error| error.unwritten().only_for([write.entity.clone()]))?;
             let callback = Reader::new(&keys, &address.sender)
                 .decrypt(Place::Record(&address.name), &address.callback);
             // This fails if the sender has been erased too.

@@ -18,7 +18,7 @@ use super::Encryption;
 use super::cipher::{Cipher, DataKey, Nonces, Place, is_encrypted};
 use super::keyring::Keys;
 use crate::base::backoff::Backoff;
-use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX};
+use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX, STORE_TIMEOUT};
 use crate::base::ordered::OrderedSet;
 use crate::base::rng::Rng;
 use crate::base::time::{self, WallClock};
@@ -62,6 +62,8 @@ pub(super) struct Encrypted {
     pub(super) clock: Arc<WallClock>,
     /// Set by [`check_keys`](Self::check_keys).
     pub(super) index_key: OnceLock<ring::hmac::Key>,
+    /// When the key store last failed a load for only some entities.
+    key_outage: parking_lot::Mutex<Option<time::Instant>>,
 }
 
 impl Encrypted {
@@ -75,6 +77,7 @@ impl Encrypted {
             encryption,
             clock,
             index_key: OnceLock::new(),
+            key_outage: parking_lot::Mutex::new(None),
         }
     }
 
@@ -202,6 +205,7 @@ impl Encrypted {
         &self,
         entities: Vec<EntityId>,
     ) -> Result<(Vec<Activation>, bool), StoreError> {
+        self.require_keys(&entities).await?;
         // The keys are read second, so they are at least as new as the data.
         let mut found = self.inner.activate(entities.clone()).await?;
         let loaded = entities.iter().zip(&found).collect();
@@ -213,6 +217,24 @@ impl Encrypted {
         Ok((found, is_current))
     }
 
+    async fn load_keys(&self, entities: &OrderedSet<EntityId>) -> Result<Keys, StoreError> {
+        let keys = self.encryption.load(entities).await;
+        if keys.as_ref().is_err_and(|it| it.as_partial().is_some()) {
+            *self.key_outage.lock() = Some(time::now());
+        }
+        keys
+    }
+
+    /// While a part of the key store is down, keeps loads that must fail from writing to the store.
+    pub(super) async fn require_keys(&self, entities: &[EntityId]) -> Result<(), StoreError> {
+        let outage = *self.key_outage.lock();
+        if outage.is_some_and(|last| time::now() < last + STORE_TIMEOUT) {
+            let entities = entities.iter().cloned().collect();
+            self.load_keys(&entities).await?;
+        }
+        Ok(())
+    }
+
     /// Reads the keys of loaded entities, and creates those of the ones without encrypted data.
     ///
     /// A new key for any other would hide the loss, and keep the right key from being saved again.
@@ -221,7 +243,7 @@ impl Encrypted {
         loaded: Vec<(&EntityId, &Activation)>,
     ) -> Result<Keys, StoreError> {
         let entities = loaded.iter().map(|&(entity, _)| entity.clone()).collect();
-        let mut keys = self.encryption.load(&entities).await?;
+        let mut keys = self.load_keys(&entities).await?;
         for (entity, found) in loaded {
             if !keys.contains_key(entity) && self.has_encrypted_data(entity, found).await? {
                 keys.insert(entity.clone(), Err(MISSING_KEY.to_owned()));
@@ -245,15 +267,27 @@ impl Encrypted {
     /// Reads the keys of the writers and of their recipients.
     async fn keys_for<'a>(
         &self,
-        writes: impl IntoIterator<Item = &'a Write>,
+        writes: impl IntoIterator<Item = &'a Write> + Clone,
     ) -> Result<Keys, StoreError> {
-        let mut needed = OrderedSet::new();
-        for write in writes {
-            needed.insert(write.entity.clone());
-            needed.extend(write.put.iter().map(|record| record.entity.clone()));
-        }
+        let needed: OrderedSet<_> = writes
+            .clone()
+            .into_iter()
+            .flat_map(key_owners)
+            .cloned()
+            .collect();
         let keys = self.encryption.load_or_create(needed).await;
-        keys.map_err(StoreError::unwritten)
+        keys.map_err(|error| {
+            let Some(partial) = error.as_partial() else {
+                return error.unwritten();
+            };
+            let is_affected =
+                |write: &&Write| key_owners(write).any(|owner| partial.entities.contains(owner));
+            let affected = writes.into_iter().filter(is_affected);
+            partial
+                .source
+                .clone()
+                .only_for(affected.map(|write| write.entity.clone()))
+        })
     }
 
     /// Encrypts a write, or returns its outcome if it must not be committed.
@@ -366,6 +400,11 @@ fn merge(refusals: Vec<Option<WriteOutcome>>, outcomes: Vec<WriteOutcome>) -> Ve
     refusals.into_iter().map_while(outcome).collect()
 }
 
+fn key_owners(write: &Write) -> impl Iterator<Item = &EntityId> {
+    let recipients = write.put.iter().map(|record| &record.entity);
+    recipients.chain([&write.entity])
+}
+
 fn is_key_of(key: &DataKey, write: &Write) -> bool {
     u64::from(key.generation) == write.epoch >> EPOCH_BITS
 }
@@ -392,6 +431,10 @@ impl Store for Encrypted {
 
     fn concurrent_commits(&self) -> usize {
         self.inner.concurrent_commits()
+    }
+
+    fn commit_group(&self, writes: &[Write]) -> u64 {
+        self.inner.commit_group(writes)
     }
 
     fn server_time(&self) -> StoreFuture<'_, Option<u64>> {

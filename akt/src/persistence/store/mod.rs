@@ -16,6 +16,7 @@ mod inspect;
 pub(crate) mod manifest;
 pub(super) mod memory;
 mod page;
+mod partial;
 #[cfg(feature = "postgres")]
 pub(super) mod postgres;
 mod projections;
@@ -74,6 +75,13 @@ pub trait Store: Send + Sync + 'static {
     /// asks again after each batch.
     fn concurrent_commits(&self) -> usize {
         1
+    }
+
+    /// Returns the group, such as the shard, of a write or of a transaction's `writes`. Only those of
+    /// one group share a commit, and so its outcome. A store that wraps another should pass this call on.
+    fn commit_group(&self, writes: &[Write]) -> u64 {
+        let _ = writes;
+        0
     }
 
     /// Returns the time of the database server, with which nodes check their own clocks. The default
