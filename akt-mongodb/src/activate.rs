@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use mongodb::ClientSession;
 use mongodb::bson::doc;
 
-use crate::MongoStore;
+use crate::backend::Backend;
 use crate::error::unavailable;
 use crate::layout::{self, int};
 use crate::query::Query;
@@ -32,7 +32,7 @@ enum Mode {
     Load,
 }
 
-impl MongoStore {
+impl Backend {
     pub(crate) async fn activate_all(
         &self,
         entities: Vec<EntityId>,
@@ -75,7 +75,7 @@ impl MongoStore {
     }
 
     async fn raise_all(&self, entities: Vec<EntityId>, mode: Mode) -> Result<Raised, StoreError> {
-        let routes = self.routes().await;
+        let routes = self.routes();
         let mut by_shard = BTreeMap::<&str, Vec<EntityId>>::new();
         for entity in entities {
             by_shard
@@ -179,7 +179,7 @@ impl MongoStore {
     ) -> Result<BTreeMap<Vec<u8>, u64>, StoreError> {
         let ids: BTreeSet<_> = entities
             .iter()
-            .map(|entity| layout::entity_id(&EntityId::new(SWEEP_KIND, entity.kind.to_string())))
+            .map(|entity| sweep_id(&entity.kind))
             .collect();
         let filter = doc! { "_id": { "$in": Vec::from_iter(ids) } };
         let sweeps = self
@@ -194,6 +194,11 @@ impl MongoStore {
         }
         Ok(floors)
     }
+}
+
+/// Returns the ID of the row that has the epoch floor of `kind`.
+pub(crate) fn sweep_id(kind: &str) -> String {
+    layout::entity_id(&EntityId::new(SWEEP_KIND, kind.to_owned()))
 }
 
 fn rows_and_records(entities: &[EntityId], mode: Mode) -> Query {

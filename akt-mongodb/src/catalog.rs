@@ -10,9 +10,10 @@ use akt::persistence::store::{EntityId, IndexId, IndexState, SLICES};
 use mongodb::bson::doc;
 use mongodb::options::WriteModel;
 
+use crate::backend::Backend;
 use crate::error::corrupt;
+use crate::layout;
 use crate::query::Documents;
-use crate::{MongoStore, layout};
 
 pub(crate) fn state_name(state: IndexState) -> &'static str {
     match state {
@@ -56,7 +57,7 @@ fn state_path(index: &IndexId) -> String {
     format!("states.{}", layout::hex(index.name.as_bytes()))
 }
 
-impl MongoStore {
+impl Backend {
     /// Returns the changes that set the state of an index, and of its copies.
     pub(crate) fn set_state(&self, index: &IndexId, state: IndexState) -> Vec<WriteModel> {
         let update = doc! { "$set": { "state": state_name(state) } };

@@ -2,6 +2,8 @@
 //!
 //! MongoDB has no `SKIP LOCKED`, so hosts that work off a backlog would all select its first page. A
 //! host that has lost records to another therefore starts with a random range of slices.
+//!
+//! While a shard is down, a claim covers only the available documents.
 
 use std::sync::atomic::Ordering;
 
@@ -10,18 +12,13 @@ use akt::persistence::store::{Claimed, SLICES};
 use bytes::Bytes;
 use mongodb::bson::{Document, doc};
 
-use crate::MongoStore;
-use crate::error::{unavailable, write_error};
+use crate::backend::Backend;
+use crate::error::{read_error, unavailable, write_error};
 use crate::layout::{self, int};
 use crate::query::Query;
 
 /// The number of slices in such a range.
 const RANGE_SLICES: u16 = 8;
-
-fn by_wake_time(filter: Document, limit: usize) -> Query {
-    let query = Query::new(layout::BY_WAKE, filter).sort(doc! { "wake": 1 });
-    query.fields(doc! { "key": 1, "wake": 1 }).limit(limit)
-}
 
 /// Selects the IDs in a random range of slices.
 pub(crate) fn random_range() -> Result<Document, StoreError> {
@@ -32,7 +29,7 @@ pub(crate) fn random_range() -> Result<Document, StoreError> {
     )
 }
 
-impl MongoStore {
+impl Backend {
     pub(crate) async fn claim_due(
         &self,
         kind: &str,
@@ -47,14 +44,14 @@ impl MongoStore {
         }
         let due = doc! { "kind": kind, "wake": { "$exists": true, "$lte": int(now) } };
         let is_contended = &self.shared.is_claim_contended;
-        if is_contended.load(Ordering::Relaxed) {
+        if is_contended.load(Ordering::Relaxed) && !self.routes().has_outage() {
             let mut filter = due.clone();
             filter.insert("_id", random_range()?);
-            let found = self.fetch(by_wake_time(filter, limit)).await?;
+            let found = self.earliest(filter, limit).await?;
             keys = self.postpone(&found, until).await?;
         }
         if keys.len() < limit {
-            let found = self.fetch(by_wake_time(due, limit - keys.len())).await?;
+            let found = self.earliest(due, limit - keys.len()).await?;
             let won = self.postpone(&found, until).await?;
             is_contended.store(won.len() < found.len(), Ordering::Relaxed);
             keys.extend(won);
@@ -63,13 +60,36 @@ impl MongoStore {
         Ok(Claimed { keys, next })
     }
 
+    /// Returns the records with the earliest wake times.
+    async fn earliest(
+        &self,
+        mut filter: Document,
+        limit: usize,
+    ) -> Result<Vec<Document>, StoreError> {
+        let query = |filter: Document| {
+            let query = Query::new(layout::BY_WAKE, filter).sort(doc! { "wake": 1 });
+            query.fields(doc! { "key": 1, "wake": 1 }).limit(limit)
+        };
+        let routes = self.routes();
+        if !routes.has_outage() {
+            return self.fetch(query(filter)).await;
+        }
+        filter.extend(routes.available());
+        // A causal read would wait for each locked record that it passes.
+        let start = self.client.start_session().causal_consistency(false);
+        let mut session = start.await.map_err(read_error)?;
+        let mut found = self.fetch_in(&mut session, query(filter)).await?;
+        let id = |record: &Document| record.get_str("_id").unwrap_or("").to_owned();
+        let ids = found.iter().map(id).collect();
+        self.shared.monitor.test_locks(ids).await;
+        let routes = self.routes();
+        found.retain(|record| !routes.locked.contains(&id(record)));
+        Ok(found)
+    }
+
     async fn next_wake_time(&self, kind: &str) -> Result<Option<u64>, StoreError> {
-        let found = self
-            .fetch(by_wake_time(
-                doc! { "kind": kind, "wake": { "$exists": true } },
-                1,
-            ))
-            .await?;
+        let filter = doc! { "kind": kind, "wake": { "$exists": true } };
+        let found = self.earliest(filter, 1).await?;
         found
             .first()
             .map(|record| layout::number(record, "wake"))

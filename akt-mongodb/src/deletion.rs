@@ -12,8 +12,9 @@ use mongodb::ClientSession;
 use mongodb::bson::doc;
 use tokio::time::{Instant, sleep_until};
 
-use crate::MongoStore;
+use crate::backend::Backend;
 use crate::layout::{self, deletion_id, event_id};
+use crate::operation::spawn;
 use crate::query::Query;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -21,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The most events in one transaction.
 const PAGE_EVENTS: usize = 1024;
 
-impl MongoStore {
+impl Backend {
     pub(crate) async fn undeleted_events(
         &self,
         entity: &EntityId,
@@ -48,10 +49,9 @@ impl MongoStore {
     }
 
     /// Starts a task that ends once it has the last clone of the store.
-    #[allow(clippy::disallowed_methods, reason = "akt's own spawner is private")]
     pub(crate) fn spawn_deletions(&self) {
         let store = self.clone();
-        tokio::spawn(async move {
+        spawn(async move {
             while Arc::strong_count(&store.shared) > 1 {
                 if let Err(error) = Box::pin(store.finish_deletions()).await {
                     tracing::debug!(%error, "failed to delete events; retrying");
@@ -61,7 +61,7 @@ impl MongoStore {
         });
     }
 
-    pub(crate) async fn finish_deletions(&self) -> Result<(), StoreError> {
+    async fn finish_deletions(&self) -> Result<(), StoreError> {
         let any = Query::new(layout::BY_DELETION, doc! { "type": layout::DELETION }).limit(1);
         while let Some(deletion) = self.fetch(any.clone()).await?.pop() {
             let id = layout::text(&deletion, "_id")?;
@@ -103,7 +103,7 @@ impl MongoStore {
             )),
             None => self.delete_model(doc! { "_id": id }),
         };
-        let mut changes = vec![progress, self.guard_model(entity.slice())];
+        let mut changes = vec![progress, self.guard_model(entity.slice()).await];
         for event in &events {
             let filter = doc! { "_id": layout::text(event, "_id")? };
             changes.push(if layout::number(event, "position")? <= read {

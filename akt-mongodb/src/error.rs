@@ -8,6 +8,12 @@ use mongodb::error::{Error, ErrorKind, WriteFailure};
 
 pub(crate) const DUPLICATE_KEY: i32 = 11000;
 pub(crate) const UNAUTHORIZED: i32 = 13;
+pub(crate) const TIME_EXPIRED: i32 = 50;
+pub(crate) const NAMESPACE_NOT_FOUND: i32 = 26;
+const BAD_VALUE: i32 = 2;
+const MECHANISM_UNAVAILABLE: i32 = 334;
+/// Atlas refuses a wrong password with this code.
+const ATLAS_ERROR: i32 = 8000;
 const AUTHENTICATION_FAILED: i32 = 18;
 const INVALID_NAMESPACE: i32 = 73;
 const TRANSACTION_TOO_LARGE: i32 = 388;
@@ -40,6 +46,33 @@ pub(crate) fn code(error: &Error) -> Option<i32> {
     }
 }
 
+/// Returns `true` if a command has exceeded its `maxTimeMS`.
+pub(crate) fn is_expired(error: &Error) -> bool {
+    code(error) == Some(TIME_EXPIRED)
+}
+
+/// Returns `true` if a query's hint names no index. The server has no separate code for that.
+pub(crate) fn is_missing_index(error: &Error) -> bool {
+    matches!(&*error.kind, ErrorKind::Command(error) if error.code == BAD_VALUE && error.message.contains("hint"))
+}
+
+/// The driver reports any error of the server during a SASL exchange as failed authentication.
+fn is_interrupted_authentication(error: &Error) -> bool {
+    const REFUSALS: [i32; 5] = [
+        AUTHENTICATION_FAILED,
+        UNAUTHORIZED,
+        BAD_VALUE,
+        MECHANISM_UNAVAILABLE,
+        ATLAS_ERROR,
+    ];
+    let reply = error
+        .source()
+        .and_then(|source| source.downcast_ref::<Box<Error>>());
+    reply
+        .and_then(|reply| code(reply))
+        .is_some_and(|code| !REFUSALS.contains(&code))
+}
+
 /// Returns the driver's error that `error` was converted from.
 pub(crate) fn cause(error: &StoreError) -> Option<&Error> {
     error.source()?.downcast_ref()
@@ -63,6 +96,7 @@ pub(crate) fn write_error(error: Error) -> StoreError {
 /// Returns the kind of an error that a retry would repeat.
 fn refusal(error: &Error) -> Option<StoreErrorKind> {
     match &*error.kind {
+        ErrorKind::Authentication { .. } if is_interrupted_authentication(error) => None,
         ErrorKind::Authentication { .. }
         | ErrorKind::InvalidArgument { .. }
         | ErrorKind::InvalidTlsConfig { .. }

@@ -1,7 +1,7 @@
 //! Waits for the commits that may have missed a change to an index or a projection.
 //!
 //! A commit may have taken its snapshot before such a change. So it also writes one of many *guard*
-//! documents, and [`MongoStore::wait_for_writers`] writes all of them. If the commit writes its guard
+//! documents, and [`Backend::wait_for_writers`] writes all of them. If the commit writes its guard
 //! first, that call waits for it. Otherwise, the commit conflicts, and is repeated with a new snapshot.
 //!
 //! A store runs one such *round* at a time, and its callers share rounds. The server continues a write
@@ -16,14 +16,15 @@ use std::time::Duration;
 use akt::persistence::StoreError;
 use akt::persistence::StoreErrorKind::OutcomeUnknown;
 use akt::persistence::store::SLICES;
-use mongodb::bson::{Document, doc};
+use mongodb::bson::{Bson, Document, doc};
 use mongodb::options::WriteModel;
 use tokio::sync::Mutex;
-use tokio::time::timeout;
 
-use crate::error::{DUPLICATE_KEY, code, unavailable, write_error};
+use crate::backend::Backend;
+use crate::error::{DUPLICATE_KEY, TIME_EXPIRED, is_expired, unavailable, write_error};
+use crate::layout;
+use crate::operation::run_to_completion;
 use crate::query::Query;
-use crate::{MongoStore, layout};
 
 /// Enough that two running commits seldom share a guard. It is part of the stored format.
 const GUARDS_PER_SLICE: u64 = 32;
@@ -31,8 +32,8 @@ const GUARDS_PER_SLICE: u64 = 32;
 /// A guard remembers this many rounds. One that more have overtaken writes the guard again.
 const KEPT_MARKS: i32 = 32;
 
-/// Keeps a round on a dead connection from blocking all later ones.
-const ROUND_TIMEOUT: Duration = Duration::from_secs(60);
+/// The server ends a statement after this time, and the round continues with the remaining guards.
+const STATEMENT_TIME: Duration = Duration::from_secs(60);
 
 /// The number of a round. They start at 1.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
@@ -65,20 +66,19 @@ impl Rounds {
     }
 }
 
-/// Runs `work` in a task, so that it continues if the caller times out.
-#[allow(clippy::disallowed_methods, reason = "akt's own spawner is private")]
-pub(crate) async fn run_to_completion(
-    work: impl Future<Output = Result<(), StoreError>> + Send + 'static,
-) -> Result<(), StoreError> {
-    let task = tokio::spawn(work);
-    task.await
-        .map_err(|error| StoreError::new(OutcomeUnknown, error))?
-}
-
-impl MongoStore {
-    pub(crate) fn guard_model(&self, slice: u16) -> WriteModel {
-        let number = self.shared.next_guard.fetch_add(1, Ordering::Relaxed);
-        self.lock_model(layout::guard_id(slice, number % GUARDS_PER_SLICE))
+impl Backend {
+    /// Returns the write of a guard, and avoids those that a failed shard has left locked.
+    pub(crate) async fn guard_model(&self, slice: u16) -> WriteModel {
+        let mut id = String::new();
+        for _ in 0..GUARDS_PER_SLICE {
+            let number = self.shared.next_guard.fetch_add(1, Ordering::Relaxed);
+            id = layout::guard_id(slice, number % GUARDS_PER_SLICE);
+            self.shared.monitor.test_locks([id.clone()].into()).await;
+            if !self.routes().locked.contains(&id) {
+                break;
+            }
+        }
+        self.lock_model(id)
     }
 
     /// Returns once no write can commit with a snapshot from before this call.
@@ -100,8 +100,7 @@ impl MongoStore {
         debug_assert!(round >= needed);
         let store = self.clone();
         run_to_completion(async move {
-            let marked = timeout(ROUND_TIMEOUT, Box::pin(store.mark_all_guards())).await;
-            marked.map_err(|elapsed| StoreError::new(OutcomeUnknown, elapsed))??;
+            Box::pin(store.mark_all_guards()).await?;
             store.shared.rounds.complete(round);
             drop(running);
             Ok(())
@@ -139,21 +138,43 @@ impl MongoStore {
         let mut filter = doc! { "_id": { "$in": Vec::from_iter(ids) } };
         let update = doc! { "$push": { "marks": { "$each": [mark], "$slice": -KEPT_MARKS } } };
         // As a transaction, this would always conflict with some commit.
-        let write = self.data.update_many(filter.clone(), update).into_future();
-        self.unblock(write).await.map_err(write_error)?;
+        let statement = doc! { "q": filter.clone(), "u": update, "multi": true };
+        self.write_guards(doc! { "update": layout::DATA, "updates": [statement] })
+            .await?;
 
         filter.insert("marks", mark);
         let marked = Query::new(layout::BY_ID, filter).fields(doc! { "_id": 1 });
-        self.fetch(marked).await
+        self.fetch(marked.max_time(STATEMENT_TIME)).await
     }
 
     /// Inserts those of the guards that do not exist.
     async fn create_guards(&self, ids: &BTreeSet<String>) -> Result<(), StoreError> {
-        let guards = ids.iter().map(|id| doc! { "_id": id });
-        let write = self.data.insert_many(guards).ordered(false).into_future();
-        match self.unblock(write).await {
-            Err(error) if code(&error) != Some(DUPLICATE_KEY) => Err(write_error(error)),
-            _ => Ok(()),
+        let guards: Vec<_> = ids.iter().map(|id| doc! { "_id": id }).collect();
+        self.write_guards(doc! { "insert": layout::DATA, "documents": guards })
+            .await
+    }
+
+    /// Runs a write that may apply only in part. The driver's own methods cannot set `maxTimeMS`.
+    async fn write_guards(&self, mut command: Document) -> Result<(), StoreError> {
+        command.extend(doc! {
+            "ordered": false,
+            "writeConcern": { "w": "majority", "j": true },
+            "maxTimeMS": layout::int(STATEMENT_TIME.as_millis()),
+        });
+        let write = self.database.run_command(command).into_future();
+        let reply = match self.unblock(write).await {
+            Err(error) if is_expired(&error) => return Ok(()),
+            result => result.map_err(write_error)?,
+        };
+        let errors = reply.get_array("writeErrors").into_iter().flatten();
+        for error in errors
+            .chain(reply.get("writeConcernError"))
+            .filter_map(Bson::as_document)
+        {
+            if !matches!(error.get_i32("code"), Ok(DUPLICATE_KEY | TIME_EXPIRED)) {
+                return Err(StoreError::new(OutcomeUnknown, error));
+            }
         }
+        Ok(())
     }
 }

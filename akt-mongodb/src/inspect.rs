@@ -5,19 +5,20 @@ use akt::persistence::store::{
     Activation, EntityId, InspectableStore, KindUsage, ListedEntity, Record, RecordId, StoreFuture,
 };
 use futures_util::TryStreamExt;
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use mongodb::ClientSession;
 use mongodb::bson::{Document, doc};
 
-use crate::MongoStore;
+use crate::backend::Backend;
 use crate::error::read_error;
 use crate::layout::{self, hex, number};
+use crate::needs::Needs;
 use crate::query::Query;
 
 /// How many entities of a page are examined at once.
 const CONCURRENT_ENTITIES: usize = 16;
 
-impl InspectableStore for MongoStore {
+impl InspectableStore for Backend {
     fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>> {
         Box::pin(async move {
             let cursor = self
@@ -61,8 +62,10 @@ impl InspectableStore for MongoStore {
             let documents = self.list_documents(kind, from, limit).await?;
             let mut page = Vec::new();
             for chunk in documents.chunks(CONCURRENT_ENTITIES) {
-                let rows = try_join_all(chunk.iter().map(|document| self.listed(document)));
-                page.extend(rows.await?);
+                let rows = join_all(chunk.iter().map(|document| self.listed(document)));
+                for row in rows.await {
+                    page.push(row?);
+                }
             }
             Ok(page)
         })
@@ -98,15 +101,15 @@ impl InspectableStore for MongoStore {
     fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
         Box::pin(async move {
             for chunk in rows.chunks(CONCURRENT_ENTITIES) {
-                let removals = try_join_all(chunk.iter().map(|row| self.remove_row(kind, row)));
-                removals.await?;
+                let removals = join_all(chunk.iter().map(|row| self.remove_row(kind, row)));
+                removals.await.into_iter().collect::<Result<(), _>>()?;
             }
             Ok(())
         })
     }
 }
 
-impl MongoStore {
+impl Backend {
     async fn list_documents(
         &self,
         kind: &str,
@@ -125,6 +128,7 @@ impl MongoStore {
             if !found.is_empty() {
                 return Ok(found);
             }
+            Needs::AllShards.check(&self.routes())?;
         }
         let filter = doc! { "type": layout::ENTITY, "kind": kind, "key": { "$gte": hex(from) } };
         let query = Query::new(layout::BY_KEY, filter).sort(doc! { "key": 1 });

@@ -13,6 +13,7 @@
 //! | `srv` | `mongodb+srv://` URLs |
 
 mod activate;
+mod backend;
 mod backup;
 mod catalog;
 mod claim;
@@ -23,6 +24,9 @@ mod guards;
 mod inspect;
 mod keys;
 mod layout;
+mod monitor;
+mod needs;
+mod operation;
 mod projections;
 mod query;
 mod records;

@@ -1,7 +1,7 @@
 //! The offsets of projections, and the retention of the events that they have not read.
 //!
 //! A transaction that deletes events reads the offsets after taking its snapshot, and writes a
-//! [guard](crate::guards). So once [`MongoStore::wait_for_writers`] has returned, no deletion can
+//! [guard](crate::guards). So once [`Backend::wait_for_writers`] has returned, no deletion can
 //! commit that has missed an earlier creation or rewind.
 
 use akt::base::limits::STORE_TIMEOUT;
@@ -15,14 +15,14 @@ use futures_util::TryStreamExt;
 use mongodb::bson::oid::ObjectId;
 use mongodb::bson::{Document, doc};
 use mongodb::error::Error;
-use mongodb::options::{Hint, ReadConcern};
+use mongodb::options::Hint;
 use mongodb::{ClientSession, Collection};
 
-use crate::MongoStore;
+use crate::backend::Backend;
 use crate::error::{DUPLICATE_KEY, code, corrupt, invalid, read_error, write_error};
 use crate::guards::Round;
 use crate::layout::{self, binary, int};
-use crate::query::{Documents, Query, run_concurrently};
+use crate::query::{Documents, Query, current, run_concurrently};
 
 /// The creations and rewinds of a kind's projections, and the first round that followed them.
 pub(crate) struct Starts {
@@ -35,7 +35,7 @@ fn no_sql() -> StoreError {
     invalid("the MongoDB store has no SQL")
 }
 
-fn projection(document: &Document) -> Result<StoredProjection, StoreError> {
+pub(crate) fn projection(document: &Document) -> Result<StoredProjection, StoreError> {
     let stored = document
         .get_array("offsets")
         .map_err(|_| corrupt("offsets"))?;
@@ -59,7 +59,7 @@ fn any_expired(kind: &str) -> Query {
         .limit(1)
 }
 
-impl MongoStore {
+impl Backend {
     fn projection_collection(&self) -> Collection<Document> {
         self.database.collection(layout::PROJECTIONS)
     }
@@ -103,7 +103,7 @@ impl MongoStore {
         // An outdated result would select a round from before the last change.
         let find = collection
             .find(doc! { "kind": kind })
-            .read_concern(ReadConcern::linearizable())
+            .read_concern(current())
             .max_time(STORE_TIMEOUT)
             .projection(doc! { "start": 1 })
             .sort(doc! { "_id": 1 });
@@ -144,7 +144,7 @@ impl MongoStore {
         let found = self.fetch_in(session, query.limit(limit)).await?;
         let count = found.len();
         if count > 0 {
-            let mut changes = vec![self.guard_model(layout::entity(&first)?.slice())];
+            let mut changes = vec![self.guard_model(layout::entity(&first)?.slice()).await];
             changes.extend(found.into_iter().map(|id| self.delete_model(id)));
             self.apply_in(session, changes).await?;
         }
@@ -229,7 +229,7 @@ impl MongoStore {
     }
 }
 
-impl ProjectionStore for MongoStore {
+impl ProjectionStore for Backend {
     fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
         let query = Query::ids(
             (0..SLICES)

@@ -1,12 +1,12 @@
 //! Reads and bulk writes of [`layout::DATA`].
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
+use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
 use akt::persistence::store::{PageLimit, StoreFuture};
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
 use mongodb::ClientSession;
 use mongodb::bson::{Bson, Document, Timestamp, doc};
 use mongodb::options::{
@@ -15,10 +15,11 @@ use mongodb::options::{
 };
 use tokio::time::timeout;
 
-use crate::MongoStore;
+use crate::backend::Backend;
 use crate::commit::cluster_time;
-use crate::error::{read_error, write_error};
+use crate::error::{is_missing_index, read_error, write_error};
 use crate::layout;
+use crate::operation::require_caller;
 
 /// The most IDs in one query. This many of the longest IDs fit a command.
 pub(crate) const QUERY_IDS: usize = 2048;
@@ -26,11 +27,10 @@ pub(crate) const QUERY_IDS: usize = 2048;
 /// The most reads that one operation runs at once.
 const CONCURRENT_READS: usize = 8;
 
-/// See [`MongoStore::flush_if_slow`].
+/// See [`Backend::flush_if_slow`].
 const FLUSH_AFTER: Duration = Duration::from_millis(10);
-const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A session that reads at one instant, through [`MongoStore::fetch_at`].
+/// A session that reads at one instant, through [`Backend::fetch_at`].
 pub(crate) struct SnapshotSession {
     session: ClientSession,
     /// The latest time that the client had seen when the session began.
@@ -48,6 +48,7 @@ pub(crate) struct Query {
     fields: Option<Document>,
     limit: PageLimit,
     concern: Option<ReadConcern>,
+    max_time: Duration,
 }
 
 impl Query {
@@ -59,6 +60,7 @@ impl Query {
             sort: None,
             fields: None,
             concern: None,
+            max_time: STORE_TIMEOUT,
             limit: PageLimit::of_count(usize::MAX),
         }
     }
@@ -77,6 +79,11 @@ impl Query {
         self
     }
 
+    pub(crate) fn max_time(mut self, limit: Duration) -> Self {
+        self.max_time = limit;
+        self
+    }
+
     pub(crate) fn limit(self, count: usize) -> Self {
         self.page(PageLimit::of_count(count))
     }
@@ -92,14 +99,23 @@ impl Query {
 pub(crate) fn run_concurrently<'a, T: Send + 'a>(
     reads: Vec<StoreFuture<'a, T>>,
 ) -> StoreFuture<'a, Vec<T>> {
-    Box::pin(
-        stream::iter(reads)
-            .buffered(CONCURRENT_READS)
-            .try_collect::<Vec<T>>(),
-    )
+    // Stopping at the first error would drop the driver's futures.
+    let results = stream::iter(reads)
+        .buffered(CONCURRENT_READS)
+        .collect::<Vec<_>>();
+    Box::pin(results.map(Result::from_iter))
 }
 
-impl MongoStore {
+/// Returns the read concern under which each document includes all acknowledged writes.
+///
+/// MongoDB documents it for reads of one document, since several are not read at one instant. Callers
+/// must not need that, and must filter by fields that never change. Whatever the filter, each shard
+/// confirms with a majority write after each batch that it is still the primary.
+pub(crate) fn current() -> ReadConcern {
+    ReadConcern::linearizable()
+}
+
+impl Backend {
     /// Makes later reads include `time`.
     pub(crate) fn note_seen(&self, time: Option<Timestamp>) {
         let mut last_seen = self.shared.last_seen.lock();
@@ -147,7 +163,10 @@ impl MongoStore {
     ) -> StoreFuture<'a, Vec<Document>> {
         let collection = self.database.collection::<Document>(collection);
         Box::pin(async move {
-            let find = collection.find(filter).session(&mut *session);
+            let find = collection
+                .find(filter)
+                .max_time(STORE_TIMEOUT)
+                .session(&mut *session);
             let mut cursor = find.await.map_err(read_error)?;
             let mut found = Vec::new();
             while let Some(next) = cursor.next(session).await {
@@ -257,18 +276,13 @@ impl MongoStore {
         })
     }
 
-    #[allow(clippy::disallowed_methods, reason = "akt's own spawner is private")]
     fn start_flush(&self) {
-        let Ok(guard) = Arc::clone(&self.shared.flush).try_lock_owned() else {
-            return;
-        };
         let data = self.data.clone();
         // In a task, so that a shard that is down delays no read of another.
-        tokio::spawn(async move {
+        self.shared.flush.start(async move {
             // This reaches all shards and matches nothing, because a kind is a string.
             let write = data.delete_many(doc! { "type": layout::ENTITY, "kind": false });
-            drop(timeout(FLUSH_TIMEOUT, write.into_future()).await);
-            drop(guard);
+            drop(write.await);
         });
     }
 
@@ -283,14 +297,20 @@ impl MongoStore {
             if query.limit.count == 0 || query.limit.bytes == 0 {
                 return Ok(found);
             }
+            require_caller()?;
             let mut options = FindOptions::default();
             options.hint = Some(Hint::Name(query.index.to_owned()));
             options.read_concern = query.concern;
+            options.max_time = Some(query.max_time);
             options.sort = query.sort;
             options.projection = query.fields;
             options.limit = i32::try_from(query.limit.count).ok().map(i64::from);
             let find = self.data.find(query.filter).with_options(options);
-            let mut cursor = find.session(&mut *session).await.map_err(read_error)?;
+            let result = find.session(&mut *session).await;
+            if result.as_ref().is_err_and(is_missing_index) {
+                self.start_index_repair();
+            }
+            let mut cursor = result.map_err(read_error)?;
             let mut bytes = 0;
             while bytes < query.limit.bytes {
                 let Some(next) = cursor.next(session).await else {
@@ -330,6 +350,7 @@ impl MongoStore {
         changes: Vec<WriteModel>,
     ) -> Result<(), StoreError> {
         if !changes.is_empty() {
+            require_caller()?;
             self.client
                 .bulk_write(changes)
                 .ordered(false)

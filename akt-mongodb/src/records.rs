@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
+use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
 use akt::persistence::store::{
     DueBy, DuePage, EntityId, EntryStore, IndexedStore, Loaded, PageLimit, RangeRemoval, Record,
@@ -11,10 +13,14 @@ use akt::persistence::store::{
 use mongodb::ClientSession;
 use mongodb::bson::{Document, doc};
 
-use crate::MongoStore;
+use crate::backend::Backend;
 use crate::claim::random_range;
+use crate::error::{cause, is_expired};
 use crate::layout::{self, int, record_id};
 use crate::query::{QUERY_IDS, Query, run_concurrently};
+
+/// While a shard is down, a send from it can block the reads of its recipient's due records.
+const OUTAGE_READ_TIME: Duration = Duration::from_secs(1);
 
 /// Selects the records of `entity` whose due times are in `times`.
 pub(crate) fn due_filter(entity: &EntityId, times: RangeInclusive<u64>) -> Document {
@@ -33,7 +39,7 @@ fn between(entity: &EntityId, start: &[u8], end: &[u8]) -> Document {
     doc! { "_id": { "$gte": record_id(entity, start), "$lt": record_id(entity, end) } }
 }
 
-impl MongoStore {
+impl Backend {
     pub(crate) async fn fetch_records(&self, query: Query) -> Result<Vec<Record>, StoreError> {
         self.fetch(query)
             .await?
@@ -45,14 +51,27 @@ impl MongoStore {
     /// Reads at one instant. Any other scan could pass the place of a send before it commits, and
     /// then find the sender's next one.
     async fn due_page(&self, due: DueBy, limit: PageLimit) -> Result<DuePage, StoreError> {
+        let max_time = if self.routes().has_outage() {
+            OUTAGE_READ_TIME
+        } else {
+            STORE_TIMEOUT
+        };
         let query = |first: u64, last: u64| {
             let query = Query::new(layout::BY_DUE, due_filter(&due.entity, first..=last));
             query
                 .sort(doc! { "due": 1, "inserted": 1, "ordinal": 1 })
                 .page(limit)
+                .max_time(max_time)
         };
         let mut snapshot = self.snapshot().await?;
-        let found = self.fetch_at(&mut snapshot, query(0, due.now)).await?;
+        let found = self.fetch_at(&mut snapshot, query(0, due.now)).await;
+        let found = found.map_err(|error| {
+            if cause(&error).is_some_and(is_expired) {
+                error.only_for([due.entity.clone()])
+            } else {
+                error
+            }
+        })?;
         let records = found.iter().map(layout::record).collect::<Result<_, _>>()?;
         let mut page = RecordPage::new(records, limit);
         // The timed records have their own limit, which matters only if sends have used a part of it.
@@ -99,7 +118,7 @@ fn required_id(range: &RangeRemoval) -> String {
     record_id(&range.require.entity, &range.require.name)
 }
 
-impl IndexedStore for MongoStore {
+impl IndexedStore for Backend {
     fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>> {
         Box::pin(self.load_all(entities))
     }
@@ -179,7 +198,7 @@ impl IndexedStore for MongoStore {
     }
 }
 
-impl EntryStore for MongoStore {
+impl EntryStore for Backend {
     fn range(&self, range: RecordRange) -> StoreFuture<'_, RecordPage> {
         Box::pin(async move {
             let row = Query::ids(vec![layout::entity_id(&range.entity)])

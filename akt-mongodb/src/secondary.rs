@@ -15,10 +15,10 @@ use mongodb::ClientSession;
 use mongodb::bson::{Document, doc};
 use mongodb::options::WriteModel;
 
-use crate::MongoStore;
+use crate::backend::Backend;
 use crate::catalog::{parse_state, state_name};
-use crate::guards::run_to_completion;
 use crate::layout::{self, binary, hex};
+use crate::operation::run_to_completion;
 use crate::query::{Documents, Query};
 use crate::unique::{Holders, UniqueValue};
 
@@ -133,7 +133,7 @@ impl Filler<'_> {
     }
 }
 
-impl MongoStore {
+impl Backend {
     async fn read_index(
         &self,
         session: &mut ClientSession,
@@ -212,8 +212,16 @@ impl MongoStore {
 
     /// Marks a stored build as ready, unless another replaces it first.
     async fn make_ready(self, index: IndexId, build: u64) -> Result<(), StoreError> {
-        self.wait_for_writers().await?;
+        let round = self.shared.rounds.next();
+        // A retry waits here for the earlier attempt, and then needs no round of its own.
+        let _readying = self.shared.readying.lock().await;
         let filter = doc! { "_id": layout::index_id(&index), "build": build.cast_signed() };
+        let stored = self
+            .fetch(Query::new(layout::BY_ID, filter.clone()))
+            .await?;
+        if !stored.iter().any(|build| layout::flag(build, "is_ready")) {
+            self.wait_for_round(round).await?;
+        }
         let ready = self.update_model(filter, doc! { "$set": { "is_ready": true } });
         // As a transaction, this also makes the build's reads follow the writes that it waited for.
         self.change_index(&index, vec![ready]).await
@@ -293,7 +301,7 @@ impl MongoStore {
     }
 }
 
-impl SecondaryIndexStore for MongoStore {
+impl SecondaryIndexStore for Backend {
     fn indexes<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Vec<StoredIndex>> {
         let filter =
             doc! { "_id": layout::starts_with(&layout::index_id(&IndexId::new(kind, ""))) };

@@ -5,16 +5,21 @@ use std::time::Duration;
 
 use akt::persistence::StoreError;
 use akt::persistence::store::SLICES;
+use futures_util::TryStreamExt;
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::options::{
     Acknowledgment, ClientOptions, DriverInfo, ReadConcern, ReadPreference, SelectionCriteria,
     WriteConcern,
 };
-use mongodb::{Client, Database};
+use mongodb::{Client, Collection, Database};
 use tokio::time::{Instant, sleep_until};
 
-use crate::error::{ONE_SHARD, UNAUTHORIZED, code, corrupt, invalid, read_error, unavailable};
+use crate::error::{
+    NAMESPACE_NOT_FOUND, ONE_SHARD, UNAUTHORIZED, code, corrupt, invalid, is_expired, read_error,
+    unavailable,
+};
 use crate::layout;
+use crate::routing::sharded_uuid;
 use crate::shard_watch::ShardWatch;
 
 /// Identifies akt's sessions to the server.
@@ -26,14 +31,26 @@ const MIN_WIRE_VERSION: u64 = 25;
 /// The driver's default of 10 would make reads wait for commits.
 const POOL_SIZE: u32 = 64;
 
+/// Exceeds what the [operations](crate::operation) that wait for one shard can occupy.
+const ROUTER_POOL_SIZE: u32 = 256;
+
+/// The driver interrupts the commands on a silent server after the sum of these. That must be less than
+/// MongoDB's election timeout of 10 seconds, so that no command waits for a replaced primary.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A check of an existing store is skipped after this time, since it may need a shard that is down.
+const CHECK_TIME: Duration = Duration::from_secs(5);
+
 /// How long setup is retried. The server refuses a range move while another node's is running.
 const RETRY_TIME: Duration = Duration::from_secs(60);
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// A connection to a suitable server, with a majority write concern and no default read concern.
-#[derive(Clone)]
 pub(crate) struct Deployment {
     pub(crate) client: Client,
+    /// For routers, this has other connections than `client`.
+    pub(crate) monitor_client: Client,
     pub(crate) database: Database,
     pub(crate) is_sharded: bool,
     /// Must live as long as `client`. It is `None` for a connection to routers.
@@ -43,7 +60,7 @@ pub(crate) struct Deployment {
 impl Deployment {
     /// Connects without writing anything.
     pub(crate) async fn connect(url: &str) -> Result<Self, StoreError> {
-        let mut options = ClientOptions::parse(url).await.map_err(read_error)?;
+        let mut options = ClientOptions::parse(url).await.map_err(url_error)?;
         let Some(name) = options.default_database.clone() else {
             return Err(invalid(
                 "the MongoDB URL names no database; add one, as in `mongodb://host/shop`",
@@ -53,26 +70,31 @@ impl Deployment {
         options.write_concern = Some(majority());
         // The driver would let a default override the level of a snapshot session.
         options.read_concern = None;
-        options.max_pool_size = options
-            .max_pool_size
-            .or(options.min_pool_size.max(Some(POOL_SIZE)));
+        options.heartbeat_freq.get_or_insert(HEARTBEAT_INTERVAL);
+        options.connect_timeout.get_or_insert(CONNECT_TIMEOUT);
         let driver = format!("{DRIVER_NAME}/{}", layout::hex(name.as_bytes()));
         options.driver_info = Some(DriverInfo::builder().name(driver).build());
-        let client = Client::with_options(options).map_err(read_error)?;
-        let database = client.database(&name);
-        let hello = database
+        let monitor_client = client(options.clone(), POOL_SIZE)?;
+        let hello = monitor_client
+            .database(&name)
             .run_command(doc! { "hello": 1 })
             .await
             .map_err(read_error)?;
         check_server(&hello)?;
         let is_sharded = is_router(&hello);
+        let client = if is_sharded {
+            client(options, ROUTER_POOL_SIZE)?
+        } else {
+            monitor_client.clone()
+        };
         if !is_sharded && is_shard(&client).await? {
             return Err(invalid(ONE_SHARD));
         }
         let shard_watch = (!is_sharded).then(|| Arc::new(ShardWatch::start(client.clone())));
         Ok(Self {
+            database: client.database(&name),
             client,
-            database,
+            monitor_client,
             is_sharded,
             shard_watch,
         })
@@ -98,11 +120,38 @@ impl Deployment {
         Ok(meta)
     }
 
+    /// Fails if one of `collections` would not compare IDs byte by byte.
+    pub(crate) async fn check_collation(&self, collections: &[&str]) -> Result<(), StoreError> {
+        let filter =
+            doc! { "name": { "$in": collections }, "options.collation": { "$exists": true } };
+        let list = self.database.list_collection_names().filter(filter);
+        match list.await.map_err(read_error)?.first() {
+            Some(name) => Err(invalid(format!(
+                "the collection `{name}` has a collation, which changes the order of its IDs; create it without one"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns `true` if routers have the collection, but not as a sharded one.
+    pub(crate) async fn lacks_sharding(&self, name: &str) -> bool {
+        if !self.is_sharded {
+            return false;
+        }
+        if let Ok(uuid) = sharded_uuid(&self.database.collection(name)).await {
+            return uuid.is_none();
+        }
+        // This needs all shards, but only the role `readWrite`.
+        let command = doc! { "collStats": name, "maxTimeMS": layout::int(CHECK_TIME.as_millis()) };
+        let stats = self.database.run_command(command).await;
+        stats.is_ok_and(|stats| !layout::flag(&stats, "sharded"))
+    }
+
     pub(crate) async fn administer(&self, command: Document) -> Result<Document, StoreError> {
         let admin = self.client.database("admin");
         match admin.run_command(command).await {
             Err(error) if code(&error) == Some(UNAUTHORIZED) => {
-                let detail = "the MongoDB user may not shard collections; connect once with the role `clusterManager`";
+                let detail = "the MongoDB user may not shard collections; connect once with the role `clusterManager`, or `atlasAdmin` on Atlas";
                 Err(invalid(detail).with_source(error))
             }
             result => result.map_err(read_error),
@@ -138,6 +187,57 @@ impl Deployment {
         }
         Ok(())
     }
+}
+
+fn client(mut options: ClientOptions, pool_size: u32) -> Result<Client, StoreError> {
+    options.max_pool_size = options
+        .max_pool_size
+        .or(options.min_pool_size.max(Some(pool_size)));
+    Client::with_options(options).map_err(read_error)
+}
+
+fn url_error(error: mongodb::error::Error) -> StoreError {
+    // Another crate may enable the driver's feature, so only its error tells that it is off.
+    if error.kind.to_string().contains("'dns-resolver' feature") {
+        return invalid("a `mongodb+srv://` URL needs the feature `srv` of `akt-mongodb`");
+    }
+    read_error(error)
+}
+
+/// Logs an attempt to shard a restored collection. The store also works if that has failed.
+pub(crate) fn report_sharding(collection: &str, result: Result<(), StoreError>) {
+    match result {
+        Ok(()) => tracing::warn!(
+            collection,
+            "sharded a MongoDB collection that had lost its sharding"
+        ),
+        Err(error) => tracing::error!(collection, %error, "a MongoDB collection is not sharded"),
+    }
+}
+
+async fn shard(deployment: &Deployment, data: &Collection<Document>) -> Result<(), StoreError> {
+    let command = doc! { "shardCollection": data.namespace().to_string(), "key": { "_id": 1 } };
+    deployment.administer(command).await.map(drop)
+}
+
+async fn lacks_indexes(data: &Collection<Document>) -> Result<bool, StoreError> {
+    let found: Vec<_> = match data.list_indexes().max_time(CHECK_TIME).await {
+        Ok(cursor) => cursor.try_collect().await.map_err(read_error)?,
+        Err(error) if code(&error) == Some(NAMESPACE_NOT_FOUND) => Vec::new(),
+        Err(error) if is_expired(&error) => return Ok(false),
+        Err(error) => return Err(read_error(error)),
+    };
+    let name = |index: mongodb::IndexModel| index.options?.name;
+    let found: Vec<_> = found.into_iter().map(name).collect();
+    Ok(layout::indexes()
+        .into_iter()
+        .any(|index| !found.contains(&name(index))))
+}
+
+pub(crate) async fn repair_indexes(data: &Collection<Document>) -> Result<(), StoreError> {
+    tracing::warn!("an index of the MongoDB store is missing; creating it");
+    let created = data.create_indexes(layout::indexes()).await;
+    created.map(drop).map_err(read_error)
 }
 
 pub(crate) fn majority() -> WriteConcern {
@@ -216,23 +316,32 @@ pub(crate) async fn prepare(deployment: &Deployment) -> Result<Document, StoreEr
 
 /// Each step can be repeated, and the last one marks the store as ready.
 async fn try_prepare(deployment: &Deployment) -> Result<Document, StoreError> {
+    deployment
+        .check_collation(&[layout::DATA, layout::PROJECTIONS])
+        .await?;
+    let data = deployment.database.collection::<Document>(layout::DATA);
     let is_new = match deployment.meta().await? {
         // A replica set has become the first shard of a cluster. The balancer moves its data.
         Some(meta) if deployment.is_sharded && !layout::flag(&meta, "is_sharded") => false,
-        Some(meta) => return Ok(meta),
+        // A restore can bring back the documents without the indexes or the sharding.
+        Some(meta) => {
+            if lacks_indexes(&data).await? {
+                repair_indexes(&data).await?;
+            }
+            if deployment.lacks_sharding(layout::DATA).await {
+                report_sharding(layout::DATA, shard(deployment, &data).await);
+            }
+            return Ok(meta);
+        }
         None => true,
     };
-    let data = deployment.database.collection::<Document>(layout::DATA);
     data.create_indexes(layout::indexes())
         .await
         .map_err(read_error)?;
     if deployment.is_sharded {
-        let namespace = data.namespace().to_string();
-        deployment
-            .administer(doc! { "shardCollection": namespace.as_str(), "key": { "_id": 1 } })
-            .await?;
+        shard(deployment, &data).await?;
         if is_new {
-            deployment.distribute(&namespace).await?;
+            deployment.distribute(&data.namespace().to_string()).await?;
         }
     }
     let id = getrandom::u64().map_err(unavailable)?;

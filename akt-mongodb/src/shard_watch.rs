@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::error::{ONE_SHARD, UNAUTHORIZED, cause, code, read_error};
 use crate::layout;
+use crate::operation::spawn;
 use crate::setup::is_shard;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -22,9 +23,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct ShardWatch(AbortHandle);
 
 impl ShardWatch {
-    #[allow(clippy::disallowed_methods, reason = "akt's own spawner is private")]
     pub(crate) fn start(client: Client) -> Self {
-        Self(tokio::spawn(watch(client)).abort_handle())
+        Self(spawn(watch(client)).abort_handle())
     }
 }
 

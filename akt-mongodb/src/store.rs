@@ -1,30 +1,25 @@
-//! The store, and its reads of events.
+//! The public store, which runs each call as an [operation](crate::operation) on its backend.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use akt::base::limits::STORE_BATCH_BYTES;
 use akt::persistence::StoreError;
 use akt::persistence::store::{
-    Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
-    Positions, ProjectionStore, Record, SLICES, SecondaryIndexStore, SliceRange, Store,
-    StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, DueBy, DuePage, EntityHistory, EntityId, EntryStore, Event, FillOutcome,
+    IndexFill, IndexId, IndexScan, IndexedStore, InspectableStore, KindUsage, ListedEntity, Loaded,
+    PageLimit, Positions, ProjectionStore, ProjectionWrite, RangeRemoval, Record, RecordId,
+    RecordPage, RecordRange, SaveOutcome, ScannedIndex, SecondaryIndexStore, SliceRange, Statement,
+    Store, StoreFuture, StoredIndex, StoredProjection, Value, Write, WriteOutcome,
 };
-use mongodb::bson::{Document, Timestamp, doc};
-use mongodb::options::{DatabaseOptions, ReadConcern};
-use mongodb::{Client, Collection, Database};
-use parking_lot::Mutex;
+use bytes::Bytes;
+use xxhash_rust::xxh3::xxh3_64;
 
-use crate::error::read_error;
-use crate::guards::Rounds;
-use crate::layout::{self, int};
-use crate::projections::Starts;
-use crate::query::Query;
-use crate::routing::RouteCache;
-use crate::setup::{self, Deployment};
-use crate::shard_watch::ShardWatch;
+use crate::backend::Backend;
+use crate::commit::only_shard;
+use crate::layout;
+use crate::needs::Needs;
+use crate::operation::Effect::{self, Commits, Repeatable, Writes};
+use crate::operation::Operations;
 
 /// Each of these batches runs one transaction for each shard.
 const CONCURRENT_COMMITS: usize = 4;
@@ -40,40 +35,37 @@ const CONCURRENT_COMMITS: usize = 4;
 /// restart shards the collections. Once there is a second shard, the store of a node with the old URL fails with
 /// `Config`. MongoDB itself refuses that node, unless it has the role `root` or authentication is off. In those two
 /// cases, the node checks once a second, so do not move a range right after adding the shard.
+///
+/// # While a shard is down
+///
+/// A shard counts as down if it does not reply within 1.5 seconds, or reach its majority within 4, while another
+/// one does. Until the store has noticed, other calls can wait. After that, only these fail, and at once:
+///
+/// | Operation | Fails if the shard has |
+/// |---|---|
+/// | A grain's loads, writes and reminders | The grain, or its encryption key |
+/// | A transaction, or a write with durable sends | A participant or a recipient, or its key |
+/// | The first write of a new grain | The document that records the kind's removed rows |
+/// | A write that deletes events | The database's unsharded collections |
+/// | An encrypted write that schedules the expiry of idempotency keys | The encryption key of the kind's expiry tasks |
+/// | Unique values, index queries, projections, expiry and listings | Any data |
+///
+/// If the shard was in a two-phase commit, MongoDB also keeps that commit's documents locked on the other shards. Calls
+/// to those grains fail too. If the commit has events, so do other writes of events in the same kinds and slices.
 #[derive(Clone)]
 pub struct MongoStore {
-    pub(crate) id: u64,
-    pub(crate) is_sharded: bool,
-    pub(crate) client: Client,
-    pub(crate) database: Database,
-    /// The collection [`layout::DATA`].
-    pub(crate) data: Collection<Document>,
-    pub(crate) shared: Arc<Shared>,
-}
-
-pub(crate) struct Shared {
-    pub(crate) routes: RouteCache,
-    /// A lock for each slice. The server aborts a second writer of a counter instead of queuing it.
-    pub(crate) appends: Vec<tokio::sync::Mutex<()>>,
-    /// The time that reads must include: that of this client's latest transaction or read. On a
-    /// sharded cluster, only reads of events and of changed heads count.
-    pub(crate) last_seen: Mutex<Option<Timestamp>>,
-    /// The heads that were last read, by kind.
-    pub(crate) heads: Mutex<BTreeMap<String, Positions>>,
-    /// Is held while the shards are asked to sync their journals.
-    pub(crate) flush: Arc<tokio::sync::Mutex<()>>,
-    pub(crate) next_guard: AtomicU64,
-    pub(crate) rounds: Rounds,
-    /// By kind.
-    pub(crate) starts: Mutex<BTreeMap<String, Starts>>,
-    /// Whether another host took records from the last claim over all slices.
-    pub(crate) is_claim_contended: AtomicBool,
-    _shard_watch: Option<Arc<ShardWatch>>,
+    backend: Backend,
+    operations: Arc<Operations>,
 }
 
 impl MongoStore {
     /// Connects to the database that a `mongodb://` URL names, and creates the collections. On a
     /// sharded cluster, it divides a new store evenly among the shards.
+    ///
+    /// It creates missing indexes, and shards a store that was restored without its sharding.
+    ///
+    /// Unless the URL sets them, `heartbeatFrequencyMS` is 2000, `connectTimeoutMS` is 5000, and `maxPoolSize` is 64, or
+    /// 256 for routers. With a smaller pool, a shard that is down can occupy all connections.
     ///
     /// The store reads from primaries, with majority read and write concerns.
     ///
@@ -83,53 +75,47 @@ impl MongoStore {
     /// # Errors
     /// Fails with [`Config`](akt::persistence::StoreErrorKind::Config) if the URL names no database
     /// or asks for weaker guarantees, the server is standalone, a shard or older than 8.0, a later
-    /// release has written the store, or an import into it has not finished. Fails with
+    /// release has written the store, a collection has a collation,
+    /// or an import into it has not finished. Fails with
     /// [`Unavailable`](akt::persistence::StoreErrorKind::Unavailable) if no primary can be reached.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
-        let deployment = Box::pin(Deployment::connect(url)).await?;
-        let meta = Box::pin(setup::prepare(&deployment)).await?;
-        crate::backup::require_complete(&meta)?;
-        let store = Self::new(deployment, layout::number(&meta, "id")?);
-        store.spawn_deletions();
-        Ok(store)
+        let backend = Backend::connect(url).await?;
+        let operations = Operations::new(Arc::clone(&backend.shared.monitor));
+        Ok(Self {
+            backend,
+            operations,
+        })
     }
 
-    pub(crate) fn new(deployment: Deployment, id: u64) -> Self {
-        let shared = Shared {
-            routes: RouteCache::default(),
-            appends: (0..SLICES).map(|_| tokio::sync::Mutex::new(())).collect(),
-            last_seen: Mutex::new(None),
-            heads: Mutex::default(),
-            flush: Arc::default(),
-            next_guard: AtomicU64::new(getrandom::u64().unwrap_or(0)),
-            rounds: Rounds::default(),
-            starts: Mutex::default(),
-            is_claim_contended: AtomicBool::new(false),
-            _shard_watch: deployment.shard_watch,
-        };
-        let mut options = DatabaseOptions::default();
-        options.read_concern = Some(ReadConcern::majority());
-        let database = deployment
-            .client
-            .database_with_options(deployment.database.name(), options);
-        Self {
-            id,
-            is_sharded: deployment.is_sharded,
-            client: deployment.client,
-            data: database.collection(layout::DATA),
-            database,
-            shared: Arc::new(shared),
-        }
+    fn run<T, F>(
+        &self,
+        needs: Needs,
+        effect: Effect,
+        work: impl FnOnce(Backend) -> F,
+    ) -> StoreFuture<'_, T>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T, StoreError>> + Send + 'static,
+    {
+        let work = Box::pin(work(self.backend.clone()));
+        Box::pin(self.operations.run(needs, effect, work))
     }
 }
 
 impl Store for MongoStore {
     fn id(&self) -> u64 {
-        self.id
+        self.backend.id
     }
 
     fn concurrent_commits(&self) -> usize {
         CONCURRENT_COMMITS
+    }
+
+    fn commit_group(&self, writes: &[Write]) -> u64 {
+        if !self.backend.is_sharded {
+            return 0;
+        }
+        only_shard(&self.backend.routes(), writes).map_or(0, |shard| xxh3_64(shard.as_bytes()))
     }
 
     fn allows_env_override(&self) -> bool {
@@ -137,30 +123,33 @@ impl Store for MongoStore {
     }
 
     fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
-        Box::pin(async move {
-            let hello = self
-                .database
-                .run_command(doc! { "hello": 1 })
-                .await
-                .map_err(read_error)?;
-            let time = hello.get_datetime("localTime").ok();
-            Ok(time.map(|time| time.timestamp_millis().cast_unsigned()))
+        self.run(Needs::Nothing, Repeatable, move |backend| async move {
+            backend.server_time().await
         })
     }
 
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        Box::pin(self.activate_all(entities))
+        let needs = Needs::activations(&entities);
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.activate(entities).await
+        })
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        self.commit_transactions(writes.into_iter().map(|write| vec![write]).collect())
+        let needs = Needs::writes(&writes);
+        self.run(needs, Commits, move |backend| async move {
+            backend.commit(writes).await
+        })
     }
 
     fn commit_transactions(
         &self,
         transactions: Vec<Vec<Write>>,
     ) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(self.commit_all(transactions))
+        let needs = Needs::writes(transactions.iter().flatten());
+        self.run(needs, Commits, move |backend| async move {
+            backend.commit_transactions(transactions).await
+        })
     }
 
     fn events<'a>(
@@ -178,7 +167,11 @@ impl Store for MongoStore {
         after: u64,
         limit: PageLimit,
     ) -> StoreFuture<'a, Vec<Event>> {
-        Box::pin(self.undeleted_events(entity, after, limit))
+        let needs = Needs::entity(entity);
+        let entity = entity.clone();
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.event_page(&entity, after, limit).await
+        })
     }
 
     fn slice_events<'a>(
@@ -187,38 +180,37 @@ impl Store for MongoStore {
         ranges: &'a [SliceRange],
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
-        let heads = Query::ids(
-            ranges
-                .iter()
-                .map(|range| layout::head_id(kind, range.slice))
-                .collect(),
-        );
-        Box::pin(async move {
-            // A slice may span shards, and reading them at different times could skip a position.
-            let mut snapshot = self.snapshot_after(heads).await?;
-            let mut limit = PageLimit {
-                count: limit,
-                bytes: STORE_BATCH_BYTES,
-            };
-            let mut events = Vec::new();
-            for range in ranges {
-                let filter = doc! {
-                    "_id": layout::starts_with(&layout::entities_prefix(kind, range.slice)),
-                    "type": layout::EVENT,
-                    "slice": int(range.slice),
-                    "kind": kind,
-                    "position": { "$gt": int(range.after), "$lte": int(range.to) },
-                };
-                let query = Query::new(layout::BY_POSITION, filter)
-                    .sort(doc! { "position": 1 })
-                    .page(limit);
-                for document in self.fetch_at(&mut snapshot, query).await? {
-                    let event = layout::event(&document)?;
-                    limit.bytes = limit.bytes.saturating_sub(event.data.len());
-                    events.push(event);
-                }
-            }
-            Ok(events)
+        let kind = kind.to_owned();
+        let ranges = ranges.to_vec();
+        self.run(Needs::AllShards, Repeatable, move |backend| async move {
+            backend.slice_events(&kind, &ranges, limit).await
+        })
+    }
+
+    fn due<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        now: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        let needs = Needs::entity(entity);
+        let entity = entity.clone();
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.due(&entity, now, limit).await
+        })
+    }
+
+    fn claim<'a>(
+        &'a self,
+        kind: &'a str,
+        now: u64,
+        until: u64,
+        limit: usize,
+    ) -> StoreFuture<'a, Claimed> {
+        let needs = Needs::Reachable(self.backend.routes());
+        let kind = kind.to_owned();
+        self.run(needs, Writes, move |backend| async move {
+            backend.claim(&kind, now, until, limit).await
         })
     }
 
@@ -241,35 +233,226 @@ impl Store for MongoStore {
     fn secondary_indexes(&self) -> Option<&dyn SecondaryIndexStore> {
         Some(self)
     }
+}
 
-    fn due<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Record>> {
-        let filter = crate::records::due_filter(entity, 0..=now);
-        let query = Query::new(layout::BY_NAME, filter)
-            .sort(doc! { "name": 1 })
-            .limit(limit);
-        Box::pin(self.fetch_records(query))
+impl IndexedStore for MongoStore {
+    fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Option<Loaded>>> {
+        let needs = Needs::each(&entities, Needs::entity);
+        self.run(needs, Repeatable, move |backend| async move {
+            IndexedStore::load(&backend, entities).await
+        })
     }
 
-    fn claim<'a>(
+    fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>> {
+        let needs = Needs::records(records.iter().cloned());
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.find(records).await
+        })
+    }
+
+    fn scan<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: &'a [u8],
+        before: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Vec<Record>> {
+        let needs = Needs::entity(entity);
+        let entity = entity.clone();
+        let after = after.to_vec();
+        let before = before.to_vec();
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.scan(&entity, &after, &before, limit).await
+        })
+    }
+
+    fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
+        let needs = Needs::each(queries.iter().map(|due| &due.entity), Needs::entity);
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.due_in_order(queries, limit).await
+        })
+    }
+
+    fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
+        let needs = Needs::each(queries.iter().map(|due| &due.entity), Needs::entity);
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.due_pages(queries, limit).await
+        })
+    }
+
+    fn remove(&self, records: Vec<Record>) -> StoreFuture<'_, ()> {
+        let needs = Needs::records(records.iter().map(Record::id));
+        self.run(needs, Writes, move |backend| async move {
+            backend.remove(records).await
+        })
+    }
+}
+
+impl EntryStore for MongoStore {
+    fn range(&self, range: RecordRange) -> StoreFuture<'_, RecordPage> {
+        let needs = Needs::entity(&range.entity);
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.range(range).await
+        })
+    }
+
+    fn remove_ranges(&self, ranges: Vec<RangeRemoval>) -> StoreFuture<'_, ()> {
+        let needs = Needs::each(
+            ranges
+                .iter()
+                .flat_map(|range| [&range.entity, &range.require.entity]),
+            Needs::entity,
+        );
+        self.run(needs, Commits, move |backend| async move {
+            backend.remove_ranges(ranges).await
+        })
+    }
+}
+
+impl InspectableStore for MongoStore {
+    fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>> {
+        self.run(Needs::AllShards, Repeatable, move |backend| async move {
+            backend.usage().await
+        })
+    }
+
+    fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
+        self.run(Needs::AllShards, Repeatable, move |backend| async move {
+            backend.kinds().await
+        })
+    }
+
+    fn list<'a>(
         &'a self,
         kind: &'a str,
-        now: u64,
-        until: u64,
+        from: &'a [u8],
         limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
-        Box::pin(self.claim_due(kind, now, until, limit))
+    ) -> StoreFuture<'a, Vec<ListedEntity>> {
+        let needs = if limit == 1 {
+            Needs::entity(&EntityId::new(kind, from.to_vec()))
+        } else {
+            Needs::AllShards
+        };
+        let kind = kind.to_owned();
+        let from = from.to_vec();
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.list(&kind, &from, limit).await
+        })
+    }
+
+    fn read<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, Option<Activation>> {
+        let needs = Needs::entity(entity);
+        let entity = entity.clone();
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.read(&entity).await
+        })
+    }
+
+    fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
+        let after = after.clone();
+        self.run(Needs::AllShards, Repeatable, move |backend| async move {
+            backend.scheduled(&after, limit).await
+        })
+    }
+
+    fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
+        let kind = kind.to_owned();
+        self.run(Needs::AllShards, Writes, move |backend| async move {
+            backend.remove_rows(&kind, rows).await
+        })
+    }
+}
+
+impl ProjectionStore for MongoStore {
+    fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
+        let kind = kind.to_owned();
+        self.run(Needs::AllShards, Repeatable, move |backend| async move {
+            backend.heads(&kind).await
+        })
+    }
+
+    fn load<'a>(&'a self, name: Option<&'a str>) -> StoreFuture<'a, Vec<StoredProjection>> {
+        let name = name.map(str::to_owned);
+        self.run(Needs::Unsharded, Repeatable, move |backend| async move {
+            ProjectionStore::load(&backend, name.as_deref()).await
+        })
+    }
+
+    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+        self.run(Needs::Unsharded, Writes, move |backend| async move {
+            backend.save(write).await
+        })
+    }
+
+    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+        let kind = kind.to_owned();
+        self.run(Needs::AllShards, Commits, move |backend| async move {
+            backend.purge(&kind, limit).await
+        })
+    }
+
+    fn histories<'a>(
+        &'a self,
+        kind: &'a str,
+        from: &'a [u8],
+        limit: usize,
+    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+        let kind = kind.to_owned();
+        let from = from.to_vec();
+        self.run(Needs::AllShards, Repeatable, move |backend| async move {
+            backend.histories(&kind, &from, limit).await
+        })
+    }
+
+    fn query(&self, statement: Statement) -> StoreFuture<'_, Vec<Vec<Value>>> {
+        self.backend.query(statement)
+    }
+}
+
+impl SecondaryIndexStore for MongoStore {
+    fn indexes<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Vec<StoredIndex>> {
+        let needs = Needs::Document(layout::index_id(&IndexId::new(kind, "")));
+        let kind = kind.to_owned();
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.indexes(&kind).await
+        })
+    }
+
+    fn scan_index(&self, scan: IndexScan) -> StoreFuture<'_, ScannedIndex> {
+        self.run(Needs::AllShards, Repeatable, move |backend| async move {
+            backend.scan_index(scan).await
+        })
+    }
+
+    fn begin_build(&self, index: IndexId, build: u64) -> StoreFuture<'_, ()> {
+        self.run(Needs::AllShards, Writes, move |backend| async move {
+            backend.begin_build(index, build).await
+        })
+    }
+
+    fn fill_index(&self, fill: IndexFill) -> StoreFuture<'_, Option<Vec<FillOutcome>>> {
+        self.run(Needs::AllShards, Commits, move |backend| async move {
+            backend.fill_index(fill).await
+        })
+    }
+
+    fn finish_build(&self, index: IndexId, build: u64, cursor: Bytes) -> StoreFuture<'_, bool> {
+        self.run(Needs::AllShards, Commits, move |backend| async move {
+            backend.finish_build(index, build, cursor).await
+        })
+    }
+
+    fn drop_index(&self, index: IndexId, limit: usize) -> StoreFuture<'_, bool> {
+        self.run(Needs::AllShards, Writes, move |backend| async move {
+            backend.drop_index(index, limit).await
+        })
     }
 }
 
 impl fmt::Debug for MongoStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("MongoStore")
-            .field("id", &self.id)
+            .field("id", &self.backend.id)
             .finish_non_exhaustive()
     }
 }

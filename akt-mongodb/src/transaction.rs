@@ -1,6 +1,7 @@
 //! Transactions, and their retries.
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use akt::persistence::StoreError;
@@ -11,8 +12,10 @@ use mongodb::error::{Error, TRANSIENT_TRANSACTION_ERROR, UNKNOWN_TRANSACTION_COM
 use mongodb::options::ReadConcern;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::MongoStore;
-use crate::error::{UNAUTHORIZED, cause, code, read_error, write_error};
+use crate::backend::Backend;
+use crate::error::{UNAUTHORIZED, cause, code, is_expired, read_error, write_error};
+use crate::layout::int;
+use crate::operation::{announce_commit, require_caller, spawn};
 use crate::setup::{DRIVER_NAME, majority};
 
 /// Less than akt's `STORE_TIMEOUT`, so that the caller learns that nothing was written.
@@ -32,7 +35,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Call [`begin`](Self::begin), do the work, and pass its result to [`finish`](Self::finish), until
 /// that returns a value.
 pub(crate) struct Transaction<'a> {
-    store: &'a MongoStore,
+    store: &'a Backend,
     session: Box<ClientSession>,
     deadline: Instant,
     next_check: Instant,
@@ -40,7 +43,12 @@ pub(crate) struct Transaction<'a> {
 }
 
 impl Transaction<'_> {
+    pub(crate) fn session_id(&self) -> Document {
+        self.session.id().clone()
+    }
+
     pub(crate) async fn begin(&mut self) -> Result<&mut ClientSession, StoreError> {
+        require_caller()?;
         let start = self.session.start_transaction();
         start
             .read_concern(ReadConcern::snapshot())
@@ -55,7 +63,7 @@ impl Transaction<'_> {
         &mut self,
         result: Result<T, StoreError>,
     ) -> Result<Option<T>, StoreError> {
-        let error = match result {
+        let error = match result.and_then(|value| announce_commit().map(|()| value)) {
             Ok(value) => match self.commit().await {
                 Ok(()) => return Ok(Some(value)),
                 Err(error) => error,
@@ -72,7 +80,7 @@ impl Transaction<'_> {
             return Err(error);
         }
         if Instant::now() >= self.next_check {
-            self.store.abort_abandoned().await;
+            self.store.abort_abandoned();
             self.next_check = Instant::now() + CHECK_INTERVAL;
         }
         self.back_off().await;
@@ -82,6 +90,20 @@ impl Transaction<'_> {
     pub(crate) async fn abort(&mut self) {
         // An attempt that is never committed has no effect, even if this fails.
         drop(self.session.abort_transaction().await);
+    }
+
+    /// Keeps the session out of the pool while a shard is down. If its transaction is still prepared on
+    /// another shard, the session's next one would wait there.
+    pub(crate) fn withhold_session(self) {
+        let monitor = Arc::downgrade(&self.store.shared.monitor);
+        let has_outage = move || monitor.upgrade().is_some_and(|it| it.routes().has_outage());
+        let session = self.session;
+        spawn(async move {
+            while has_outage() {
+                sleep_until(Instant::now() + CHECK_INTERVAL).await;
+            }
+            drop(session);
+        });
     }
 
     async fn commit(&mut self) -> Result<(), StoreError> {
@@ -112,7 +134,7 @@ fn is_transient(error: &Error) -> bool {
     error.contains_label(TRANSIENT_TRANSACTION_ERROR)
 }
 
-impl MongoStore {
+impl Backend {
     pub(crate) async fn transaction(&self) -> Result<Transaction<'_>, StoreError> {
         let session = self.causal_session().await?;
         let now = Instant::now();
@@ -132,26 +154,48 @@ impl MongoStore {
             if let Ok(output) = timeout(CHECK_INTERVAL, &mut write).await {
                 return output;
             }
-            self.abort_abandoned().await;
+            self.abort_abandoned();
         }
     }
 
     /// Aborts the transactions of this store's crashed or paused nodes, whose documents the server
     /// would keep locked for a minute. The server spares a transaction that has begun to commit.
-    async fn abort_abandoned(&self) {
-        if let Ok(Err(error)) = timeout(CHECK_INTERVAL, Box::pin(self.kill_idle_sessions())).await {
-            tracing::warn!(error = %error.kind, "failed to abort abandoned MongoDB transactions");
+    fn abort_abandoned(&self) {
+        let store = self.clone();
+        self.shared.abort.start(async move {
+            if let Err(error) = Box::pin(store.kill_idle_sessions()).await {
+                tracing::warn!(error = %error.kind, "failed to abort abandoned MongoDB transactions");
+            }
+        });
+    }
+
+    /// Aborts a transaction that may be waiting for a failed shard, with locks on the others.
+    pub(crate) async fn kill_during_outage(&self, session: Document) {
+        if self.routes().has_outage() {
+            // This takes effect on the other shards, although it fails.
+            drop(self.kill_sessions(vec![session]).await);
         }
+    }
+
+    async fn kill_sessions(&self, sessions: Vec<Document>) -> Result<(), Error> {
+        // An empty list would select all sessions of the user.
+        if !sessions.is_empty() {
+            let kill =
+                doc! { "killSessions": sessions, "maxTimeMS": int(CHECK_INTERVAL.as_millis()) };
+            self.client.database("admin").run_command(kill).await?;
+        }
+        Ok(())
     }
 
     async fn kill_idle_sessions(&self) -> Result<(), Error> {
         // To a shard, a router's sessions belong to another user. Listing those takes the privilege
         // `inprog`. Without it, a user still sees its own sessions on the router that it asks.
+        // That list is also available while a shard is down.
         match self
             .kill_listed_sessions(doc! { "idleSessions": true, "allUsers": self.is_sharded })
             .await
         {
-            Err(error) if code(&error) == Some(UNAUTHORIZED) => {}
+            Err(error) if code(&error) == Some(UNAUTHORIZED) || is_expired(&error) => {}
             result => return result,
         }
         self.kill_listed_sessions(doc! { "idleSessions": true, "localOps": true })
@@ -163,7 +207,7 @@ impl MongoStore {
         let filter = doc! {
             "type": "idleSession",
             "clientMetadata.driver.name": { "$regex": format!(r"\|{DRIVER_NAME}/{}$", crate::layout::hex(self.database.name().as_bytes())) },
-            "transaction.timeInactiveMicros": { "$gt": crate::layout::int(ABANDONED_AFTER.as_micros()) },
+            "transaction.timeInactiveMicros": { "$gt": int(ABANDONED_AFTER.as_micros()) },
         };
         let pipeline = [
             doc! { "$currentOp": scope },
@@ -173,12 +217,8 @@ impl MongoStore {
         let cursor = admin
             .aggregate(pipeline)
             .read_concern(ReadConcern::local())
+            .max_time(CHECK_INTERVAL)
             .await?;
-        let sessions: Vec<Document> = cursor.try_collect().await?;
-        // An empty list would select all sessions of the user.
-        if !sessions.is_empty() {
-            admin.run_command(doc! { "killSessions": sessions }).await?;
-        }
-        Ok(())
+        self.kill_sessions(cursor.try_collect().await?).await
     }
 }

@@ -12,8 +12,9 @@ use bytes::Bytes;
 use mongodb::ClientSession;
 use mongodb::bson::doc;
 
+use crate::backend::Backend;
+use crate::layout;
 use crate::query::{QUERY_IDS, Query};
-use crate::{MongoStore, layout};
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct UniqueValue {
@@ -49,7 +50,7 @@ pub(crate) fn is_available(claim: &UniqueValue, holders: &Holders, writes: &[Wri
     })
 }
 
-impl MongoStore {
+impl Backend {
     pub(crate) async fn holders(
         &self,
         session: &mut ClientSession,

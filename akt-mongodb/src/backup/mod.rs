@@ -1,5 +1,6 @@
 //! Exports and imports a database in the format of [`akt::persistence::backup`].
 
+mod deletions;
 mod read;
 mod write;
 
@@ -16,12 +17,12 @@ use crate::layout;
 type Progress<'a> = &'a mut (dyn FnMut(&Totals) + Send);
 
 /// Writes the store and the key store in the database at `url` to a new file. It reads one consistent
-/// snapshot of the store, also while nodes are writing, and then the keys.
+/// snapshot of the store, also while nodes are writing, and then the keys. It changes no data.
 ///
 /// The file gets its name once it is complete and on disk.
 ///
 /// For a large store, first raise `minSnapshotHistoryWindowInSeconds` on the shards and the config servers. An
-/// election can fail an export, and so can the deletion of a long event history that begins at the same moment.
+/// election can fail an export.
 ///
 /// # Errors
 /// Fails if the file exists or cannot be written, or if the database cannot be read. It also fails if

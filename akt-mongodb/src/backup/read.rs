@@ -10,14 +10,16 @@ use akt::persistence::backup::{BackupError, ExportRow, ExportScope, ExportWriter
 use akt::persistence::store::SLICES;
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::error::Error;
-use mongodb::options::{FindOptions, Hint, ReadConcern};
+use mongodb::options::{FindOptions, Hint};
 use mongodb::{ClientSession, Database};
 
+use super::deletions::Deletions;
 use super::{Progress, require_complete};
-use crate::error::{code, corrupt, invalid, read_error, unavailable};
+use crate::error::{code, corrupt, invalid, read_error};
+use crate::keys;
 use crate::layout::{self, number, text};
+use crate::query::current;
 use crate::setup::Deployment;
-use crate::{MongoStore, keys};
 
 const SNAPSHOT_TOO_OLD: i32 = 239;
 const STALE_CHUNK_HISTORY: i32 = 250;
@@ -37,13 +39,12 @@ pub(super) async fn run(
     let mut export = Export {
         database: &deployment.database,
         writer: ExportWriter::create(path, scope)?,
+        deletions: Deletions::default(),
         progress,
     };
-    if let Some(meta) = &store_meta {
-        // The format has no row for an unfinished deletion, and the nodes may be stopped.
-        let store = MongoStore::new(deployment.clone(), number(meta, "id")?);
-        Box::pin(store.finish_deletions()).await?;
+    if scope.has_store {
         let mut session = snapshot(&deployment, layout::DATA).await?;
+        export.deletions = Box::pin(Deletions::read(export.database, &mut session)).await?;
         for scan in store_scans() {
             Box::pin(export.copy(&mut session, scan)).await?;
         }
@@ -70,7 +71,7 @@ async fn snapshot(
     let collection = deployment.database.collection::<Document>(collection);
     let first = collection.find_one(doc! {}).sort(doc! { "_id": 1 });
     first
-        .read_concern(ReadConcern::linearizable())
+        .read_concern(current())
         .max_time(STORE_TIMEOUT)
         .await
         .map_err(read_error)?;
@@ -89,7 +90,7 @@ async fn snapshot(
     Ok(session)
 }
 
-fn failed(error: Error) -> StoreError {
+pub(super) fn failed(error: Error) -> StoreError {
     if matches!(code(&error), Some(SNAPSHOT_TOO_OLD | STALE_CHUNK_HISTORY)) {
         return invalid(
             "the servers have discarded the export's snapshot; raise `minSnapshotHistoryWindowInSeconds` \
@@ -102,6 +103,7 @@ fn failed(error: Error) -> StoreError {
 struct Export<'a, 'p> {
     database: &'a Database,
     writer: ExportWriter,
+    deletions: Deletions,
     progress: Progress<'p>,
 }
 
@@ -117,7 +119,9 @@ impl Export<'_, '_> {
             let document = next.map_err(failed)?;
             let reported = self.writer.totals().bytes;
             for row in (scan.convert)(&document)? {
-                self.writer.write(row).await?;
+                if let Some(row) = self.deletions.apply(row) {
+                    self.writer.write(row).await?;
+                }
             }
             if self.writer.totals().bytes != reported {
                 (self.progress)(self.writer.totals());
@@ -169,11 +173,6 @@ fn store_scans() -> Vec<Scan> {
     let by_insertion = doc! { "kind": 1, "key": 1, "due": 1, "inserted": 1, "ordinal": 1 };
     vec![
         Scan::data(
-            doc! { "type": layout::DELETION },
-            Some(layout::BY_DELETION),
-            deletion,
-        ),
-        Scan::data(
             doc! { "type": layout::ENTITY },
             Some(layout::BY_KEY),
             entity,
@@ -188,12 +187,6 @@ fn store_scans() -> Vec<Scan> {
         Scan::all(layout::PROJECTIONS, projection),
         Scan::all(layout::PROJECTIONS, offsets),
     ]
-}
-
-fn deletion(_: &Document) -> Converted {
-    Err(unavailable(
-        "a long event history is being deleted; repeat the export",
-    ))
 }
 
 fn entity(document: &Document) -> Converted {

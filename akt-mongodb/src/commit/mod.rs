@@ -23,9 +23,12 @@ use mongodb::ClientSession;
 use mongodb::bson::{Timestamp, serialize_to_document};
 
 use self::plan::{Inputs, Plan};
+use crate::backend::Backend;
 use crate::error::unavailable;
+use crate::operation::on_cancel;
 use crate::routing::Routes;
-use crate::{MongoStore, layout, unique};
+use crate::transaction::Transaction;
+use crate::{layout, unique};
 
 /// MongoDB's limit on a document, less an allowance for its ID and its other fields.
 const VALUE_BYTES: usize = (16 << 20) - (64 << 10);
@@ -64,36 +67,32 @@ impl Group {
             .map(|write| write.entity.kind.to_string())
             .collect()
     }
-
-    fn ids_to_read(&self) -> Vec<String> {
-        let mut ids = Vec::new();
-        for write in self.writes() {
-            let entity = &write.entity;
-            ids.push(layout::entity_id(entity));
-            ids.push(layout::catalog_id(&entity.kind, entity.slice()));
-            if !write.events.is_empty() {
-                ids.push(layout::head_id(&entity.kind, entity.slice()));
-            }
-            ids.extend(required_ids(write));
-            // Reading from a recipient's shard advances the cluster time past its earlier records.
-            ids.extend(
-                write
-                    .put
-                    .iter()
-                    .map(|record| layout::record_id(&record.entity, &record.name)),
-            );
-        }
-        ids
-    }
 }
 
-impl MongoStore {
+pub(crate) fn ids_to_read(write: &Write) -> Vec<String> {
+    let entity = &write.entity;
+    let mut ids = vec![
+        layout::entity_id(entity),
+        layout::catalog_id(&entity.kind, entity.slice()),
+    ];
+    if !write.events.is_empty() {
+        ids.push(layout::head_id(&entity.kind, entity.slice()));
+    }
+    ids.extend(required_ids(write));
+    // Reading from a recipient's shard advances the cluster time past its earlier records.
+    for record in &write.put {
+        ids.push(layout::record_id(&record.entity, &record.name));
+    }
+    ids
+}
+
+impl Backend {
     pub(crate) async fn commit_all(
         &self,
         transactions: Vec<Vec<Write>>,
     ) -> Result<Vec<WriteOutcome>, StoreError> {
         transactions.iter().flatten().try_for_each(check_size)?;
-        let routes = self.routes().await;
+        let routes = self.routes();
         let groups = split(&routes, transactions);
         let mut running = Vec::new();
         for group in &groups {
@@ -112,6 +111,25 @@ impl MongoStore {
                 locks.push(lock.lock().await);
             }
         }
+        // The server may not reply for a long time, and other commits must not wait for that.
+        let session = transaction.session_id();
+        let release = async move {
+            drop(locks);
+            self.kill_during_outage(session).await;
+        };
+        let attempts = Box::pin(self.attempt_group(&mut transaction, group));
+        let result = on_cancel(attempts, release).await;
+        if result.as_ref().is_err_and(StoreError::may_have_written) {
+            transaction.withhold_session();
+        }
+        result
+    }
+
+    async fn attempt_group(
+        &self,
+        transaction: &mut Transaction<'_>,
+        group: &Group,
+    ) -> Result<Vec<WriteOutcome>, StoreError> {
         let mut is_current = !self.is_sharded;
         loop {
             let result = self
@@ -133,7 +151,8 @@ impl MongoStore {
         group: &Group,
         is_current: bool,
     ) -> Result<Option<Vec<WriteOutcome>>, StoreError> {
-        let found = self.fetch_headers(session, group.ids_to_read()).await?;
+        let ids = group.writes().flat_map(ids_to_read).collect();
+        let found = self.fetch_headers(session, ids).await?;
         let mut read_by_all = BTreeMap::new();
         for kind in group.trimmed_kinds() {
             let positions = self.read_by_all(session, &kind).await?;
@@ -155,7 +174,12 @@ impl MongoStore {
         if !is_current && outcomes.contains(&WriteOutcome::Conflict) {
             return Ok(None);
         }
-        self.apply_in(session, plan.into_changes()).await?;
+        let mut changes = Vec::new();
+        if let Some(slice) = plan.guarded_slice() {
+            changes.push(self.guard_model(slice).await);
+        }
+        changes.extend(plan.into_changes());
+        self.apply_in(session, changes).await?;
         Ok(Some(outcomes))
     }
 }
@@ -191,7 +215,7 @@ fn check_size(write: &Write) -> Result<(), StoreError> {
 }
 
 /// Returns the only shard that `writes` need, if there is one.
-fn only_shard<'a>(routes: &'a Routes, writes: &[Write]) -> Option<&'a str> {
+pub(crate) fn only_shard<'a>(routes: &'a Routes, writes: &[Write]) -> Option<&'a str> {
     let shard = routes.shard(&writes.first()?.entity);
     let is_local = |write: &Write| {
         routes.shard(&write.entity) == shard

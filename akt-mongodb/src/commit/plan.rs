@@ -10,10 +10,11 @@ use akt::persistence::store::{
 use mongodb::bson::{Bson, Document, Timestamp, doc};
 use mongodb::options::{UpdateManyModel, WriteModel};
 
+use crate::backend::Backend;
+use crate::catalog;
 use crate::layout::{self, Insertion, binary, int};
 use crate::query::Documents;
 use crate::unique::{self, Holders, UniqueValue};
-use crate::{MongoStore, catalog};
 
 /// The events that a transaction deletes itself. See [`deletion`](crate::deletion) for the others.
 const DELETED_EVENTS: u64 = 8192;
@@ -60,7 +61,7 @@ struct Slice {
 }
 
 pub(super) struct Plan<'a> {
-    store: &'a MongoStore,
+    store: &'a Backend,
     inputs: &'a Inputs,
     changes: Vec<WriteModel>,
     written: BTreeSet<EntityId>,
@@ -73,7 +74,7 @@ pub(super) struct Plan<'a> {
 }
 
 impl<'a> Plan<'a> {
-    pub(super) fn new(store: &'a MongoStore, inputs: &'a Inputs) -> Self {
+    pub(super) fn new(store: &'a Backend, inputs: &'a Inputs) -> Self {
         Self {
             store,
             inputs,
@@ -106,15 +107,15 @@ impl<'a> Plan<'a> {
         Ok(WriteOutcome::Committed)
     }
 
+    /// Returns the slice whose guard the transaction must write, unless it changes nothing.
+    pub(super) fn guarded_slice(&self) -> Option<u16> {
+        self.written.first().map(EntityId::slice)
+    }
+
     pub(super) fn into_changes(self) -> Vec<WriteModel> {
         let store = self.store;
         // The shared documents come first, so that a conflict wastes little work.
         let mut changes = Vec::new();
-        changes.extend(
-            self.written
-                .first()
-                .map(|entity| store.guard_model(entity.slice())),
-        );
         for (slice, position) in self.heads {
             changes.push(store.put_model(layout::head_document(
                 &slice.kind,

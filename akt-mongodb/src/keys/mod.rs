@@ -15,7 +15,7 @@ use mongodb::bson::{Document, doc};
 pub use self::store::MongoKeyStore;
 use crate::error::{corrupt, invalid, read_error, unavailable};
 use crate::layout::{self, hex, unhex};
-use crate::setup::Deployment;
+use crate::setup::{Deployment, report_sharding};
 
 pub(crate) const KEYS: &str = "akt_keys";
 pub(crate) const META_ID: &str = "keys";
@@ -55,23 +55,31 @@ pub(crate) async fn meta(deployment: &Deployment) -> Result<Option<Document>, St
     Ok(meta)
 }
 
+async fn shard(deployment: &Deployment) -> Result<(), StoreError> {
+    let keys = deployment.database.collection::<Document>(KEYS);
+    let shard_key = doc! { "_id": "hashed" };
+    // The server creates this index itself only for an empty collection.
+    let index = mongodb::IndexModel::builder()
+        .keys(shard_key.clone())
+        .build();
+    keys.create_index(index).await.map_err(read_error)?;
+    let command = doc! { "shardCollection": keys.namespace().to_string(), "key": shard_key };
+    deployment.administer(command).await.map(drop)
+}
+
 /// Creates the key store if necessary, and returns its [`meta`]. Each step can be repeated.
 pub(crate) async fn prepare(deployment: &Deployment) -> Result<Document, StoreError> {
+    deployment.check_collation(&[KEYS]).await?;
     if let Some(meta) = meta(deployment).await?
         && (!deployment.is_sharded || layout::flag(&meta, "is_sharded"))
     {
+        if deployment.lacks_sharding(KEYS).await {
+            report_sharding(KEYS, shard(deployment).await);
+        }
         return Ok(meta);
     }
     if deployment.is_sharded {
-        let keys = deployment.database.collection::<Document>(KEYS);
-        let shard_key = doc! { "_id": "hashed" };
-        // The server creates this index itself only for an empty collection.
-        let index = mongodb::IndexModel::builder()
-            .keys(shard_key.clone())
-            .build();
-        keys.create_index(index).await.map_err(read_error)?;
-        let command = doc! { "shardCollection": keys.namespace().to_string(), "key": shard_key };
-        deployment.administer(command).await?;
+        shard(deployment).await?;
     }
     let update = doc! {
         "$set": { "is_sharded": deployment.is_sharded },

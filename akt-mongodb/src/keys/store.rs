@@ -9,13 +9,17 @@ use akt::persistence::encryption::{KeyStore, StoredKey};
 use akt::persistence::store::{EntityId, StoreFuture};
 use futures_util::TryStreamExt;
 use mongodb::bson::{Document, doc};
-use mongodb::options::{ReadConcern, UpdateOneModel, WriteModel};
+use mongodb::options::{UpdateOneModel, WriteModel};
 use mongodb::{Client, Collection};
 
 use crate::backup::require_complete;
 use crate::error::{read_error, write_error};
 use crate::layout::{self, int};
-use crate::query::QUERY_IDS;
+use crate::monitor::Monitor;
+use crate::needs::Needs;
+use crate::operation::{Effect, Operations};
+use crate::query::{QUERY_IDS, current};
+use crate::routing::ShardKey;
 use crate::setup::Deployment;
 use crate::shard_watch::ShardWatch;
 
@@ -27,6 +31,7 @@ use crate::shard_watch::ShardWatch;
 pub struct MongoKeyStore {
     client: Client,
     keys: Collection<Document>,
+    operations: Arc<Operations>,
     _shard_watch: Option<Arc<ShardWatch>>,
 }
 
@@ -40,7 +45,9 @@ impl MongoKeyStore {
         let deployment = Box::pin(Deployment::connect(url)).await?;
         let meta = Box::pin(super::prepare(&deployment)).await?;
         require_complete(&meta)?;
+        let monitor = Box::pin(Monitor::start(&deployment, super::KEYS, ShardKey::Hashed)).await;
         Ok(Self {
+            operations: Operations::new(monitor),
             keys: deployment.database.collection(super::KEYS),
             client: deployment.client,
             _shard_watch: deployment.shard_watch,
@@ -57,7 +64,7 @@ impl MongoKeyStore {
         let find = self
             .keys
             .find(doc! { "_id": ids })
-            .read_concern(ReadConcern::linearizable())
+            .read_concern(current())
             .max_time(STORE_TIMEOUT)
             .sort(doc! { "_id": 1 })
             .limit(i64::from(i32::try_from(limit).unwrap_or(i32::MAX)));
@@ -92,31 +99,53 @@ fn stored_key(document: &Document) -> Result<StoredKey, StoreError> {
     })
 }
 
+fn needs_key(entity: &EntityId) -> Needs {
+    Needs::Document(super::id(entity))
+}
+
 impl KeyStore for MongoKeyStore {
     fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<StoredKey>> {
-        Box::pin(async move {
+        let needs = Needs::each(&entities, needs_key);
+        let store = self.clone();
+        let work = Box::pin(async move {
             let mut found = Vec::new();
             for chunk in entities.chunks(QUERY_IDS) {
                 let ids: Vec<_> = chunk.iter().map(super::id).collect();
-                found.extend(self.find(doc! { "$in": ids }, chunk.len()).await?);
+                found.extend(store.find(doc! { "$in": ids }, chunk.len()).await?);
             }
             Ok(found)
-        })
+        });
+        Box::pin(self.operations.run(needs, Effect::Repeatable, work))
     }
 
     fn save(&self, keys: Vec<StoredKey>) -> StoreFuture<'_, ()> {
+        let needs = Needs::each(keys.iter().map(|key| &key.entity), needs_key);
+        // A first key replaces nothing, so it does not matter whether it was saved.
+        let effect = if keys.iter().all(|key| key.revision == 1) {
+            Effect::Repeatable
+        } else {
+            Effect::Writes
+        };
         let changes: Vec<_> = keys.iter().map(|key| self.save_model(key)).collect();
-        Box::pin(async move {
+        let client = self.client.clone();
+        let work = Box::pin(async move {
             if !changes.is_empty() {
-                let write = self.client.bulk_write(changes).ordered(false);
+                let write = client.bulk_write(changes).ordered(false);
                 write.await.map_err(write_error)?;
             }
             Ok(())
-        })
+        });
+        Box::pin(self.operations.run(needs, effect, work))
     }
 
     fn list(&self, after: EntityId, limit: usize) -> StoreFuture<'_, Vec<StoredKey>> {
-        Box::pin(self.find(doc! { "$gt": super::id(&after) }, limit))
+        let store = self.clone();
+        let later = doc! { "$gt": super::id(&after) };
+        let work = Box::pin(async move { store.find(later, limit).await });
+        Box::pin(
+            self.operations
+                .run(Needs::AllShards, Effect::Repeatable, work),
+        )
     }
 }
 

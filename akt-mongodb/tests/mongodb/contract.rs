@@ -41,6 +41,26 @@ async fn primary_without_a_majority_gives_no_export() {
     assert!(!matches!(result, Ok(Ok(_))));
 }
 
+/// MongoDB documents this only for a read of one document.
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn primary_without_a_majority_completes_no_linearizable_read() {
+    let mut set = ReplicaSet::pair().await;
+    let store = MongoStore::connect(&set.url("akt")).await.unwrap();
+    let keys = MongoKeyStore::connect(&set.url("akt")).await.unwrap();
+    let entities = ["a", "b"].map(|key| EntityId::new("kind", key));
+    let stored = entities.iter().map(|one| key(one, 1, "key")).collect();
+    keys.save(stored).await.unwrap();
+    let histories = || store.projections().histories("kind", &[], 1);
+    histories().await.unwrap();
+    set.kill_secondaries().await;
+    let patience = Duration::from_secs(1);
+    let result = tokio::time::timeout(patience, keys.load(entities.to_vec())).await;
+    assert!(!matches!(result, Ok(Ok(_))));
+    let result = tokio::time::timeout(patience, histories()).await;
+    assert!(!matches!(result, Ok(Ok(_))));
+}
+
 fn key(entity: &EntityId, revision: u64, wrapped: &'static str) -> StoredKey {
     StoredKey {
         entity: entity.clone(),

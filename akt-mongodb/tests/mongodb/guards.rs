@@ -195,3 +195,33 @@ async fn build_begins_although_each_attempt_times_out() {
     second.await.unwrap();
     assert_eq!(state(&store, "second").await, Some(IndexState::Building));
 }
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn retries_of_a_build_share_one_round_with_a_time_limit() {
+    let set = ReplicaSet::single().await;
+    let server = &set.members[0];
+    let store = MongoStore::connect(&set.url("akt")).await.unwrap();
+    let indexes = store.secondary_indexes().unwrap();
+    let begin = || indexes.begin_build(IndexId::new("kind", "first"), 1);
+    read_histories(&store).await;
+
+    let mut commit = start_commit(server, LAST_GUARD).await;
+    select(begin(), pin!(wait_for_rounds(server, 2))).await;
+    let mut retried = begin();
+    timeout(SHORT, &mut retried).await.unwrap_err();
+    commit.commit_transaction().await.unwrap();
+    retried.await.unwrap();
+    assert_eq!(rounds(server).await, 2);
+
+    // A round continues after the server has ended one of its statements.
+    let expire = doc! {
+        "configureFailPoint": "failCommand",
+        "mode": { "times": 1 },
+        "data": { "failCommands": ["update"], "errorCode": 50 },
+    };
+    server.run(expire).await;
+    let second = indexes.begin_build(IndexId::new("kind", "second"), 1);
+    second.await.unwrap();
+    assert_eq!(rounds(server).await, 3);
+}

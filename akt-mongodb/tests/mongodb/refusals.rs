@@ -3,6 +3,7 @@
 use akt::persistence::{StoreError, StoreErrorKind};
 use akt::projection::{Feed, Projection};
 use akt_mongodb::{MongoKeyStore, MongoStore};
+use mongodb::bson::doc;
 
 use crate::support::account::Account;
 use crate::support::bank;
@@ -47,4 +48,16 @@ async fn sql_projection() {
     let node = bank().store(store).projection(projection);
     let error = node.start().await.unwrap_err();
     assert!(error.to_string().contains("Projection::new"), "{error}");
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn collection_with_a_collation() {
+    let set = ReplicaSet::single().await;
+    let database = set.members[0].client.database("akt");
+    for name in ["akt_data", "akt_keys"] {
+        let create = doc! { "create": name, "collation": { "locale": "en" } };
+        database.run_command(create).await.unwrap();
+    }
+    check_refused(&set.url("akt"), "collation").await;
 }

@@ -67,16 +67,9 @@ async fn running_commit_keeps_the_events_of_a_new_projection() {
     let server = &set.members[0];
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
     let deletion = append(&store, 2).await;
-    let delay = doc! {
-        "configureFailPoint": "failCommand",
-        "mode": { "times": 1 },
-        "data": { "failCommands": ["bulkWrite"], "blockConnection": true, "blockTimeMS": 2000 },
-    };
-    server.run(delay).await;
+    let delayed = server.delay_next("bulkWrite", 2000).await;
     let create = async {
-        let wait =
-            doc! { "waitForFailPoint": "failCommand", "timesEntered": 1, "maxTimeMS": 10_000 };
-        server.run(wait).await;
+        delayed.await;
         create_projection(&store, 0).await;
         stored(&store).await
     };
@@ -114,4 +107,34 @@ async fn long_history_is_hidden_at_once_and_deleted_in_pages() {
     })
     .await;
     assert_eq!(store.events(&entity(), 0, 9).await.unwrap(), visible);
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn export_applies_an_unfinished_deletion_without_writing() {
+    let set = ReplicaSet::single().await;
+    let server = &set.members[0];
+    let store = MongoStore::connect(&set.url("akt")).await.unwrap();
+    let deletion = append(&store, 10_000).await;
+    create_projection(&store, 9_998).await;
+    // The deletion's own commit is the last write that succeeds.
+    let refuse = doc! {
+        "configureFailPoint": "failCommand",
+        "mode": { "skip": 1 },
+        "data": { "failCommands": ["bulkWrite"], "errorCode": 13 },
+    };
+    server.run(refuse).await;
+    commit(&store, deletion).await;
+
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("export");
+    akt_mongodb::export(&set.url("akt"), &file, |_| {})
+        .await
+        .unwrap();
+    akt_mongodb::import(&file, &set.url("copy"), |_| {})
+        .await
+        .unwrap();
+    let copy = MongoStore::connect(&set.url("copy")).await.unwrap();
+    assert_eq!(stored(&copy).await, [9_999, 10_000]);
+    assert_eq!(copy.events(&entity(), 0, 9).await.unwrap().len(), 1);
 }

@@ -4,6 +4,7 @@ use akt::persistence::StoreErrorKind;
 use akt::persistence::encryption::KeyStore;
 use akt::persistence::store::{EntityId, Store};
 use akt_mongodb::{MongoKeyStore, MongoStore};
+use mongodb::bson::doc;
 
 use crate::support::account::Account;
 use crate::support::servers::{ReplicaSet, ShardedCluster};
@@ -63,4 +64,34 @@ async fn url_of_a_replica_set_fails_once_it_is_one_of_two_shards() {
     let balance = new.grain::<Account>(1).balance().await.unwrap();
     assert_eq!(balance.amount, 12);
     new.shutdown().await;
+}
+
+#[tokio::test]
+#[ignore = "slow; run by .ci/full"]
+async fn restored_store_is_sharded_again() {
+    let cluster = ShardedCluster::start(&[1]).await;
+    let database = cluster.router.client.database("restored");
+    for id in ["store", "keys"] {
+        let meta = doc! { "_id": id, "version": 1_i64, "id": 1_i64, "is_sharded": true };
+        database
+            .collection("akt_meta")
+            .insert_one(meta)
+            .await
+            .unwrap();
+    }
+    let collections = ["akt_data", "akt_keys"];
+    for name in collections {
+        database
+            .collection(name)
+            .insert_one(doc! { "_id": "00-g0" })
+            .await
+            .unwrap();
+    }
+    let url = cluster.router.url("restored");
+    MongoStore::connect(&url).await.unwrap();
+    MongoKeyStore::connect(&url).await.unwrap();
+    for name in collections {
+        let stats = database.run_command(doc! { "collStats": name }).await;
+        assert!(stats.unwrap().get_bool("sharded").unwrap(), "{name}");
+    }
 }

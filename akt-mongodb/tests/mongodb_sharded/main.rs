@@ -15,6 +15,7 @@
 mod contract;
 mod cpu;
 mod faults;
+mod outages;
 mod scaling;
 #[path = "../support/mod.rs"]
 mod support;

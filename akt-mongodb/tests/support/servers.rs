@@ -51,6 +51,7 @@ impl Server {
             .args(["--port", &port.to_string()])
             .args(["--bind_ip", "127.0.0.1", "--nounixsocket", "--quiet"])
             .args(["--setParameter", "diagnosticDataCollectionEnabled=false"])
+            .args(["--setParameter", "enableTestCommands=1"])
             .args(options.split_whitespace())
             .current_dir(folder.path())
             .stdout(File::create(folder.path().join("log")).unwrap());
@@ -98,6 +99,41 @@ impl Server {
         .await
     }
 
+    pub fn pause(&self) {
+        self.signal("-STOP");
+    }
+
+    pub fn resume(&self) {
+        self.signal("-CONT");
+    }
+
+    fn signal(&self, signal: &str) {
+        let command = format!("kill {signal} {}", self.pid());
+        let status = Command::new("sh").args(["-c", &command]).status();
+        assert!(status.unwrap().success());
+    }
+
+    /// Delays the next `command`, also one from another server. The future ends when that has arrived.
+    pub async fn delay_next(&self, command: &str, millis: i32) -> impl Future<Output = Document> {
+        let delay = doc! {
+            "configureFailPoint": "failCommand",
+            "mode": { "times": 1 },
+            "data": {
+                "failCommands": [command],
+                "failInternalCommands": true,
+                "failLocalClients": true,
+                "blockConnection": true,
+                "blockTimeMS": millis,
+            },
+        };
+        let reply = self.run(delay).await;
+        let count = reply
+            .get_i32("count")
+            .map(i64::from)
+            .or(reply.get_i64("count"));
+        self.run(doc! { "waitForFailPoint": "failCommand", "timesEntered": count.unwrap() + 1, "maxTimeMS": 10_000 })
+    }
+
     fn kill(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
@@ -120,12 +156,17 @@ const CONFIG_ROLE: &str = "--configsvr";
 impl ReplicaSet {
     /// Starts a set of one member, outside any sharded cluster.
     pub async fn single() -> Self {
-        Self::start("single", 1, "--setParameter enableTestCommands=1").await
+        Self::start("single", 1, "").await
     }
 
     /// Starts a set of two members, outside any sharded cluster.
     pub async fn pair() -> Self {
         Self::start("pair", 2, "").await
+    }
+
+    /// Starts a set of three members, outside any sharded cluster.
+    pub async fn trio() -> Self {
+        Self::start("trio", 3, "").await
     }
 
     pub async fn kill_secondaries(&mut self) {
@@ -162,7 +203,7 @@ impl ReplicaSet {
     }
 
     /// Waits for a primary, and returns its index.
-    async fn primary(&self) -> usize {
+    pub async fn primary(&self) -> usize {
         retry("a primary", async || {
             for (index, member) in self.members.iter().enumerate() {
                 if let Ok(hello) = member.try_run(doc! { "hello": 1 }).await
