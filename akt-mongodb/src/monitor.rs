@@ -28,7 +28,15 @@ use crate::routing::{Routes, ShardKey, UNSHARDED, read_ranges};
 use crate::setup::Deployment;
 
 const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
-const PROBE_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A busy cluster is probed all the time, so probes must add little load.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The probe of a shard's majority makes it write, and so runs less often.
+const MAJORITY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// If no shard replies within this time, the cause is general load, and none is marked as down.
+const PROMPT_REPLY: Duration = Duration::from_millis(500);
 
 /// Well below akt's `STORE_SILENCE`, after which a node counts as cut off from its store.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -44,6 +52,13 @@ const LOCK_READ_SIZES: [usize; 3] = [256, 16, 1];
 
 /// The most groups of IDs that a search reads at once.
 const LOCK_READS: usize = 16;
+
+#[derive(PartialEq, Eq)]
+enum Reply {
+    Prompt,
+    Slow,
+    Failed,
+}
 
 /// Dropping it stops its task.
 pub(crate) struct Monitor {
@@ -149,34 +164,45 @@ impl State {
     }
 
     async fn watch_shards(&self) {
+        let mut next_majority = Instant::now();
         loop {
             if !self.routes().has_outage() {
                 self.slow.notified().await;
             }
+            let needs_majority = Instant::now() >= next_majority;
+            if needs_majority {
+                next_majority = Instant::now() + MAJORITY_INTERVAL;
+            }
             let locked = self.routes().locked.clone();
-            join(self.probe_shards(), self.test_locks(locked)).await;
+            join(self.probe_shards(needs_majority), self.test_locks(locked)).await;
             sleep_until(Instant::now() + PROBE_INTERVAL).await;
         }
     }
 
-    async fn probe_shards(&self) {
+    async fn probe_shards(&self, needs_majority: bool) {
         let routes = self.routes();
         let samples = routes.samples();
         let mut probes = Vec::new();
-        for id in samples.values() {
-            probes.push(self.is_down(self.collection.name(), id));
+        let is_strict = |shard: &str| needs_majority || routes.down.contains(shard);
+        for (shard, id) in &samples {
+            probes.push(self.probe(self.collection.name(), id, is_strict(shard)));
         }
-        let unsharded = self.is_down(layout::META, layout::META_ID);
-        let (results, is_primary_down) = join(join_all(probes), unsharded).await;
-        let results = samples.keys().zip(results);
-        let mut down: BTreeSet<_> = results
-            .filter_map(|(shard, is_down)| is_down.then(|| shard.clone()))
-            .collect();
+        let unsharded = self.probe(layout::META, layout::META_ID, is_strict(UNSHARDED));
+        let (replies, unsharded) = join(join_all(probes), unsharded).await;
+        let mut down = BTreeSet::new();
+        for (shard, reply) in samples.keys().zip(&replies) {
+            if *reply == Reply::Failed {
+                down.insert(shard.clone());
+            }
+        }
         if down.len() == samples.len() {
             // The cause may be the router, and there is no other work to protect.
             down.clear();
-        } else if is_primary_down {
+        } else if unsharded == Reply::Failed {
             down.insert(UNSHARDED.to_owned());
+        }
+        if !replies.contains(&Reply::Prompt) {
+            down.retain(|shard| routes.down.contains(shard));
         }
         for shard in down.difference(&routes.down) {
             tracing::error!(%shard, "a MongoDB shard is not responding; operations that need it fail");
@@ -192,7 +218,7 @@ impl State {
         });
     }
 
-    async fn is_down(&self, collection: &str, id: &str) -> bool {
+    async fn probe(&self, collection: &str, id: &str, needs_majority: bool) -> Reply {
         let fails = |level: &str, limit: Duration| {
             let database = self.database.clone();
             let find = doc! {
@@ -209,14 +235,27 @@ impl State {
         };
         // The short probe repeats, in case the shard stops during the long one.
         let mut majority = None;
-        while !fails("local", REPLY_TIMEOUT).await {
+        loop {
+            let began = Instant::now();
+            if fails("local", REPLY_TIMEOUT).await {
+                return Reply::Failed;
+            }
+            let reply = if began.elapsed() < PROMPT_REPLY {
+                Reply::Prompt
+            } else {
+                Reply::Slow
+            };
+            if !needs_majority {
+                return reply;
+            }
             let probe =
                 majority.get_or_insert_with(|| spawn(fails("linearizable", MAJORITY_TIMEOUT)));
-            if let Ok(has_failed) = timeout(PROBE_INTERVAL, probe).await {
-                return has_failed.unwrap_or(false);
+            match timeout(PROBE_INTERVAL, probe).await {
+                Ok(Ok(true)) => return Reply::Failed,
+                Ok(_) => return reply,
+                Err(_) => {}
             }
         }
-        true
     }
 
     async fn watch_suspects(&self) {

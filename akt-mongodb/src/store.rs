@@ -39,7 +39,7 @@ const CONCURRENT_COMMITS: usize = 4;
 /// # While a shard is down
 ///
 /// A shard counts as down if it does not reply within 1.5 seconds, or reach its majority within 4, while another
-/// one does. Until the store has noticed, other calls can wait. After that, only these fail, and at once:
+/// one replies promptly. Until the store has noticed, other calls can wait. After that, only these fail, and at once:
 ///
 /// | Operation | Fails if the shard has |
 /// |---|---|
