@@ -1,7 +1,7 @@
 //! Fairness: an actor does not wait for an unrelated handler, and a flooded actor delays others
 //! only by microseconds.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -66,6 +66,13 @@ impl Member {
             std::hint::spin_loop();
         }
         true
+    }
+
+    #[handler]
+    pub fn compute(&mut self, done: Arc<AtomicUsize>) {
+        let since = std::time::Instant::now();
+        while since.elapsed() < Duration::from_micros(200) {}
+        done.fetch_add(1, Ordering::Relaxed);
     }
 
     #[handler]
@@ -257,4 +264,31 @@ fn flooded_actor_keeps_other_replies_under_a_millisecond() {
         flooded.iter().for_each(|one| one.kill());
         soon(system.shutdown()).await;
     });
+}
+
+/// Each task wakes the worker for a single turn, as the connections of an HTTP server do.
+#[test]
+fn backlog_of_slow_handlers_does_not_delay_tasks() {
+    const CALLS: usize = 200;
+    let test = async {
+        let system = ActorSystem::new("backlog").unwrap();
+        let member = system.spawn(Member).await.unwrap();
+        for _ in 0..1000 {
+            member.get().await.unwrap();
+        }
+        let done = Arc::new(AtomicUsize::new(0));
+        let mut tasks = tokio::task::JoinSet::new();
+        for _ in 0..CALLS {
+            let member = member.clone();
+            let done = Arc::clone(&done);
+            tasks.spawn(async move {
+                member.compute(Arc::clone(&done)).tell().unwrap();
+                done.load(Ordering::Relaxed)
+            });
+        }
+        tasks.join_all().await.into_iter().max().unwrap()
+    };
+    let runtime = threads(1);
+    let ran_first = runtime.wait(runtime.spawn(test)).unwrap();
+    assert!(ran_first < CALLS * 3 / 4, "{ran_first}");
 }

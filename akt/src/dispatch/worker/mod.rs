@@ -395,6 +395,12 @@ impl Worker {
                 if self.turns.get() != before && !is_awaited() && self.spin() {
                     continue;
                 }
+                // A slice this short measures no turn, so the next one must. If each task wakes the
+                // worker for one slow turn, it would otherwise never yield, and the backlog would
+                // form in tokio's queue, where it delays I/O and admission control cannot see it.
+                if matches!(self.turns.get() - before, 1 | 2) {
+                    self.clock_every.set(1);
+                }
                 return Slice::Idle;
             };
             let turn = self.turns.get() + 1;
