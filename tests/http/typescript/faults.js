@@ -497,3 +497,30 @@ for (const [change, shape, reply, expected] of [
     assert.deepEqual(await codeOf(room.view().then((value) => value.a)), expected);
   });
 }
+
+for (const grains of [1, 10_000]) {
+  test(`refusals from ${grains} grains slow down only the refused calls`, async (t) => {
+    const { api, accept, advance } = setup(t);
+    const calls = [api.Room("0").plain({})];
+    let made = 1;
+    const socket = await accept();
+    /** Makes 100 calls, and returns how many attempts reach a fake server that serves `capacity` of them. */
+    const round = async (capacity) => {
+      for (let call = 0; call < 100; call++) calls.push(api.Room(String(made++ % grains)).plain({}));
+      await advance(100);
+      const sent = socket.sent.splice(0).filter((message) => message.type === "call");
+      sent.forEach(({ id }, index) =>
+        socket.reply(index < capacity ? { id, type: "result", value: 1 } : { id, type: "error", problem: problem("overloaded", 503) }));
+      return sent.length;
+    };
+    for (let step = 0; step < 15; step++) await round(20);
+    let attempts = 0;
+    for (let step = 0; step < 10; step++) attempts += await round(20);
+    assert(attempts >= 200 && attempts < 900, `${attempts}`);
+
+    for (let call = 0; call < 100; call++) calls.push(grains === 1 ? api.Room("other").plain({}) : api.Room("0").keyed({}));
+    assert.equal(socket.sent.length, 100);
+    for (let step = 0; step < 80; step++) await round(Infinity);
+    assert.equal((await Promise.all(calls)).length, made + 100);
+  });
+}

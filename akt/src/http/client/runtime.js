@@ -32,6 +32,10 @@ const ACK_BYTES = 16_384;
 const PROTOCOL = 2;
 const HTTP_SILENCE = 45_000;
 const MESSAGE_BYTES = 65_536 - 32;
+const THROTTLE_REFUSALS = 10;
+const THROTTLE_PERIOD = 500;
+const THROTTLE_PROBES = 0.05;
+const THROTTLE_CLASSES = 256;
 const CLOSE_UNAUTHENTICATED = 4401;
 function problemOf(code, status, title) {
     return { type: `urn:akt:${code}`, status, title };
@@ -593,6 +597,53 @@ class Retrier {
         this.attempt?.cancel();
     }
 }
+class Throttle {
+    classes = new Map();
+    periodStart = 0;
+    send(request, start, receive) {
+        const shared = JSON.stringify([request.kind, request.method]);
+        const own = shared + request.key;
+        const credits = this.find(own, shared)?.credits;
+        if (credits) {
+            credits.balance += Math.abs(Date.now() - credits.refilled) * THROTTLE_PROBES;
+            credits.refilled = Date.now();
+            if (credits.balance < 1) {
+                const timer = setTimeout(() => receive({ type: "error", problem: problemOf("overloaded", 503, "the server is overloaded") }), 0);
+                return { isSent: false, cancel: () => clearTimeout(timer) };
+            }
+            credits.balance--;
+        }
+        return start((message) => {
+            const current = this.find(own, shared)?.credits;
+            if (message.type === "error" && codeOf(message.problem) === "overloaded")
+                this.noteRefusal(own, shared);
+            else if (current)
+                current.balance += 1.1;
+            receive(message);
+        });
+    }
+    noteRefusal(own, shared) {
+        const name = this.classes.has(own) || this.classes.size < THROTTLE_CLASSES ? own : shared;
+        const usage = this.classes.get(name) ?? { refusals: 0 };
+        this.classes.set(name, usage);
+        if (++usage.refusals >= THROTTLE_REFUSALS)
+            usage.credits ??= { balance: 0, refilled: Date.now() };
+    }
+    find(own, shared) {
+        const age = Math.abs(Date.now() - this.periodStart);
+        if (age >= THROTTLE_PERIOD) {
+            this.periodStart = Date.now();
+            for (const [name, usage] of this.classes) {
+                if (usage.refusals === 0 || age >= 2 * THROTTLE_PERIOD)
+                    this.classes.delete(name);
+                if (usage.refusals < THROTTLE_REFUSALS)
+                    delete usage.credits;
+                usage.refusals = 0;
+            }
+        }
+        return this.classes.get(own) ?? this.classes.get(shared);
+    }
+}
 class Staleness {
     isStale = true;
     code;
@@ -668,6 +719,7 @@ class Session {
         if (!this.stores.get(name)?.deref())
             this.stores.delete(name);
     });
+    throttle = new Throttle();
     closed;
     constructor(schema, options) {
         const page = globalThis.location;
@@ -696,7 +748,7 @@ class Session {
         request.idempotency_key = keyOf(route.repeat, options);
         const send = this.sender(route, request);
         let isFromOldSocket = false;
-        const result = await this.complete(route, options, (receive) => send((message) => {
+        const result = await this.complete(route, options, (receive) => this.throttle.send(request, send, (message) => {
             isFromOldSocket = "isFromOldSocket" in message;
             receive(message);
         }));

@@ -246,6 +246,13 @@ const PROTOCOL = 2;
 const HTTP_SILENCE = 45_000;
 /** The server's limit for a message, less the space for its ID. */
 const MESSAGE_BYTES = 65_536 - 32;
+/** A handler is throttled from this many refusals in one period, until the end of the next period. */
+const THROTTLE_REFUSALS = 10;
+const THROTTLE_PERIOD = 500;
+/** The calls per millisecond that find out when the server has recovered. */
+const THROTTLE_PROBES = 0.05;
+/** Once there are this many classes of calls, no grain gets its own. */
+const THROTTLE_CLASSES = 256;
 const CLOSE_UNAUTHENTICATED = 4401;
 
 function problemOf(code: string, status: number, title: string): Problem {
@@ -837,6 +844,63 @@ class Retrier {
   }
 }
 
+/** The recent outcomes of one class of calls. */
+interface Usage {
+  refusals: number;
+  /** Set while the class is throttled. */
+  credits?: { balance: number; refilled: number };
+}
+
+/**
+ * Holds calls back while the server refuses many of them. Each spends a credit, and a reply returns 1.1.
+ * A grain that refuses calls gets its own class, so that it does not slow down the others.
+ */
+class Throttle {
+  private readonly classes = new Map<string, Usage>();
+  private periodStart = 0;
+
+  send(request: Outgoing, start: (receive: Receive) => Attempt, receive: Receive): Attempt {
+    const shared = JSON.stringify([request.kind, request.method]);
+    const own = shared + request.key;
+    const credits = this.find(own, shared)?.credits;
+    if (credits) {
+      credits.balance += Math.abs(Date.now() - credits.refilled) * THROTTLE_PROBES;
+      credits.refilled = Date.now();
+      if (credits.balance < 1) {
+        const timer = setTimeout(() => receive({ type: "error", problem: problemOf("overloaded", 503, "the server is overloaded") }), 0);
+        return { isSent: false, cancel: () => clearTimeout(timer) };
+      }
+      credits.balance--;
+    }
+    return start((message) => {
+      const current = this.find(own, shared)?.credits;
+      if (message.type === "error" && codeOf(message.problem) === "overloaded") this.noteRefusal(own, shared);
+      else if (current) current.balance += 1.1;
+      receive(message);
+    });
+  }
+
+  private noteRefusal(own: string, shared: string): void {
+    const name = this.classes.has(own) || this.classes.size < THROTTLE_CLASSES ? own : shared;
+    const usage = this.classes.get(name) ?? { refusals: 0 };
+    this.classes.set(name, usage);
+    if (++usage.refusals >= THROTTLE_REFUSALS) usage.credits ??= { balance: 0, refilled: Date.now() };
+  }
+
+  private find(own: string, shared: string): Usage | undefined {
+    const age = Math.abs(Date.now() - this.periodStart);
+    if (age >= THROTTLE_PERIOD) {
+      this.periodStart = Date.now();
+      for (const [name, usage] of this.classes) {
+        if (usage.refusals === 0 || age >= 2 * THROTTLE_PERIOD) this.classes.delete(name);
+        if (usage.refusals < THROTTLE_REFUSALS) delete usage.credits;
+        usage.refusals = 0;
+      }
+    }
+    return this.classes.get(own) ?? this.classes.get(shared);
+  }
+}
+
 /** What the current attempt at a subscription has received. */
 interface Progress {
   isOpen?: boolean;
@@ -928,6 +992,7 @@ class Session {
   private readonly unusedStores = new FinalizationRegistry<string>((name) => {
     if (!this.stores.get(name)?.deref()) this.stores.delete(name);
   });
+  private readonly throttle = new Throttle();
   private closed: AktError | undefined;
 
   constructor(schema: Schema, options: Options) {
@@ -961,7 +1026,7 @@ class Session {
     const send = this.sender(route, request);
     let isFromOldSocket = false;
     const result = await this.complete(route, options, (receive) =>
-      send((message) => {
+      this.throttle.send(request, send, (message) => {
         isFromOldSocket = "isFromOldSocket" in message;
         receive(message);
       }),

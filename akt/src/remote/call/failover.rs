@@ -13,6 +13,7 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::remote::Remote;
 use crate::remote::call::outbound::{self, Target};
+use crate::remote::call::throttle::CallClass;
 use crate::remote::core::Core;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{grain_lane, set_timeout};
@@ -55,7 +56,7 @@ pub(super) struct Failover {
     pending: Box<dyn PendingReply>,
     reroute: Arc<dyn Reroute>,
     kept: RetryCopy,
-    kind: KindId,
+    class: CallClass,
     key: Vec<u8>,
     deadline: Instant,
 }
@@ -75,7 +76,8 @@ impl Failover {
         pending: Box<dyn PendingReply>,
         reroute: &Arc<dyn Reroute>,
         peer: &Arc<Peer>,
-        (kind, key): (KindId, &[u8]),
+        class: CallClass,
+        key: &[u8],
         frame: &AlignedBuffer,
     ) -> Box<dyn PendingReply> {
         let kept = RetryCopy(Arc::clone(peer), frame.as_slice().to_vec());
@@ -86,7 +88,7 @@ impl Failover {
             pending,
             reroute: Arc::clone(reroute),
             kept,
-            kind,
+            class,
             key: key.to_vec(),
             deadline: time::later(time::now(), peer.options.ask_timeout),
         })
@@ -98,7 +100,7 @@ impl Failover {
         let is_wanted = left > DELAY && !self.is_abandoned();
         let Some(addr) = self
             .reroute
-            .route(self.kind, &self.key)
+            .route(self.class.kind, &self.key)
             .filter(|_| is_wanted)
         else {
             return self.pending.complete(Err(fault));
@@ -110,7 +112,7 @@ impl Failover {
             u32::try_from(left.as_millis()).unwrap_or(u32::MAX),
         );
         let _ = core.peer(addr).request_within(
-            Some(grain_lane(self.kind, &self.key)),
+            Some(grain_lane(self.class.kind, &self.key)),
             &mut frame,
             Waiting::Reply(self),
             left,
@@ -136,6 +138,11 @@ impl PendingReply for Failover {
                 self.resend(Arc::clone(&core), fault.clone()),
             );
         } else {
+            let throttle = &self.kept.0.throttle;
+            match outcome {
+                Err(AskFault::NotSent(SendFault::Overloaded)) => throttle.note_refusal(self.class),
+                _ => throttle.note_reply(self.class),
+            }
             self.pending.complete(outcome);
         }
     }

@@ -16,4 +16,5 @@ pub(super) mod retry;
 #[cfg(feature = "cluster")]
 pub(super) mod sender;
 pub(super) mod service;
+pub(super) mod throttle;
 pub(super) mod watch;

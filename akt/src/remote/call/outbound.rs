@@ -20,6 +20,7 @@ use crate::base::{limits, time};
 use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::failover::{Failover, Reroute};
 use crate::remote::call::retry::RetryOnce;
+use crate::remote::call::throttle::CallClass;
 use crate::remote::compat::method_map::{MethodMap, form_code};
 use crate::remote::node_id::is_client;
 use crate::remote::peer::{Peer, Waiting};
@@ -114,6 +115,8 @@ struct OutboundCall<'a> {
     /// The origin of a forwarded call.
     outsider: Caller,
     lane_key: u64,
+    /// The handler, which for an envelope is the one inside.
+    handler: MethodId,
     reroute: Option<&'a Arc<dyn Reroute>>,
 }
 
@@ -135,6 +138,7 @@ impl<'a> OutboundCall<'a> {
             context: MessageContext::current(),
             outsider: Caller::INTERNAL,
             lane_key: target.lane_key(),
+            handler: MethodId(0),
             reroute: None,
         }
     }
@@ -219,6 +223,7 @@ impl Outbound for OutboundCall<'_> {
         encode: Encode<'_>,
     ) -> Result<(), SendFault> {
         self.repeats = method.idempotent;
+        self.handler = method.id;
         let (id, form) = if !method.is_private {
             self.method_map.of(method.id)
         } else if is_outsider_to(self.peer) {
@@ -242,16 +247,21 @@ impl Outbound for OutboundCall<'_> {
             )),
             pending => pending,
         };
-        let waiting =
-            pending.map(|pending| match (self.reroute, self.target) {
-                (Some(reroute), Target::Grain { kind, key, .. }) => Waiting::Reply(
-                    Failover::around(pending, reroute, self.peer, (kind, key), &self.buffer),
-                ),
-                _ if current::uid() != 0 => {
-                    Waiting::Actor(pending, Box::new(Tracked::new(self.target)))
+        let waiting = match (pending, self.reroute, self.target) {
+            (Some(pending), Some(reroute), Target::Grain { kind, key, .. }) => {
+                let class = CallClass::new(kind, self.handler, self.timeout, lane_key);
+                if !self.peer.throttle.admit(class) {
+                    return pending.complete(Err(SendFault::Overloaded.into()));
                 }
-                _ => Waiting::Reply(pending),
-            });
+                let failover =
+                    Failover::around(pending, reroute, self.peer, class, key, &self.buffer);
+                Some(Waiting::Reply(failover))
+            }
+            (Some(pending), ..) if current::uid() != 0 => {
+                Some(Waiting::Actor(pending, Box::new(Tracked::new(self.target))))
+            }
+            (pending, ..) => pending.map(Waiting::Reply),
+        };
         let queued = self.peer.request(Some(lane_key), &mut self.buffer, waiting);
         if told && !queued {
             // The node shut down after the check in `body`. The message is already serialized and
@@ -357,6 +367,7 @@ pub(crate) fn forward(
 ) -> Result<(), (SendFault, InboundCall)> {
     let mut outbound = OutboundCall::new(peer, target, &MethodMap::ALIKE);
     outbound.reroute = reroute;
+    outbound.handler = call.keyed_method().unwrap_or(call.method);
     outbound.may_overflow = call.when_full != WhenFull::Reject;
     outbound.context = call.context().or(outbound.context.take());
     outbound.outsider = call.outsider.clone();

@@ -9,7 +9,7 @@
 //! 3. `retries`.
 //!
 //! `connections`, `theirs`, `route`, `refusal`, `datacenter`, `announced_datacenter`,
-//! `dial_failures`, `dormant_since` and the two locks of [`flow`] are leaves: no other lock of a
+//! `dial_failures`, `throttle`, `dormant_since` and the two locks of [`flow`] are leaves: no other lock of a
 //! peer is taken while one of them is held. `reading` is an async lock, and is taken before all
 //! others.
 //!
@@ -44,6 +44,7 @@ use crate::base::time;
 use crate::remote::call::context::Propagator;
 use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::retry::RetryOnce;
+use crate::remote::call::throttle::Throttle;
 use crate::remote::config::Options;
 use crate::remote::core::Core;
 use crate::remote::proto::association::{
@@ -133,6 +134,7 @@ pub(crate) struct Peer {
     /// The datacenter that the peer named in the latest handshake, foreign or not.
     pub(super) announced_datacenter: Mutex<Option<String>>,
     pub(super) flow: flow::Flow,
+    pub(super) throttle: Throttle,
     pub(super) backlog: backlog::Backlog,
     pub(super) propagator: Option<Arc<dyn Propagator>>,
     /// The lower of the two nodes' limits.
@@ -183,6 +185,7 @@ impl Peer {
             datacenter: Mutex::default(),
             announced_datacenter: Mutex::default(),
             flow: flow::Flow::default(),
+            throttle: Throttle::default(),
             backlog: backlog::Backlog::new(Arc::clone(&core.backlog)),
             propagator: core.hooks.propagator.clone(),
             message_limit: AtomicUsize::new(options.message_bytes),
