@@ -23,6 +23,7 @@ mod faults;
 mod first_writes;
 pub mod fixtures;
 mod gate;
+mod hang_ups;
 mod index_queries;
 mod index_stores;
 mod keys;

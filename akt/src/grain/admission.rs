@@ -94,6 +94,14 @@ impl Parcel {
         }
     }
 
+    fn is_unwanted(&mut self) -> bool {
+        match self {
+            Self::Message(message) => message.is_unwanted(),
+            Self::Call(call) => call.is_unwanted(),
+            Self::Activate => false,
+        }
+    }
+
     /// Only asks have a budget, so there is a caller to tell and no dead letter.
     fn refuse_overloaded(self) {
         let fault = SendFault::Overloaded.into();
@@ -267,7 +275,7 @@ impl Host {
         let mut remaining = Remaining::None;
         let keep = |mut parcel: Parcel| {
             let budget = parcel.budget();
-            if budget.is_some_and(|budget| is_late(budget, now)) {
+            if budget.is_some_and(|budget| is_late(budget, now) || parcel.is_unwanted()) {
                 late.push(parcel);
                 return None;
             }

@@ -12,6 +12,7 @@ use dashmap::DashMap;
 use tokio::sync::Notify;
 
 use crate::actor::admission::Admission;
+use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::EvictionScope;
 use crate::actor::meter::Measure;
@@ -225,7 +226,9 @@ impl Host {
         self.active.fetch_add(1, Ordering::Relaxed);
         let kind = self.kind.as_ref().ok_or(SendFault::NoSuchGrainKind);
         let live = kind.and_then(|kind| {
-            // Messages that the factory sends must not inherit the caller's timeout.
+            // Messages that the factory sends must not inherit the caller's timeout or requester.
+            let context = MessageContext::current();
+            let _scope = context.map(|context| Scope::enter(context.without_budget()));
             let grain = TimeBudget::scope(None, || self.create(kind, entry))?;
             entry.generation.store(generation, Ordering::Relaxed);
             entry.is_moving.store(false, Ordering::Relaxed);

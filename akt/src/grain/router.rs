@@ -135,7 +135,10 @@ impl Router {
             Parcel::Message(mut message) => {
                 let context = message.take_context().map(|context| *context);
                 let budget = context.as_ref().and_then(MessageContext::budget);
-                let _scope = Scope::enter(context.and_then(MessageContext::without_budget));
+                let _scope = Scope::enter(context.and_then(|context| match context.requester() {
+                    Some(_) => Some(context),
+                    None => context.without_budget(),
+                }));
                 let target = Target::Grain {
                     kind,
                     key: key.as_slice(),

@@ -55,6 +55,7 @@ pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
         keys: KeyUse::Ignored,
         timeout: None,
         early_refusal: None,
+        waiting: None,
         invoke: Box::new(|invocation| open::<G>(&invocation)),
     }
 }

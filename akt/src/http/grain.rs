@@ -11,6 +11,7 @@ use super::method::{HttpMethod, ReadReply};
 use super::operation::{
     Answer, Input, Invocation, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs,
 };
+use super::overload::Waiting;
 use super::problem::Problem;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::remoting::loopback::Loopback;
@@ -48,6 +49,7 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
         timeout: timeout.map(|(_, millis)| Duration::from_millis((*millis).into())),
         early_refusal: (is_durable && !handler.is_stream)
             .then(|| EarlyRefusal::new::<G>(method.id)),
+        waiting: (!handler.is_stream).then(|| Waiting::new(is_durable)),
         invoke: Box::new(move |invocation| {
             let timeout = invocation.timeout;
             wait(send::<G>(method, read, &invocation), timeout).boxed()

@@ -41,6 +41,7 @@ mod method;
 mod middleware;
 mod openapi;
 mod operation;
+mod overload;
 mod path;
 mod problem;
 mod query;

@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
+use super::overload::{Client, Waiting};
 use super::problem::{Class, Problem};
 use super::socket::{Broadcast, Locate, View};
 use super::versions::Versions;
@@ -117,6 +118,8 @@ pub(super) struct Operation {
     pub(super) timeout: Option<Duration>,
     /// Set for a durable grain's handler, unless it returns a stream.
     pub(super) early_refusal: Option<EarlyRefusal>,
+    /// Not set for a stream or a long poll, whose clients leave whenever they like.
+    pub(super) waiting: Option<Arc<Waiting>>,
     pub(super) invoke: Invoke,
 }
 
@@ -207,6 +210,7 @@ pub(super) struct Invocation {
     pub(super) idempotency_key: Option<StoredKey>,
     pub(super) last_event_id: u64,
     pub(super) context: MessageContext,
+    pub(super) client: Client,
     pub(super) timeout: Duration,
 }
 

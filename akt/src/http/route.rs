@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::capacity::{self, Budget, Upload};
 use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
+use super::overload::{Client, PendingCall};
 use super::path::RoutePath;
 use super::problem::{Class, Problem};
 use super::versions::VERSIONS_PARAMETER;
@@ -195,15 +196,22 @@ impl Service {
         })
     }
 
-    /// Returns `true` if admission control refuses the call, whatever its arguments are.
-    fn is_overloaded(&self, target: &Target<'_>, parts: &Parts) -> bool {
-        let Some(refusal) = &target.operation.early_refusal else {
-            return false;
+    /// Fails if admission control refuses the call, whatever its arguments are.
+    fn check_load(&self, target: &Target<'_>, parts: &Parts) -> Result<(), Problem> {
+        let operation = target.operation;
+        let (Some(refusal), Some(waiting)) = (&operation.early_refusal, &operation.waiting) else {
+            return Ok(());
         };
-        let timeout = target.operation.timeout.unwrap_or(self.api.timeout);
+        let client = Client::of(parts, &target.caller)?;
+        let timeout = client.shorten(operation.timeout.unwrap_or(self.api.timeout));
+        let timeout = timeout.min(waiting.limit(client).unwrap_or(timeout));
         let is_keyed =
             parts.method == Method::POST && parts.headers.contains_key("idempotency-key");
-        refusal.applies(&self.api.system, &target.key, timeout, is_keyed)
+        if refusal.applies(&self.api.system, &target.key, timeout, is_keyed) {
+            waiting.note_failure(client);
+            return Err(Class::OVERLOADED.into());
+        }
+        Ok(())
     }
 
     async fn call(self: &Arc<Self>, kind: &str, request: Request) -> Result<Response, Problem> {
@@ -219,9 +227,7 @@ impl Service {
         for versions in query::values_of(&query::parameters(&parts.uri)?, VERSIONS_PARAMETER) {
             kind.check_versions(target.method, versions)?;
         }
-        if self.is_overloaded(&target, &parts) {
-            return Err(Class::OVERLOADED.into());
-        }
+        self.check_load(&target, &parts)?;
         let operation = target.operation;
         let is_rechecked =
             self.api.has_websocket && matches!(operation.output, Output::Stream { .. });
@@ -249,11 +255,19 @@ impl Service {
             .output
             .is_resumable()
             .then_some(invocation.last_event_id);
-        let answer: BoxFuture<'static, Result<Answer, Problem>> = match rechecked_call {
-            Some(call) => Box::pin(socket::open_checked(Arc::clone(self), call, invocation)),
-            None => (operation.invoke)(invocation),
+        let answer = if let Some(call) = rechecked_call {
+            let opened: BoxFuture<'static, _> =
+                Box::pin(socket::open_checked(Arc::clone(self), call, invocation));
+            opened.await
+        } else {
+            // If the client hangs up, the server drops this future, and so the guard.
+            let PendingCall {
+                answer,
+                client: _client,
+            } = operation.call(invocation);
+            answer.await
         };
-        match answer.await {
+        match answer {
             Ok(answer) => self.respond(operation, answer, last_id),
             Err(problem) if problem.is_transient() && is_event_source(operation, &parts) => {
                 Ok(events::respond_with_failure(problem))
@@ -310,6 +324,7 @@ impl Service {
             idempotency_key =
                 request::idempotency_key(&parts.headers, operation.keys, &target.caller)?;
         }
+        let client = Client::of(parts, &target.caller)?;
         Ok(Invocation {
             system: self.api.system.clone(),
             key: target.key,
@@ -317,7 +332,8 @@ impl Service {
             idempotency_key,
             last_event_id,
             context: request::message_context(&parts.headers, target.caller),
-            timeout: operation.timeout.unwrap_or(self.api.timeout),
+            client,
+            timeout: client.shorten(operation.timeout.unwrap_or(self.api.timeout)),
         })
     }
 

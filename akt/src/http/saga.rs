@@ -9,6 +9,7 @@ use futures_util::future::{Either, select};
 
 use super::Api;
 use super::operation::{Answer, Input, Invocation, KeyUse, Operation, Output, Verbs, encode};
+use super::overload::Waiting;
 use super::problem::{Class, Problem};
 use super::response::HandlerError;
 use crate::actor::AskError;
@@ -56,6 +57,7 @@ impl Api {
             keys: KeyUse::Ignored,
             timeout: None,
             early_refusal: None,
+            waiting: Some(Waiting::new(true)),
             invoke: Box::new(|invocation| start::<S>(invocation).boxed()),
         };
         let status = Operation {
@@ -67,6 +69,7 @@ impl Api {
             keys: KeyUse::Ignored,
             timeout: None,
             early_refusal: None,
+            waiting: Some(Waiting::new(true)),
             invoke: Box::new(|invocation| status::<S>(invocation).boxed()),
         };
         let lookup = self.saga_lookup.clone();
@@ -79,6 +82,7 @@ impl Api {
             keys: KeyUse::Ignored,
             timeout: None,
             early_refusal: None,
+            waiting: None,
             invoke: Box::new(move |invocation| {
                 result::<S>(lookup.saga(&invocation), invocation).boxed()
             }),
@@ -102,6 +106,7 @@ impl Api {
             keys: KeyUse::Stored,
             timeout: None,
             early_refusal: None,
+            waiting: Some(Waiting::new(true)),
             invoke: Box::new(move |invocation| {
                 signal::<S, T>(lookup.saga(&invocation), invocation).boxed()
             }),

@@ -11,7 +11,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
 use axum::http::header::CONNECTION;
-use axum::http::{HeaderValue, Method};
+use axum::http::{HeaderValue, Method, StatusCode};
 use futures_util::FutureExt;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -25,6 +25,7 @@ use tokio::task::JoinSet;
 use super::capacity::{self, Activity, CONNECTIONS, OpenConnections, Socket};
 use super::measures::Open;
 use super::middleware;
+use super::overload::Pacer;
 use crate::base::limits::{HTTP_CONNECTIONS, HTTP_DRAIN, HTTP_IDLE_GRACE, HTTP_IDLE_TIMEOUT};
 use crate::base::time;
 use crate::server::unread::{self, UnreadBody};
@@ -118,11 +119,13 @@ async fn accept_until_shutdown(
     app: &Router,
 ) -> JoinSet<()> {
     let refuse_all = capacity::refuse_all(system.clone());
+    let pacer = Pacer::of(system);
     let mut connections = JoinSet::new();
     let mut open = OpenConnections::default();
     let mut refusals = JoinSet::<Option<()>>::new();
     let mut shutting_down = pin!(system.shutting_down());
     loop {
+        pacer.connection().await;
         while refusals.try_join_next().is_some() {}
         let can_refuse = refusals.len() < files::reserved_connections();
         let accepted = tokio::select! {
@@ -188,6 +191,10 @@ async fn connection(
         let response = app.call(request);
         async move {
             let mut response = unread.drain(response.await?).await;
+            // Only now, because hyper does not see a hang-up behind an unread body.
+            if response.status() == StatusCode::SERVICE_UNAVAILABLE {
+                Pacer::of(&system).refusal().await;
+            }
             if let Some(uri) = uri {
                 middleware::check_refusal(&system, &uri, &response);
             }

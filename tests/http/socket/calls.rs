@@ -220,6 +220,22 @@ async fn canceled_calls_count_until_they_end() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn canceled_call_is_skipped_if_it_is_still_queued() {
+    let site = Site::start().await;
+    let mut page = site.open("ada").await;
+    for id in 1..=3 {
+        page.send(call(id, "Probe 1/a wait", json!({}))).await;
+    }
+    for id in 1..=2 {
+        page.send(json!({ "type": "cancel", "id": id })).await;
+    }
+    page.idle(1).await;
+    site.shared().gate.add_permits(1);
+    assert_eq!(page.receive().await["id"], 3);
+    assert_eq!(site.shared().started.load(Ordering::SeqCst), 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn page_of_another_release_is_told_and_can_call_an_alias() {
     let mut client = String::new();
     let site = Site::with(|api| {

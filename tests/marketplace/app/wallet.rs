@@ -75,7 +75,7 @@ impl Wallet {
         })
     }
 
-    #[handler]
+    #[handler(http)]
     pub fn post(&mut self, entry: Entry, ctx: &mut Ctx<Self>) -> Result<(), String> {
         check_funds(self.entries.iter().chain([&entry]))?;
         self.push(entry);

@@ -3,6 +3,7 @@
 //! An operation must be safe to run again from its start, because its node may crash.
 
 mod catalog;
+mod http;
 mod in_memory;
 mod operator;
 mod payments;

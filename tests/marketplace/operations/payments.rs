@@ -6,6 +6,7 @@ use std::time::Duration;
 use akt::grain::TransactionError;
 use futures_util::future::join_all;
 
+use super::http;
 use crate::app::bank::with_bank;
 use crate::app::{Leg, Memo, OPENING_BALANCE, Release, Wallet};
 use crate::coverage::Rare;
@@ -51,11 +52,19 @@ pub fn outcome<T, E: Debug>(
 pub async fn keyed_call(user: &mut User) -> Checked<Outcome> {
     let repeat = repeat_delay(user);
     let entry = Leg::Receipt.of(user.op, 0);
+    let user = &*user;
     let call = || user.wallet.post(entry).idempotency_key(user.key());
-    user.ask(call).await?;
+    let post = || async move {
+        if user.op.is_multiple_of(2) {
+            user.ask(call).await
+        } else {
+            http::post_receipt(user).await
+        }
+    };
+    post().await?;
     if let Some(delay) = repeat {
         pass(delay).await;
-        user.ask(call).await?;
+        post().await?;
     }
     Ok(Outcome::Posted(vec![Leg::Receipt]))
 }

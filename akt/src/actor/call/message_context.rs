@@ -13,6 +13,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use crate::actor::call::caller::Caller;
+use crate::actor::call::requester::Requester;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::trace;
 use crate::actor::context::Ctx;
@@ -67,6 +68,8 @@ struct Inner {
     baggage: BTreeMap<Arc<str>, Arc<str>>,
     /// Set only while a message waits for a durable grain. It is removed before the handler runs.
     budget: Option<TimeBudget>,
+    /// Removed with the budget.
+    requester: Option<Arc<dyn Requester>>,
     /// The message had no context before it got its budget.
     is_only_budget: bool,
     /// It is not passed on to the handler.
@@ -263,16 +266,43 @@ impl MessageContext {
 
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn budget(&self) -> Option<TimeBudget> {
-        self.inner.budget
+        Some(self.inner.budget?.ending_by(self.requester_deadline()))
     }
 
-    /// Reverses [`with_budget`](Self::with_budget).
+    pub(crate) fn requester(&self) -> Option<&Arc<dyn Requester>> {
+        self.inner.requester.as_ref()
+    }
+
+    pub(crate) fn with_requester(mut self, requester: Arc<dyn Requester>) -> Self {
+        Arc::make_mut(&mut self.inner).requester = Some(requester);
+        self
+    }
+
+    fn requester_deadline(&self) -> Option<Instant> {
+        self.requester()?.deadline()
+    }
+
+    /// Returns the deadline of the requester for whom this thread is sending a call.
+    pub(super) fn current_requester_deadline() -> Option<Instant> {
+        let deadline = CONTEXT.try_with(|current| current.borrow().as_ref()?.requester_deadline());
+        deadline.ok().flatten()
+    }
+
+    /// Returns `true` if the message's requester is gone.
+    pub(crate) fn is_unwanted(&self) -> bool {
+        self.requester()
+            .is_some_and(|requester| requester.is_gone())
+    }
+
+    /// Reverses [`with_budget`](Self::with_budget), and removes the requester.
     pub(crate) fn without_budget(mut self) -> Option<Self> {
         if self.inner.is_only_budget {
             return None;
         }
-        if self.inner.budget.is_some() {
-            Arc::make_mut(&mut self.inner).budget = None;
+        if self.inner.budget.is_some() || self.inner.requester.is_some() {
+            let inner = Arc::make_mut(&mut self.inner);
+            inner.budget = None;
+            inner.requester = None;
         }
         Some(self)
     }
@@ -296,10 +326,12 @@ impl MessageContext {
         }
     }
 
-    /// Returns the context to propagate, without the expiry, the caller and the token.
+    /// Returns the context to propagate, without the expiry, the caller, the requester and the token.
     pub(crate) fn handed_on(mut self) -> Self {
-        if self.inner.token.is_some() {
-            Arc::make_mut(&mut self.inner).token = None;
+        if self.inner.token.is_some() || self.inner.requester.is_some() {
+            let inner = Arc::make_mut(&mut self.inner);
+            inner.token = None;
+            inner.requester = None;
         }
         Self::from_inner(self.inner)
     }

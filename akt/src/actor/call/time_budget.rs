@@ -8,6 +8,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
+use crate::actor::MessageContext;
 use crate::base::time::{self, Instant};
 
 thread_local! {
@@ -28,6 +29,12 @@ impl TimeBudget {
             sent: time::now(),
             deadline,
         }
+    }
+
+    /// Shortens the budget, if `deadline` is earlier than its own.
+    pub(super) fn ending_by(self, deadline: Option<Instant>) -> Self {
+        let deadline = self.deadline.min(deadline.unwrap_or(self.deadline));
+        Self { deadline, ..self }
     }
 
     pub(crate) fn deadline(self) -> Instant {
@@ -52,7 +59,8 @@ impl TimeBudget {
 
     /// Returns the budget of the ask that this thread is delivering.
     pub(crate) fn current() -> Option<Self> {
-        CURRENT.get()
+        let budget = CURRENT.get()?;
+        Some(budget.ending_by(MessageContext::current_requester_deadline()))
     }
 
     /// Calls `deliver` with `budget` as the [current](Self::current) one.

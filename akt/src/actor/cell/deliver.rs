@@ -24,7 +24,7 @@ use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 #[cfg(feature = "persistence")]
 use crate::actor::durable::Access;
-use crate::actor::error::AskFault;
+use crate::actor::error::{AskFault, SendFault};
 use crate::actor::message::Signal;
 use crate::actor::options::HandlerOptions;
 use crate::actor::remoting::codec::decode_into;
@@ -113,11 +113,16 @@ impl Turn {
                 message.set_inbound(call);
                 context
             }
-            None => message
-                .take_context()
-                .and_then(|context| context.without_budget()),
+            None => message.take_context().map(|context| *context),
         };
-        if let Some(context) = context {
+        let requester = context
+            .as_ref()
+            .and_then(MessageContext::requester)
+            .cloned();
+        if requester.as_ref().is_some_and(|it| it.is_gone()) {
+            return self.refuse_overloaded(message, &origin);
+        }
+        if let Some(context) = context.and_then(MessageContext::without_budget) {
             if context.has_expired() {
                 return self.expired(message, &origin);
             }
@@ -130,7 +135,10 @@ impl Turn {
                 return self.drop_context();
             };
             if !self.admits(options, origin.place) || self.is_late(options, origin.place) {
-                if let Some(context) = self.extras().context.take() {
+                if let Some(mut context) = self.extras().context.take() {
+                    if let Some(requester) = requester {
+                        context = context.with_requester(requester);
+                    }
                     message.set_context(Box::new(context));
                 }
                 self.drop_context();
@@ -191,6 +199,21 @@ impl Turn {
         let base = self.base();
         let letter = DeadLetter::new(base.path(), base.uid, method, DeadLetterReason::Expired);
         base.services().dead_letter(letter);
+    }
+
+    /// Only asks are refused, so there is a caller to tell and no dead letter.
+    #[cold]
+    pub(super) fn refuse_overloaded(&mut self, message: &mut dyn AnyMessage, origin: &Origin) {
+        self.release_permit(origin.permit);
+        #[cfg(feature = "persistence")]
+        self.base()
+            .count(crate::actor::meter::Measure::CALL_REFUSED);
+        drop(message.take_context());
+        let fault = SendFault::Overloaded.into();
+        match message.take_inbound() {
+            Some(call) => call.refuse(fault),
+            None => drop(refused(fault, || message.clear())),
+        }
     }
 
     /// Clears the current message's context.

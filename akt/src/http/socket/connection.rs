@@ -284,6 +284,7 @@ impl Connection {
             request_bytes: text.len(),
             replies: started.replies,
             slot: started.slot,
+            client: started.client,
         });
         Ok(())
     }

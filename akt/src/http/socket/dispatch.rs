@@ -19,6 +19,7 @@ use crate::grain::live;
 use crate::http::capacity::{self, Charge};
 use crate::http::measures::{self, Open};
 use crate::http::operation::{Answer, Invocation, Kind, LAST_EVENT_ID, Operation, Output};
+use crate::http::overload::{ClientGuard, PendingCall};
 use crate::http::problem::{Class, Problem};
 use crate::http::request::parse_json;
 use crate::http::route::{Service, Target};
@@ -131,13 +132,15 @@ struct Finished {
 pub(super) struct Started {
     pub(super) replies: Replies,
     pub(super) slot: Option<Arc<Slot>>,
+    pub(super) client: ClientGuard,
 }
 
 impl Started {
-    fn call(reply: impl Future<Output = Reply> + Send + 'static) -> Self {
+    fn call(client: ClientGuard, reply: impl Future<Output = Reply> + Send + 'static) -> Self {
         Self {
             replies: reply.into_stream().boxed(),
             slot: None,
+            client,
         }
     }
 }
@@ -189,7 +192,7 @@ impl<'a> Request<'a> {
         let operation =
             operation.ok_or_else(|| Problem::new(Class::WRONG_METHOD, "use `subscribe`"))?;
         // This sends the call, so a grain gets the calls of a socket in order.
-        let answer = (operation.invoke)(self.invocation()?);
+        let PendingCall { answer, client } = operation.call(self.invocation()?);
         let is_read = operation.verbs.has_get()
             || self
                 .route
@@ -208,7 +211,7 @@ impl<'a> Request<'a> {
             }
         });
         let handle = TaskHandle::new(&running);
-        Ok(Started::call(async move {
+        Ok(Started::call(client, async move {
             let _handle = handle;
             let finished = match running.await {
                 Ok(finished) => finished,
@@ -224,7 +227,7 @@ impl<'a> Request<'a> {
     /// Waits for the views as [`call`](Self::call) does, after a call that was made over HTTP.
     pub(super) fn sync(self, views: OpenViews) -> Started {
         let route = self.route;
-        Started::call(async move {
+        Started::call(ClientGuard::default(), async move {
             views.catch_up(&route).await;
             Reply::Result(Bytes::from_static(b"null"))
         })
@@ -265,6 +268,7 @@ impl<'a> Request<'a> {
         Ok(Started {
             replies: checked.boxed(),
             slot,
+            client: ClientGuard::default(),
         })
     }
 

@@ -9,6 +9,7 @@ use futures_util::StreamExt;
 use super::protocol::{Id, Replies, Reply};
 use super::slot::Slot;
 use crate::base::limits::socket::{CALLS, REQUEST_BYTES, SUBSCRIPTIONS};
+use crate::http::overload::ClientGuard;
 use crate::http::problem::Class;
 
 /// A call or a subscription.
@@ -19,6 +20,7 @@ pub(super) struct Exchange {
     pub(super) replies: Replies,
     /// Set for a view whose client is told when it is stale.
     pub(super) slot: Option<Arc<Slot>>,
+    pub(super) client: ClientGuard,
 }
 
 impl Exchange {
@@ -89,8 +91,10 @@ impl Exchanges {
 
     pub(super) fn cancel(&mut self, id: Id) {
         let removed = self.open.extract_if(.., |exchange| exchange.id == id);
-        self.canceled
-            .extend(removed.filter(|exchange| exchange.is_call));
+        for mut call in removed.filter(|exchange| exchange.is_call) {
+            drop(std::mem::take(&mut call.client));
+            self.canceled.push(call);
+        }
     }
 
     pub(super) fn cancel_subscriptions(&mut self) {

@@ -1,15 +1,18 @@
 //! The other end of a connection, as the origin of calls and the destination of their replies.
 
 use std::collections::HashMap;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 
+use crate::actor::call::requester::Requester;
 use crate::actor::reply::{Handover, Holder};
-use crate::actor::{AnyRef, AskFault, ReplySink};
+use crate::actor::{AnyRef, AskFault, InboundCall, ReplySink};
 use crate::base::limits;
+use crate::base::time::{self, Instant};
 use crate::remote::NodeId;
 use crate::remote::authorize::Permissions;
 use crate::remote::call::error_code::fault_frame;
@@ -117,6 +120,45 @@ impl Caller {
             }) as _
         })
     }
+
+    fn has_abandoned(&self, correlation: u64) -> bool {
+        self.is_closed.load(Ordering::Relaxed) || self.status(correlation).is_canceled
+    }
+
+    /// Lets an ask be skipped once the peer has canceled it.
+    pub(super) fn add_requester(self: &Arc<Self>, correlation: u64, call: &mut InboundCall) {
+        let Some(deadline) = call.deadline else {
+            return;
+        };
+        let requester = Arc::new(PeerRequester {
+            caller: AssertUnwindSafe(Arc::clone(self)),
+            correlation,
+            arrived: time::now(),
+            deadline,
+        });
+        let context = &mut call.extras.get_or_insert_default().context;
+        *context = context.take().map(|it| it.with_requester(requester));
+    }
+}
+
+/// An HTTP client of the peer.
+struct PeerRequester {
+    caller: AssertUnwindSafe<Arc<Caller>>,
+    correlation: u64,
+    arrived: Instant,
+    deadline: Instant,
+}
+
+impl Requester for PeerRequester {
+    fn deadline(&self) -> Option<Instant> {
+        Some(self.deadline)
+    }
+
+    fn is_gone(&self) -> bool {
+        let now = time::now();
+        let has_waited = now >= self.arrived + limits::HTTP_MIN_PATIENCE;
+        now >= self.deadline || (has_waited && self.caller.has_abandoned(self.correlation))
+    }
 }
 
 struct PeerSink {
@@ -179,8 +221,7 @@ impl ReplySink for PeerSink {
     }
 
     fn is_abandoned(&self) -> bool {
-        self.caller.is_closed.load(Ordering::Relaxed)
-            || self.caller.status(self.correlation).is_canceled
+        self.caller.has_abandoned(self.correlation)
     }
 
     fn is_refused(&self) -> bool {

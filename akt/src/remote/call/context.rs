@@ -108,6 +108,9 @@ pub(in crate::remote) struct Body {
     /// The client or foreign node whose call the sender forwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     outsider: Option<Credentials>,
+    /// The ask is for an HTTP client, and is skipped once it is canceled. Versions before 0.1.4 run it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_requester: bool,
     headers: Headers,
 }
 
@@ -164,6 +167,7 @@ impl Peer {
             epoch,
             caller: context.caller().credentials().cloned(),
             outsider: outsider.credentials().cloned(),
+            has_requester: context.requester().is_some(),
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);

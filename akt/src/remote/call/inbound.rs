@@ -168,7 +168,7 @@ impl Inbound {
             extras: None,
         };
         if let Some(context) = context {
-            let Some(admitted) = self.apply_context(&context, call)? else {
+            let Some(admitted) = self.apply_context(&context, header.correlation, call)? else {
                 return Ok(());
             };
             call = admitted;
@@ -199,11 +199,16 @@ impl Inbound {
     fn apply_context(
         &self,
         context: &Frame,
+        correlation: u64,
         mut call: InboundCall,
     ) -> Result<Option<InboundCall>, String> {
         let body = self
             .peer
             .read_context(context, &mut call, self.caller.permissions)?;
+        // A transaction passes its context on to other calls.
+        if body.has_requester && !call.is_transaction() {
+            self.caller.add_requester(correlation, &mut call);
+        }
         if let Some(epoch) = body.epoch {
             if self.caller.permissions == Permissions::MEMBER {
                 if !self.core.epochs.observe(epoch) {

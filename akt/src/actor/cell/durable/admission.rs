@@ -6,10 +6,7 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::{Decision, Fact};
-use crate::actor::error::SendFault;
-use crate::actor::meter::Measure;
 use crate::actor::remoting::codec::decode_into;
-use crate::actor::reply::refused;
 
 impl Turn {
     /// Refuses or defers the message if the grain or its node is overloaded, and returns `true` if
@@ -25,6 +22,10 @@ impl Turn {
         let budget = budget_of(message);
         let mut is_decoded = true;
         let decision = gate.admit(budget, self.take_was_idle(), &mut || {
+            // It will be skipped, so it needs no turn.
+            if message.is_unwanted() {
+                return false;
+            }
             is_decoded = self.decode_early(message, budget);
             // A handoff waits for a grain that is stopping.
             if !is_decoded || self.engine().stop.is_some() || self.is_read_only(message) {
@@ -39,11 +40,7 @@ impl Turn {
             _ if !is_decoded => self.release_permit(origin.permit),
             Decision::Run => return false,
             Decision::Wait => self.put_back(message, origin),
-            Decision::Refuse => {
-                self.release_permit(origin.permit);
-                self.base().count(Measure::CALL_REFUSED);
-                refuse_overloaded(message);
-            }
+            Decision::Refuse => self.refuse_overloaded(message, &origin),
         }
         true
     }
@@ -90,14 +87,4 @@ fn budget_of(message: &mut dyn AnyMessage) -> Option<TimeBudget> {
     let budget = context.budget();
     message.set_context(context);
     budget
-}
-
-/// Only asks have a budget, so there is a caller to tell and no dead letter.
-fn refuse_overloaded(message: &mut dyn AnyMessage) {
-    drop(message.take_context());
-    let fault = SendFault::Overloaded.into();
-    match message.take_inbound() {
-        Some(call) => call.refuse(fault),
-        None => drop(refused(fault, || message.clear())),
-    }
 }
