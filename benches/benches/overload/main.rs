@@ -1,12 +1,18 @@
 //! Goodput, latency and memory under overload.
 //!
-//! `cargo bench --bench overload --no-default-features --features durable -- [--quick] [SCENARIO…] [http|client]`
+//! `cargo bench --bench overload --no-default-features --features durable -- [--quick] [SCENARIO…] [CALLER…]`
 //! runs on SQLite, and on PostgreSQL too under `.ci/services`. `--quick` has fewer and shorter
 //! phases, and only SQLite. It needs Linux, two cores, `taskset` and `prlimit`.
 //!
 //! This process generates the load on one core, and the node has a process on the others. A
 //! scenario first measures its capacity with closed-loop callers. It then sends calls with a
 //! timeout on a fixed schedule, at several multiples of that capacity.
+//!
+//! The scenarios are `compute` and `await`, with slow handlers; `warm`, with many active grains; `new`, with a
+//! new grain for each call; `cluster`, the same on three nodes; `hot`, with one grain; `keys`; and `reminders`.
+//!
+//! The callers are `hangup`, which closes its connection after a second; `nginx`, which does that
+//! through a proxy; `http`, which always waits for a response; and `client`, which uses QUIC.
 #![allow(
     clippy::cast_possible_truncation,
     clippy::cast_precision_loss,
@@ -20,6 +26,8 @@
 
 mod caller;
 mod generator;
+mod http;
+mod nginx;
 mod node;
 mod process;
 
@@ -29,17 +37,27 @@ use crate::generator::Plan;
 use crate::node::NodeProcess;
 
 const DEFAULT_SCENARIOS: [&str; 2] = ["new", "warm"];
-const SCENARIOS: [&str; 6] = ["new", "warm", "hot", "cluster", "keys", "reminders"];
-const TRANSPORTS: [&str; 2] = ["http", "client"];
+const SCENARIOS: [&str; 8] = [
+    "compute",
+    "await",
+    "new",
+    "warm",
+    "hot",
+    "cluster",
+    "keys",
+    "reminders",
+];
+const DEFAULT_TRANSPORTS: [&str; 2] = ["hangup", "client"];
+const TRANSPORTS: [&str; 4] = ["hangup", "nginx", "http", "client"];
 
 const FULL: Plan = Plan {
     phase: Duration::from_secs(8),
-    loads: &[0.5, 1.0, 2.0, 5.0, 0.5],
+    loads: &[0.5, 1.2, 2.0, 5.0, 0.5],
 };
-/// The second phase is the onset of an overload, and the third its steady state.
+/// The first phase is the onset of an overload, and the second its steady state.
 const QUICK: Plan = Plan {
     phase: Duration::from_secs(4),
-    loads: &[0.5, 2.0, 2.0],
+    loads: &[2.0, 2.0, 5.0],
 };
 
 /// Creates an empty schema, and returns a URL that selects it.
@@ -67,25 +85,25 @@ fn select(choices: &[&'static str], defaults: &[&'static str]) -> Vec<&'static s
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    if let [flag, scenario, store] = arguments.as_slice()
+    if let [flag, scenario, transport, store] = arguments.as_slice()
         && flag == node::FLAG
     {
-        return node::run(scenario, store);
+        return node::run(scenario, transport, store);
     }
     let is_quick = arguments.iter().any(|argument| argument == "--quick");
     let plan = if is_quick { QUICK } else { FULL };
     let node_cores = process::pin_to_one_core();
-    process::set_file_limit(caller::CONNECTIONS + 1024);
+    process::set_file_limit(http::CONNECTIONS + 1024);
     for scenario in select(&SCENARIOS, &DEFAULT_SCENARIOS) {
         // `keys` measures the backpressure on local senders.
         let transports = match scenario {
             "keys" => vec!["local"],
-            _ => select(&TRANSPORTS, &TRANSPORTS),
+            _ => select(&TRANSPORTS, &DEFAULT_TRANSPORTS),
         };
         for transport in transports {
             let run = |database: &str, store: String| {
                 println!("\n{scenario}, {transport}, {database}");
-                let node = NodeProcess::start(&node_cores, scenario, &store);
+                let node = NodeProcess::start(&node_cores, scenario, transport, &store);
                 generator::run(node, scenario, transport, plan);
             };
             let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();

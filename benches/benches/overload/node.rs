@@ -16,8 +16,8 @@ use tokio::runtime::Runtime;
 
 pub const FLAG: &str = "--node";
 
-/// Each request in progress takes a connection. A longer timeout would exhaust the connections
-/// before any call expires.
+/// For the callers that never hang up. Each request in progress takes a connection, so a longer
+/// timeout would exhaust the connections before any call expires.
 pub const HTTP_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The number of keys in the `warm` scenario, and the limit on active grains in all but `keys`.
@@ -25,6 +25,7 @@ pub const WARM_KEYS: u64 = 100_000;
 pub const REMINDERS: u64 = 1_000_000;
 /// The default threshold of a node that is limited to 512 MB.
 const MANY_KEYS_THRESHOLD: MemoryThreshold = MemoryThreshold::Bytes((512 << 20) * 8 / 10);
+const COMPUTE_ROUNDS: u64 = 550_000;
 
 static RUNG: AtomicU64 = AtomicU64::new(0);
 
@@ -44,6 +45,22 @@ impl Counter {
     pub fn add_slowly(&mut self) {
         let began = Instant::now();
         while began.elapsed() < Duration::from_micros(100) {}
+        self.0 += 1;
+    }
+
+    /// Computes for about a millisecond.
+    #[handler(http)]
+    pub fn compute(&mut self) {
+        for round in 0..COMPUTE_ROUNDS {
+            self.0 = (self.0 ^ round)
+                .rotate_left(5)
+                .wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        }
+    }
+
+    #[handler(http)]
+    pub async fn await_dependency(&mut self) {
+        tokio::time::sleep(Duration::from_millis(10)).await;
         self.0 += 1;
     }
 
@@ -76,11 +93,11 @@ pub struct NodeProcess {
 }
 
 impl NodeProcess {
-    pub fn start(cores: &str, scenario: &str, store: &str) -> Self {
+    pub fn start(cores: &str, scenario: &str, transport: &str, store: &str) -> Self {
         let mut child = Command::new("taskset")
             .args(["-c", cores])
             .arg(std::env::current_exe().unwrap())
-            .args([FLAG, scenario, store])
+            .args([FLAG, scenario, transport, store])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -156,7 +173,7 @@ async fn execute(node: &Node, request: Request) {
     }
 }
 
-pub fn run(scenario: &str, store: &str) {
+pub fn run(scenario: &str, transport: &str, store: &str) {
     let runtime = Runtime::new().unwrap();
     let node = runtime.block_on(start_node(scenario, store, None));
     let address = node.cluster().local_node().addr;
@@ -168,13 +185,11 @@ pub fn run(scenario: &str, store: &str) {
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
     println!("{address}\n{}", listener.local_addr().unwrap());
     let server = node.clone();
-    runtime.spawn(async move {
-        let app = Api::new(server.system())
-            .grain::<Counter>()
-            .timeout(HTTP_TIMEOUT)
-            .public();
-        server.serve(listener, app).await.unwrap();
-    });
+    let mut api = Api::new(node.system()).grain::<Counter>();
+    if transport == "http" {
+        api = api.timeout(HTTP_TIMEOUT);
+    }
+    runtime.spawn(async move { server.serve(listener, api.public()).await.unwrap() });
     for line in std::io::stdin().lines() {
         let request = serde_json::from_str(&line.unwrap()).unwrap();
         runtime.block_on(execute(&node, request));
