@@ -115,10 +115,7 @@ impl Turn {
             }
             None => message.take_context().map(|context| *context),
         };
-        let requester = context
-            .as_ref()
-            .and_then(MessageContext::requester)
-            .cloned();
+        let requester = context.as_ref().and_then(|it| it.requester().cloned());
         if requester.as_ref().is_some_and(|it| it.is_gone()) {
             return self.refuse_overloaded(message, &origin);
         }
