@@ -177,7 +177,7 @@ mod tests {
         for tick in 0..1000 {
             let calls = (0..50).map(|call| class("add", 1, (tick * 50 + call) % grains));
             let sent: Vec<_> = calls.filter(|call| throttle.admit(*call)).collect();
-            time::sleep(Duration::from_millis(1)).await;
+            tokio::time::advance(Duration::from_millis(1)).await;
             total += sent.len();
             for (number, call) in sent.into_iter().enumerate() {
                 if number < capacity {
