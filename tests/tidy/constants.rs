@@ -8,7 +8,7 @@ const ALLOWED: &[(&str, usize)] = &[
     ("akt/src/actor/macro_support/sync_probe.rs", 1),
     ("akt/src/actor/options.rs", 1),
     ("akt/src/actor/remoting/private.rs", 1),
-    ("akt/src/base/limits.rs", 346),
+    ("akt/src/base/limits.rs", 345),
     ("akt/src/persistence/collections/field.rs", 2),
     ("akt/src/persistence/store/entries.rs", 1),
     ("akt/src/persistence/store/mod.rs", 1),

@@ -1321,16 +1321,8 @@ pub const HTTP_IDEMPOTENCY_KEY_BYTES: usize = 255;
 pub const HTTP_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long a call must have waited before it is skipped because its HTTP or WebSocket client has left.
-///
-/// Each route also learns how long its clients wait. That takes eight hang-ups of calls that were waiting at the
-/// same time, and more hang-ups than calls that waited longer. The route then refuses calls as if their timeout
-/// were 7/8 of that wait, or half of it for a grain that is not durable.
-///
-/// If most of the hang-ups come from one client, only its calls are affected. A client is a user, or else the
-/// last address in `X-Forwarded-For`, or else the peer's address. Requests with `Akt-Timeout` are counted separately,
-/// and are exempt if it exceeds twice the wait.
-/// The route forgets the wait after a minute, or once no call has failed for 2 seconds and for that wait.
-pub const HTTP_MIN_PATIENCE: Duration = Duration::from_millis(100);
+#[cfg(feature = "remote")]
+pub(crate) const HTTP_MIN_PATIENCE: Duration = Duration::from_millis(100);
 
 /// How often an idle event stream sends a comment, so that proxies keep it open.
 pub const HTTP_KEEP_ALIVE: Duration = Duration::from_secs(15);

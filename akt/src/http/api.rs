@@ -152,6 +152,17 @@ impl Api {
 
     /// Sets how long to wait for a body, and for a reply. Defaults to [8 seconds](HTTP_TIMEOUT). A
     /// handler's own `timeout` replaces it.
+    ///
+    /// A call that has waited for 100 ms is skipped if its HTTP or WebSocket client has left.
+    ///
+    /// Each route also learns how long its clients wait. That takes eight hang-ups of calls that were waiting at the
+    /// same time, and more hang-ups than calls that waited longer. The route then refuses calls as if their timeout
+    /// were 7/8 of that wait, or half of it for a grain that is not durable.
+    ///
+    /// If most of the hang-ups come from one client, only its calls are affected. A client is a user, or else the
+    /// last address in `X-Forwarded-For`, or else the peer's address. Requests with `Akt-Timeout` are counted separately,
+    /// and are exempt if it exceeds twice the wait.
+    /// The route forgets the wait after a minute, or once no call has failed for 2 seconds and for that wait.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
