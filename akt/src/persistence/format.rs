@@ -130,7 +130,7 @@ fn write(
     write: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
 ) -> Result<Bytes, StoreError> {
     let mut buffer = AlignedBuffer::with_limit(limit).with_purpose(purpose);
-    buffer.reserve(SMALL_VALUE_BYTES);
+    buffer.reserve_exact(SMALL_VALUE_BYTES);
     match write(&mut buffer) {
         Ok(()) => Ok(from_payload(buffer.as_slice())),
         Err(EncodeError::TooLarge { bytes, .. }) => Err(StoreError::too_large(format!(

@@ -211,12 +211,19 @@ impl<T: Schema> Wire for T {
     }
 }
 
+/// A buffer of this size holds a small value without growing.
+const SMALL_VALUE_BYTES: usize = 112;
+
 fn write_named(
     out: &mut AlignedBuffer,
     arguments: Option<&'static Arguments>,
     put: &dyn Fn(&mut NamedWriter<'_>),
 ) -> Result<(), EncodeError> {
     out.align();
+    // The writer appends a few bytes at a time, so an empty buffer would grow several times.
+    if out.is_empty() {
+        out.reserve_exact(SMALL_VALUE_BYTES);
+    }
     let start = out.len();
     let mut writer = NamedWriter::new(out, arguments);
     put(&mut writer);
@@ -540,11 +547,6 @@ impl AlignedBuffer {
         self.bytes.as_mut_slice()
     }
 
-    #[cfg(feature = "persistence")]
-    pub(crate) fn reserve(&mut self, bytes: usize) {
-        self.bytes.reserve_exact(bytes);
-    }
-
     /// Empties the buffer and keeps its memory.
     pub fn clear(&mut self) {
         self.rewind(0);
@@ -575,7 +577,6 @@ impl AlignedBuffer {
     }
 
     /// Reserves capacity without rounding it up to a power of two.
-    #[cfg(feature = "remote")]
     pub(crate) fn reserve_exact(&mut self, additional: usize) {
         self.bytes.reserve_exact(additional);
     }

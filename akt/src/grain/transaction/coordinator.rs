@@ -197,6 +197,7 @@ impl Transactions {
         let deadline = time::later(began, TRANSACTION_LOCK_WAIT);
         let mut preload_at = Some(began + TRANSACTION_PRELOAD_AFTER);
         voters.replies.push(part.reply.clone());
+        voters.writes.reserve_exact(others.len() + 1);
         for (position, call) in (1..).zip(&others) {
             // Inactive grains would otherwise load one by one, while the earlier ones are locked.
             if preload_at.take_if(|at| *at <= time::now()).is_some() {
@@ -205,7 +206,7 @@ impl Transactions {
                     .skip(position)
                     .for_each(|later| preload(service, part, later, deadline));
             }
-            let ballot = self.ask_for_vote(service, part, call, deadline);
+            let ballot = pin!(self.ask_for_vote(service, part, call, deadline));
             let left = deadline.saturating_duration_since(time::now());
             let Ballot { vote, local, voter } = match time::within(left, ballot).await {
                 Some(Ok(ballot)) => ballot,

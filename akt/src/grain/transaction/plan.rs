@@ -52,7 +52,9 @@ impl<P: WireProtocol + Send> Target for ActorRef<P> {
         Box::pin(async move {
             let message = P::from_inbound(Box::new(envelope));
             let sent = match TimeBudget::scope(budget, || self.deliver(message)) {
-                Err(unsent) if unsent.fault.is_full() => self.deliver_waiting(unsent.message).await,
+                Err(unsent) if unsent.fault.is_full() => {
+                    Box::pin(self.deliver_waiting(unsent.message)).await
+                }
                 sent => sent,
             };
             sent.map_err(|unsent| unsent.fault)

@@ -239,9 +239,9 @@ pub(super) struct RemoteVote {
     store: u64,
     reply: Bytes,
     write: Option<WireWrite>,
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_read: bool,
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     declined_by: Option<Owner>,
 }
 
@@ -316,9 +316,9 @@ struct WireWrite {
     delete: Vec<Bytes>,
     time: u64,
     summary: Option<Bytes>,
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     key_id: Option<u32>,
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     require: Vec<Bytes>,
     /// Version 0.1.2 drops these, which makes the indexes stale.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

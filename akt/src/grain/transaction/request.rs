@@ -139,7 +139,7 @@ impl<T, E> Transaction<T, E> {
             reply.await
         };
         let stored = match timeout {
-            Some(limit) => time::within(limit, asked)
+            Some(limit) => Box::pin(time::within(limit, asked))
                 .await
                 .unwrap_or(Err(AskFault::Timeout)),
             None => asked.await,

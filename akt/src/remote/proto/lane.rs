@@ -10,6 +10,9 @@ use crate::remote::proto::frame::is_tell;
 /// Frames from this size on are handed over as they are; smaller ones are copied into the batch.
 pub(crate) const LARGE_FRAME_BYTES: usize = 16 * 1024;
 
+/// Copying a batch of up to this size costs less than growing a new buffer for the next.
+const COPIED_BYTES: usize = 4 * 1024;
+
 /// An outgoing frame.
 #[derive(Debug)]
 pub(crate) enum Outgoing<'a> {
@@ -141,13 +144,16 @@ impl Lane {
 
     fn seal(&mut self) {
         if !self.tail.is_empty() {
-            let next = Vec::with_capacity(
-                self.tail
-                    .len()
-                    .next_power_of_two()
-                    .min(limits::REMOTE_BATCH_BYTES),
-            );
-            let bytes = Bytes::from(core::mem::replace(&mut self.tail, next));
+            let bytes = if self.tail.len() <= COPIED_BYTES {
+                let copy = Bytes::copy_from_slice(&self.tail);
+                self.tail.clear();
+                self.tail.shrink_to(2 * COPIED_BYTES);
+                copy
+            } else {
+                let capacity = self.tail.len().next_power_of_two();
+                let next = Vec::with_capacity(capacity.min(limits::REMOTE_BATCH_BYTES));
+                Bytes::from(core::mem::replace(&mut self.tail, next))
+            };
             self.sealed.push_back(Batch {
                 bytes,
                 frames: core::mem::take(&mut self.tail_frames),

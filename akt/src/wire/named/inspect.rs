@@ -23,18 +23,20 @@ impl<'a> Composite<'a> {
     /// Reads a handler's reply. That of an infallible handler is a bare value, and becomes `Ok`,
     /// which its callers also accept.
     pub(crate) fn result(reply: &'a [u8]) -> Self {
-        let is_result = |read: &Self| read.variant.is_some() && read.version == RESULT;
-        Self::parse(reply)
-            .filter(is_result)
-            .unwrap_or_else(|| Self {
-                head: OK_HEAD,
-                version: RESULT,
-                variant: Some("Ok"),
-                fields: vec![Field {
-                    names: "0",
-                    value: reply,
-                }],
-            })
+        Self::parse_result(reply).unwrap_or_else(|| Self {
+            head: OK_HEAD,
+            version: RESULT,
+            variant: Some("Ok"),
+            fields: vec![Field {
+                names: "0",
+                value: reply,
+            }],
+        })
+    }
+
+    /// Returns `None` for the reply of an infallible handler.
+    pub(crate) fn parse_result(reply: &'a [u8]) -> Option<Self> {
+        Self::parse(reply).filter(|read| read.variant.is_some() && read.version == RESULT)
     }
 
     pub(crate) fn field(&self, name: &str) -> Option<&'a [u8]> {
@@ -48,7 +50,12 @@ impl<'a> Composite<'a> {
         let fields = own
             .filter(|field| !field.names.starts_with(METADATA_PREFIX))
             .chain(notes);
-        let mut out = self.head.to_vec();
+        let count = size_of::<u32>();
+        let sizes = fields
+            .clone()
+            .map(|field| field.names.len() + field.value.len() + 2 * count);
+        let mut out = Vec::with_capacity(self.head.len() + count + sizes.sum::<usize>());
+        out.extend_from_slice(self.head);
         write_count(fields.clone().count(), &mut out);
         fields.for_each(|field| field.write(&mut out));
         out

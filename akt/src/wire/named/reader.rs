@@ -606,7 +606,8 @@ impl<'a> NamedReader<'a> {
 
     /// Returns the variant name if the next value is a `Result`.
     pub(crate) fn peek_result(&self) -> Option<&'static str> {
-        if self.version().ok()? != RESULT {
+        // Most replies are bare values, for which `version` would format an error.
+        if self.ahead().tag().ok()? != Tag::Variant || self.version().ok()? != RESULT {
             return None;
         }
         let mut ahead = self.ahead();

@@ -63,7 +63,7 @@ pub(crate) fn aborted() -> AskFault {
 }
 
 pub(crate) fn is_error(reply: &[u8]) -> bool {
-    Composite::result(reply).variant != Some("Ok")
+    Composite::parse_result(reply).is_some_and(|result| result.variant != Some("Ok"))
 }
 
 /// The transaction that the running step belongs to.

@@ -79,6 +79,10 @@ impl Core {
             abort: undone.is_set().then(aborted),
             is_undoable: undone.is_settable(),
         };
+        // Usually, a reply is the only output.
+        if self.outputs.held.is_empty() {
+            self.outputs.held.reserve_exact(1);
+        }
         let position = self.outputs.held.partition_point(|held| held.step <= step);
         self.outputs.held.insert(position, held);
         if self.steps.verdict(step).is_some() {

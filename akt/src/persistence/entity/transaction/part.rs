@@ -71,6 +71,9 @@ impl Part {
 
     /// Fails unless each row is as its write expects it.
     pub(crate) async fn check_reads(&self, reads: Vec<Write>) -> Result<(), StoreError> {
+        if reads.is_empty() {
+            return Ok(());
+        }
         let store = &*self.entity.journal.connect().await?.store;
         let check = |read: Write| async move {
             let EntityId { kind, key } = &read.entity;

@@ -36,8 +36,9 @@ struct Statement<'a> {
 /// Binds `rows` and evaluates to the SQL of a table `w` with the given columns.
 macro_rules! table {
     ($statement:ident, for $row:pat in $rows:expr => $($name:ident: $ty:ident = $value:expr),+) => {{
-        $(let mut $name = Vec::new();)+
-        for $row in $rows {
+        let rows = $rows;
+        $(let mut $name = Vec::with_capacity(rows.size_hint().0);)+
+        for $row in rows {
             $($name.push($value);)+
         }
         let arrays = [$($statement.bind($name, stringify!($ty))),+];
@@ -89,7 +90,7 @@ pub(super) async fn commit_transactions(
     transactions: Vec<Vec<Write>>,
 ) -> Result<Vec<WriteOutcome>, StoreError> {
     let mut outcomes = refuse_duplicates(&transactions);
-    let mut rows = Vec::new();
+    let mut rows = Vec::with_capacity(transactions.iter().map(Vec::len).sum());
     for (number, writes) in transactions.into_iter().enumerate() {
         if outcomes.get(number) == Some(&WriteOutcome::Conflict) {
             continue;
