@@ -2,6 +2,7 @@
 
 mod aborts;
 mod backup;
+mod busy_nodes;
 mod claims;
 mod clocks;
 mod cluster;

@@ -19,6 +19,8 @@
 
 mod budget;
 mod inline;
+#[cfg(any(feature = "remote", feature = "persistence"))]
+mod linger;
 mod pool;
 mod run_queue;
 mod runnable;
@@ -32,6 +34,8 @@ mod worker;
 
 pub(crate) use budget::{consume_budget, with_own_budget};
 pub(crate) use inline::{InlineTicket, NextActor, help, release_ticket, send_with_ticket};
+#[cfg(any(feature = "remote", feature = "persistence"))]
+pub(crate) use linger::{Linger, LingerLimit};
 pub(crate) use pool::{Dispatcher, Handle, Owner};
 pub(crate) use runnable::{After, Fairness, Home, Pace, Pinned, RunVTable, Runnable, TaskHead};
 pub(crate) use timer::{Fire, TimerId, TimerService};

@@ -31,6 +31,7 @@ use crate::base::limits::{
 };
 use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Pulse};
+use crate::dispatch::Handle;
 use crate::system::ActorSystem;
 
 /// How many entities share one query for due records.
@@ -44,6 +45,7 @@ pub(crate) struct Journal {
     clock: Arc<time::WallClock>,
     connection: OnceCell<Connection>,
     pub(super) admission: Arc<Admission>,
+    pub(super) dispatcher: Handle,
     pub(super) recoveries: Semaphore,
     pub(super) commit_queue: CommitQueue,
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
@@ -187,6 +189,7 @@ impl Journal {
             let admission = system.admission();
             system.extension_or(|| Self {
                 admission,
+                dispatcher: system.dispatcher().handle().clone(),
                 source,
                 #[cfg(feature = "encryption")]
                 encryption,
@@ -341,28 +344,28 @@ impl Journal {
                 activations: Raises(Batcher::new(
                     &store,
                     &self.pulse,
-                    &self.admission,
+                    self,
                     Concurrency::Loads,
                     activate_all,
                 )),
                 writes: Batcher::new(
                     &store,
                     &self.pulse,
-                    &self.admission,
+                    self,
                     commits.clone(),
                     |store, writes| store.commit(writes),
                 ),
                 transactions: Batcher::new(
                     &store,
                     &self.pulse,
-                    &self.admission,
+                    self,
                     commits,
                     |store, transactions| store.commit_transactions(transactions),
                 ),
                 loads: Batcher::new(
                     &store,
                     &self.pulse,
-                    &self.admission,
+                    self,
                     Concurrency::Loads,
                     |store, entities| Box::pin(async { indexed(store)?.load(entities).await }),
                 ),
@@ -370,14 +373,14 @@ impl Journal {
                 lookups: Batcher::new(
                     &store,
                     &Arc::default(),
-                    &self.admission,
+                    self,
                     Concurrency::Serial,
                     find_groups,
                 ),
                 due_reads: Batcher::new(
                     &store,
                     &Arc::default(),
-                    &self.admission,
+                    self,
                     Concurrency::Reads,
                     read_due,
                 ),

@@ -199,8 +199,8 @@ impl ActorSystem {
         self.core.dispatcher.rouse_watchdog();
     }
 
-    /// Returns the default dispatcher, for manual stepping.
-    #[cfg(feature = "testkit")]
+    /// Returns the default dispatcher.
+    #[cfg(any(feature = "testkit", feature = "remote", feature = "persistence"))]
     pub(crate) fn dispatcher(&self) -> &crate::dispatch::Dispatcher {
         &self.core.dispatcher
     }

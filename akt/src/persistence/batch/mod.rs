@@ -11,6 +11,7 @@ mod schedule;
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet, VecDeque};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ use tokio::sync::oneshot;
 
 pub(super) use self::schedule::Concurrency;
 use self::schedule::{Running, Schedule};
-use super::journal::{bounded, unavailable};
+use super::journal::{Journal, bounded, unavailable};
 use super::store::{DueBy, EntityId, RecordId, Store, StoreFuture, Write};
 use super::{StoreError, StoreErrorKind};
 use crate::actor::admission::{Admission, Stall};
@@ -29,7 +30,17 @@ use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_RETRY, STORE_TIM
 use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant, Pulse};
-use crate::dispatch::task;
+use crate::dispatch::{Handle, Linger, LingerLimit, task};
+
+/// From this size on, the fixed cost of a statement is a small part of its batch's.
+const LINGER: LingerLimit = LingerLimit {
+    items: 64,
+    time_per_caller: Duration::from_millis(1),
+    time: Duration::from_millis(20),
+};
+
+/// Fewer callers do not wait, and more do not wait longer.
+const LINGER_CALLERS: RangeInclusive<usize> = 3..=20;
 
 tokio::task_local! {
     /// Set while a batch runs. Unlike a parameter, it passes through stores that wrap others.
@@ -97,6 +108,7 @@ pub(super) struct Batcher<I, O> {
     store: Arc<dyn Store>,
     pulse: Arc<Pulse>,
     admission: Arc<Admission>,
+    dispatcher: Handle,
     run: Run<I, O>,
     state: Mutex<State<I, O>>,
 }
@@ -106,6 +118,10 @@ struct State<I, O> {
     workers: usize,
     /// A worker is about to take from the queue, so no other is needed yet.
     is_claimed: bool,
+    /// A worker waits for the queue to grow, and no other may take from it.
+    is_lingering: bool,
+    /// The size of the latest batch, or a decaying share of a larger one before it.
+    recent_size: usize,
     /// A task will check the queue once its first request has waited long enough.
     has_timer: bool,
     is_failing: bool,
@@ -176,6 +192,17 @@ impl<I, O> State<I, O> {
         }
     }
 
+    /// Estimates the number of callers, or returns `None` if the worker must not wait for them.
+    fn begin_linger(&mut self) -> Option<usize> {
+        let callers = self.queue.len().max(self.recent_size);
+        let is_overdue = time::now() >= self.queue.front()?.since + LINGER.time;
+        if self.is_lingering || is_overdue || callers < *LINGER_CALLERS.start() {
+            return None;
+        }
+        self.is_lingering = true;
+        Some(callers)
+    }
+
     fn release_held(&mut self) {
         while let Some(request) = self.held.requests.pop() {
             self.queue.push_front(request);
@@ -186,7 +213,7 @@ impl<I, O> State<I, O> {
 
     /// Returns the time until the next batch may start, or `None` if time alone starts none.
     fn next_start(&mut self, now: Instant) -> Option<Duration> {
-        if self.schedule.is_full() {
+        if self.is_lingering || self.schedule.is_full() {
             return None;
         }
         if self.schedule.is_pacing() {
@@ -246,7 +273,7 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
     pub(super) fn new(
         store: &Arc<dyn Store>,
         pulse: &Arc<Pulse>,
-        admission: &Arc<Admission>,
+        journal: &Journal,
         concurrency: Concurrency,
         run: Run<I, O>,
     ) -> Arc<Self> {
@@ -254,6 +281,8 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
             queue: VecDeque::new(),
             workers: 0,
             is_claimed: false,
+            is_lingering: false,
+            recent_size: 0,
             has_timer: false,
             is_failing: false,
             schedule: Schedule::new(concurrency, store.concurrent_commits(), time::now()),
@@ -271,7 +300,8 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
         Arc::new(Self {
             store: Arc::clone(store),
             pulse: Arc::clone(pulse),
-            admission: Arc::clone(admission),
+            admission: Arc::clone(&journal.admission),
+            dispatcher: journal.dispatcher.clone(),
             run,
             state,
         })
@@ -304,7 +334,8 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
     fn add_worker_if_needed(self: &Arc<Self>, mut state: MutexGuard<'_, State<I, O>>) {
         let schedule = &state.schedule;
         let queued = state.queue.len();
-        if !state.is_claimed && schedule.needs_worker(state.workers, queued, state.has_timer) {
+        let has_taker = state.is_claimed || state.is_lingering;
+        if !has_taker && schedule.needs_worker(state.workers, queued, state.has_timer) {
             state.workers += 1;
             state.is_claimed = true;
             drop(state);
@@ -320,7 +351,8 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
     }
 
     async fn work(self: Arc<Self>) {
-        while let Some(Batch { requests, running }) = self.take() {
+        let mut linger = Linger::new(&self.dispatcher, LINGER);
+        while let Some(Batch { requests, running }) = self.next_batch(&mut linger).await {
             let is_shared = requests.len() > 1;
             let groups = self.split_by_commit_group(requests).into_iter();
             let results = join_all(groups.map(|group| self.attempt(group))).await;
@@ -334,6 +366,22 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
                 task::yield_now().await;
             }
         }
+    }
+
+    /// Lets the queue grow while the node is busy, and then [takes](Self::take) a batch.
+    async fn next_batch(self: &Arc<Self>, linger: &mut Linger) -> Option<Batch<I, O>> {
+        let callers = linger
+            .is_enabled()
+            .then(|| self.state.lock().begin_linger());
+        let Some(callers) = callers.flatten() else {
+            return self.take();
+        };
+        linger.wait(callers, || self.state.lock().queue.len()).await;
+        self.state.lock().is_lingering = false;
+        let batch = self.take()?;
+        // The other workers may have retired meanwhile, and one batch may not hold the whole queue.
+        self.add_worker_if_needed(self.state.lock());
+        Some(batch)
     }
 
     fn finish(&self, running: &Arc<Running>) {
@@ -495,8 +543,10 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
     }
 
     fn start_batch(&self, state: &mut State<I, O>, now: Instant) -> Option<Batch<I, O>> {
-        let mut requests = Vec::new();
+        let size = state.queue.len().min(STORE_BATCH);
+        let mut requests = Vec::with_capacity(size);
         let mut running = Running::new(now);
+        running.entities.reserve(size);
         while requests.len() < STORE_BATCH
             && running.bytes < STORE_BATCH_BYTES
             && let Some(mut request) = state.queue.pop_front()
@@ -522,6 +572,8 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
         if requests.is_empty() {
             return None;
         }
+        let callers = requests.len().min(*LINGER_CALLERS.end());
+        state.recent_size = callers.max(state.recent_size * 3 / 4);
         let running = state.schedule.start(running);
         Some(Batch { requests, running })
     }

@@ -10,7 +10,7 @@
 //! - Writes are fenced by epoch and sequence, so the store may apply batches in any order.
 //! - A canceled load must not overtake its successor, whose epoch it would supersede. Loads overlap
 //!   only on a slow store, where the batcher holds a request while its entity is in a running batch.
-//! - A request waits only while a batch of its own batcher is running, whose worker then returns to
+//! - A request waits only while a worker of its own batcher lingers or runs a batch, and then returns to
 //!   the queue. So a wrong estimate can cost time, but cannot leave a request waiting forever.
 
 use std::collections::HashSet;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
@@ -50,6 +50,8 @@ pub(in crate::remote) struct Caller {
     /// By correlation ID.
     asks: Mutex<HashMap<u64, Status>>,
     has_asks: AtomicBool,
+    /// The number of its asks whose replies are not queued yet.
+    unanswered: AtomicUsize,
     is_closed: AtomicBool,
 }
 
@@ -71,6 +73,7 @@ impl Caller {
             requests: Arc::new(Semaphore::new(limits::REMOTE_REQUESTS)),
             asks: Mutex::default(),
             has_asks: AtomicBool::new(false),
+            unanswered: AtomicUsize::new(0),
             is_closed: AtomicBool::new(false),
         }
     }
@@ -113,12 +116,17 @@ impl Caller {
     /// Returns the destination of the reply, or `None` for a tell. The key 0 selects the control lane.
     pub(super) fn sink(self: &Arc<Self>, correlation: u64, key: u64) -> Option<Box<dyn ReplySink>> {
         (correlation != 0).then(|| {
+            self.unanswered.fetch_add(1, Ordering::Relaxed);
             Box::new(PeerSink {
                 caller: Arc::clone(self),
                 correlation,
                 key,
             }) as _
         })
+    }
+
+    pub(in crate::remote) fn unanswered_asks(&self) -> usize {
+        self.unanswered.load(Ordering::Relaxed)
     }
 
     fn has_abandoned(&self, correlation: u64) -> bool {
@@ -188,6 +196,12 @@ impl PeerSink {
         caller
             .peer
             .answer(Some(self.key).filter(|key| *key != 0), kind, frame)
+    }
+}
+
+impl Drop for PeerSink {
+    fn drop(&mut self) {
+        self.caller.unanswered.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

@@ -599,8 +599,12 @@ impl Peer {
         self.message_limit.load(Ordering::Relaxed)
     }
 
-    pub(super) fn has_concurrent_asks(&self) -> bool {
-        self.association.lock().has_concurrent_asks()
+    pub(super) fn pending_asks(&self) -> usize {
+        self.association.lock().pending_asks()
+    }
+
+    pub(super) fn queued_frames(&self) -> usize {
+        self.association.lock().queued_frames()
     }
 
     /// Returns `true` if a connection is open.

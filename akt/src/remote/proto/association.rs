@@ -152,9 +152,13 @@ impl<R> Association<R> {
         self.queued_frames == 0 && self.pending.is_empty()
     }
 
-    /// Returns `true` if more than one ask is waiting for its reply.
-    pub(crate) fn has_concurrent_asks(&self) -> bool {
-        self.pending.len() > 1
+    /// Returns the number of asks that wait for their replies.
+    pub(crate) fn pending_asks(&self) -> usize {
+        self.pending.len()
+    }
+
+    pub(crate) fn queued_frames(&self) -> usize {
+        usize::try_from(self.queued_frames).unwrap_or(usize::MAX)
     }
 
     /// Returns `true` if there is no current or scheduled activity.

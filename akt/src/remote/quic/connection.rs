@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::{Either, select};
 use quinn::Connection;
+use tokio::sync::RwLock;
 
 use crate::base::{limits, time};
 use crate::dispatch::task;
@@ -42,6 +43,8 @@ pub(super) struct Shared {
     pub(super) connection: Connection,
     pub(super) ticket: Ticket,
     pub(super) caller: Arc<Caller>,
+    /// The writer that waits for more frames holds this exclusively. The others wait for it as readers.
+    pub(super) lingering: Arc<RwLock<()>>,
 }
 
 /// Uses a connection until it is lost or closed.
@@ -86,6 +89,7 @@ pub(super) async fn run(
         connection,
         ticket,
         caller,
+        lingering: Arc::default(),
     };
     let served = shared.core.protocols.served();
     if served.len() > control.told {

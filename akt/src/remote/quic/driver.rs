@@ -12,7 +12,8 @@
 //!
 //! Readers never poll a driver, because they decode replies and run user code. Sending a message
 //! wakes only a writer. If the sender then blocks its thread, that writer is stuck in tokio's LIFO
-//! slot, but the driver and the other lanes are not.
+//! slot, but the driver and the control lane are not. Other lanes wait with a writer that
+//! [lingers](crate::dispatch::Linger), until another thread takes over its timer.
 
 use std::cell::Cell;
 use std::future::poll_fn;
@@ -44,6 +45,8 @@ enum Slot {
     /// Drivers run in their own tasks.
     Closed,
     Empty,
+    /// Drivers run in their own tasks, after the tasks that are ready.
+    Deferring,
     Woken(Arc<Driver>),
 }
 
@@ -80,11 +83,18 @@ pub(super) fn offload() {
     }
 }
 
+/// Like [`offload`], but the tasks that are ready run first, and can add to the same packets.
+pub(super) fn defer() {
+    offload();
+    SLOT.set(Slot::Deferring);
+}
+
 /// A connection's driver, which is also its own waker.
 struct Driver {
     /// `None` once it has ended.
     future: Mutex<Option<BoxFuture<'static, ()>>>,
     task: Waker,
+    is_deferred: AtomicBool,
 }
 
 impl Driver {
@@ -101,8 +111,20 @@ impl Driver {
 
         let task = poll_fn(|cx| Poll::Ready(cx.waker().clone())).await;
         let future = Mutex::new(Some(future));
-        let owner = Owner(Arc::new(Self { future, task }));
-        poll_fn(|_| owner.0.poll(&mut owner.0.future.lock())).await;
+        let owner = Owner(Arc::new(Self {
+            future,
+            task,
+            is_deferred: AtomicBool::new(false),
+        }));
+        poll_fn(|cx| {
+            if owner.0.is_deferred.swap(false, Ordering::Relaxed) {
+                // This moves the task to the back of its thread's queue.
+                cx.waker().wake_by_ref();
+                return Poll::Pending;
+            }
+            owner.0.poll(&mut owner.0.future.lock())
+        })
+        .await;
     }
 
     fn poll_inline(self: &Arc<Self>) {
@@ -133,6 +155,10 @@ impl Driver {
     fn enter(self: &Arc<Self>, slot: &Cell<Slot>) -> bool {
         match slot.replace(Slot::Closed) {
             Slot::Closed => false,
+            Slot::Deferring => {
+                self.is_deferred.store(true, Ordering::Relaxed);
+                false
+            }
             // Several connections can run in parallel.
             Slot::Woken(other) if !Arc::ptr_eq(&other, self) => {
                 other.task.wake_by_ref();

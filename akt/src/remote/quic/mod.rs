@@ -5,7 +5,6 @@
 
 pub(crate) mod abandoned;
 mod accept;
-mod bounded_yield;
 pub(crate) mod closed_ports;
 pub(crate) mod connection;
 pub(super) mod dial;

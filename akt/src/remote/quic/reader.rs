@@ -62,6 +62,7 @@ impl Readers {
             connection,
             ticket,
             caller,
+            ..
         } = &self.shared;
         let inbound = Inbound::new(Arc::clone(core), Arc::clone(caller));
         let mut lane = Lane {

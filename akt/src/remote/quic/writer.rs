@@ -5,23 +5,33 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{Either, join_all, select};
 use quinn::SendStream;
 
 use crate::base::limits;
-use crate::dispatch::task;
+use crate::dispatch::{Linger, LingerLimit, task};
 use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::compression::Compression;
 use crate::remote::proto::frame::{Frame, Header, Kind, frame, without_extensions};
 use crate::remote::proto::handshake::EXTENDED;
-use crate::remote::quic::bounded_yield::BoundedYield;
 use crate::remote::quic::connection::Shared;
 use crate::remote::quic::driver;
 
 /// Prioritizes the control lane over message lanes, which have priority 0.
 const CONTROL_PRIORITY: i32 = 1;
+
+/// The number of open asks, in both directions, from which a writer lingers.
+const LINGER_ASKS: usize = 4;
+
+/// With larger batches, the peer would be idle while this node fills one.
+const LINGER: LingerLimit = LingerLimit {
+    items: 32,
+    time_per_caller: Duration::from_micros(50),
+    time: Duration::from_millis(3),
+};
 
 /// Writes a lane's frames immediately when idle, and in batches under load.
 pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<SendStream>) {
@@ -39,9 +49,7 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
     let mut closed = pin!(connection.closed());
     let mut transfers = Vec::new();
     let mut written = 0;
-    let mut bounded_yield = BoundedYield::new();
-    // Concurrent asks are otherwise written one by one, so the lane never looks busy.
-    let batches_asks = lane != CONTROL_LANE;
+    let mut linger = Linger::new(core.system().dispatcher().handle(), LINGER);
     loop {
         if let Some(mut transmit) = peer.transmit(*ticket, lane) {
             peer.tells.written(transmit.tells);
@@ -67,9 +75,9 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
             }
         } else if let Either::Right(_) = select(pin!(peer.woken(lane)), &mut closed).await {
             break;
-        } else if std::mem::take(&mut written) > 1 || (batches_asks && peer.has_concurrent_asks()) {
-            // The lane is busy, so other ready tasks are likely to add to this batch.
-            bounded_yield.yield_now().await;
+        } else {
+            let was_busy = std::mem::take(&mut written) > 1;
+            shared.wait_for_batch(lane, was_busy, &mut linger).await;
         }
     }
     // The wakeup may have been intended for the next connection's writer.
@@ -81,6 +89,27 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
 }
 
 impl Shared {
+    /// Lets other tasks add to a lane, if they are likely to.
+    async fn wait_for_batch(&self, lane: usize, was_busy: bool, linger: &mut Linger) {
+        // Asks and their replies are otherwise written one by one, so the lane never looks busy.
+        let carries_asks = lane != CONTROL_LANE;
+        let outgoing = self.peer.pending_asks();
+        let asks = outgoing + self.caller.unanswered_asks();
+        if carries_asks && asks >= LINGER_ASKS && linger.is_enabled() {
+            // All writers of the connection resume together, so that their lanes share packets.
+            match self.lingering.try_write() {
+                Ok(_first) => linger.wait(asks, || self.peer.queued_frames()).await,
+                Err(_) => drop(self.lingering.read().await),
+            }
+            let has_later_writers = self.lingering.try_write().is_err();
+            if has_later_writers {
+                driver::defer();
+            }
+        } else if was_busy || (carries_asks && outgoing > 1) {
+            linger.yield_now().await;
+        }
+    }
+
     async fn write(
         &self,
         lane: &mut SendStream,
