@@ -63,12 +63,12 @@ impl Counter {
 
 /// Asks a counter repeatedly from a handler.
 #[actor]
-struct Asker {
+struct Requester {
     counter: CounterRef,
 }
 
 #[handlers]
-impl Asker {
+impl Requester {
     #[handler]
     pub async fn ask(&mut self, times: u64) -> u64 {
         let mut last = 0;
@@ -191,14 +191,14 @@ async fn ask_async(system: ActorSystem, times: u64) {
 
 async fn ask_between(system: ActorSystem, times: u64) {
     let counter = counter(&system).await;
-    let asker = system.spawn(Asker { counter }).await.unwrap();
-    asker.ask(times).await.unwrap();
+    let requester = system.spawn(Requester { counter }).await.unwrap();
+    requester.ask(times).await.unwrap();
 }
 
 async fn ask_between_inline(system: ActorSystem, times: u64) {
     let counter = counter(&system).await;
-    let asker = system.spawn(Asker { counter }).await.unwrap();
-    asker.ask_inline(times).await.unwrap();
+    let requester = system.spawn(Requester { counter }).await.unwrap();
+    requester.ask_inline(times).await.unwrap();
 }
 
 async fn hop(system: ActorSystem, times: u64) {
