@@ -213,6 +213,9 @@ impl Turn {
         let processed = base.processed();
         base.services()
             .tally(base.uid, Tally::Ended { reason, processed });
+        if watchers.as_ref().is_none_or(Watchers::is_empty) && base.system.close_if_empty() {
+            return;
+        }
         let mut terminated = None;
         loop {
             self.take_last_watchers(&mut watchers);
