@@ -20,6 +20,13 @@ use crate::persistence::store::{EntityId, Write, WriteOutcome, int};
 /// `IS TRUE` makes the planner use a hashed subplan instead of a join.
 const IS_ACCEPTED: &str = "(w.i IN (SELECT i FROM accepted)) IS TRUE";
 
+/// Locks the row of each write in `w` that has the expected version, and drops the other writes.
+const LOCKED_ROW: &str = "LATERAL (
+    SELECT FROM akt_entities e
+    WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
+    FOR NO KEY UPDATE
+) locked";
+
 /// How long a batch waits for a row of `akt_slices` before it checks who holds the row.
 const SLICE_LOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -257,13 +264,16 @@ fn index_values(write: &Write) -> Vec<IndexValue<'_>> {
 
 impl<'a> Statement<'a> {
     fn bind(&mut self, mut values: Vec<impl ToSql + Send + Sync + 'a>, ty: &str) -> String {
-        let number = self.parameters.len() + 1;
         // Scalars spare a lone write the join.
         if !self.is_batch && values.len() == 1 {
-            self.parameters.push(Box::new(values.pop()));
-            return format!("${number}::{ty}");
+            return self.bind_scalar(values.pop(), ty);
         }
         format!("unnest({})", self.bind_array(values, ty))
+    }
+
+    fn bind_scalar(&mut self, value: impl ToSql + Send + Sync + 'a, ty: &str) -> String {
+        self.parameters.push(Box::new(value));
+        format!("${}::{ty}", self.parameters.len())
     }
 
     fn bind_array(&mut self, values: Vec<impl ToSql + Send + Sync + 'a>, ty: &str) -> String {
@@ -431,19 +441,32 @@ impl<'a> Statement<'a> {
         let may_apply = self.preconditions(writes, groups);
         format!(
             "WITH complete AS MATERIALIZED (
-                SELECT unnest(array_agg(i)) AS i FROM {rows}, LATERAL (
-                    SELECT FROM akt_entities e
-                    WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
-                    FOR NO KEY UPDATE
-                ) locked WHERE {may_apply} GROUP BY number, size HAVING count(*) = size
+                SELECT unnest(array_agg(i)) AS i FROM {rows}, {LOCKED_ROW}
+                WHERE {may_apply} GROUP BY number, size HAVING count(*) = size
             )"
         )
+    }
+
+    /// Returns a condition that does the same for a single transaction, which needs no grouping.
+    fn lock_only_group(&mut self, writes: &'a [Write], groups: &[Group]) -> String {
+        let rows = table!(self, for (index, write) in indexed(writes) =>
+            i: int = index,
+            kind: text = &*write.entity.kind,
+            key: bytea = &*write.entity.key,
+            epoch: bigint = int(write.epoch),
+            sequence: bigint = int(write.sequence)
+        );
+        let may_apply = self.preconditions(writes, groups);
+        let size = self.bind_scalar(int(writes.len()), "bigint");
+        format!("(SELECT count(*) FROM {rows}, {LOCKED_ROW} WHERE {may_apply}) = {size}")
     }
 
     fn update_entities(&mut self, writes: &'a [Write], groups: &[Group]) {
         let mut complete = String::new();
         let may_apply = if groups.is_empty() {
             self.preconditions(writes, groups)
+        } else if groups.iter().all(|group| group.writes == writes.len()) {
+            self.lock_only_group(writes, groups)
         } else {
             complete = self.lock_complete_groups(writes, groups);
             "(w.i IN (SELECT i FROM complete)) IS TRUE".to_owned()
