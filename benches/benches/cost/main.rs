@@ -95,30 +95,45 @@ async fn run_workload(workload: &Workload, times: u64) {
     system.shutdown().await;
 }
 
-/// Runs `times` operations under a valgrind tool and returns the number after `label` in its
-/// output, or `None` if valgrind is missing.
-fn ask_valgrind(tool: &[&str], label: &str, workload: &str, times: u64) -> Option<f64> {
+/// Returns the cost of a process that does `times` operations, or `None` if valgrind is missing.
+fn measure(workload: &str, times: u64) -> Option<Cost> {
     let output = Command::new("valgrind")
-        .args(tool)
+        .args(["--tool=callgrind", "--compress-strings=no"])
+        .arg("--callgrind-out-file=/dev/stdout")
         .arg(std::env::current_exe().unwrap())
         .args(["--run", workload, &times.to_string()])
         .output()
         .ok()?;
     let log = String::from_utf8_lossy(&output.stderr);
-    let said = log.lines().find_map(|line| line.split_once(label));
-    let number = said.and_then(|(_, rest)| rest.trim_start_matches([' ', ':']).split(' ').next());
-    let number = number.and_then(|number| number.replace(',', "").parse().ok());
-    Some(number.unwrap_or_else(|| panic!("valgrind said: {log}")))
+    assert!(output.status.success(), "{workload} failed: {log}");
+    Some(read_profile(&String::from_utf8_lossy(&output.stdout)))
 }
 
-/// Instructions and allocations of a process that does `times` operations.
-fn measure(workload: &str, times: u64) -> Option<Cost> {
-    let callgrind = ["--tool=callgrind", "--callgrind-out-file=/dev/null"];
-    let memcheck = ["--leak-check=no", "--undef-value-errors=no"];
-    Some(Cost {
-        instructions: ask_valgrind(&callgrind, "Collected", workload, times)?,
-        allocations: ask_valgrind(&memcheck, "total heap usage", workload, times)?,
-    })
+/// Memcheck would count allocations too, but it scans QUIC's large receive buffers at each system call.
+fn read_profile(profile: &str) -> Cost {
+    let mut instructions = 0.0;
+    let mut allocations = 0.0;
+    let mut callee = "";
+    let first_number = |text: &str| text.split(' ').next().unwrap().parse::<f64>().unwrap();
+    for line in profile.lines() {
+        if let Some(name) = line.strip_prefix("cfn=") {
+            callee = name;
+        } else if let Some(calls) = line.strip_prefix("calls=")
+            && matches!(callee, "malloc" | "calloc" | "realloc" | "posix_memalign")
+        {
+            allocations += first_number(calls);
+        } else if let Some(total) = line.strip_prefix("totals: ") {
+            instructions = first_number(total);
+        }
+    }
+    assert!(
+        instructions > 0.0 && allocations > 0.0,
+        "the profile has an unknown format"
+    );
+    Cost {
+        instructions,
+        allocations,
+    }
 }
 
 fn cost(workload: &Workload) -> Option<Cost> {
