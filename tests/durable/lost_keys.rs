@@ -111,6 +111,9 @@ async fn active_grain_cannot_write_once_the_key_store_alone_has_gone_back() {
     }
     assert_eq!(kind(accounts[0].emit(change()).await), Superseded);
     assert_eq!(kind(accounts[0].emit(change()).await), Corrupt);
+    let count = "SELECT count(*) FROM akt_keys WHERE kind = 'Account'";
+    let count: u32 = keys.query_row(count, [], |row| row.get(0)).unwrap();
+    assert_eq!(count, 1, "only the coordinator has a new key");
 }
 
 #[tokio::test(start_paused = true)]
@@ -145,6 +148,9 @@ async fn older_key_store_is_reported_and_can_be_completed() {
         logged.contains("restore a backup of the key store"),
         "{logged}"
     );
+    let sender = node.grain::<List>("new".into());
+    let refused = sender.forward(list.clone(), 2).await;
+    assert_eq!(kind(refused), akt::persistence::StoreErrorKind::Config);
 
     back_up().await;
     tokio::time::sleep(secs(60)).await;

@@ -62,6 +62,7 @@ impl Encryption {
         Ok(rows.iter().map(unwrapped).collect())
     }
 
+    #[cfg(feature = "cluster")]
     pub(super) async fn load_or_create(
         &self,
         entities: OrderedSet<EntityId>,

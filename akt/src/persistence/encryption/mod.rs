@@ -8,6 +8,7 @@ mod cipher;
 mod entries;
 mod indexed;
 mod inspect;
+mod key_lookup;
 mod key_store;
 mod keyring;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]

@@ -18,8 +18,7 @@ use super::Encryption;
 use super::cipher::{Cipher, DataKey, Nonces, Place, is_encrypted};
 use super::keyring::Keys;
 use crate::base::backoff::Backoff;
-use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX, STORE_TIMEOUT};
-use crate::base::ordered::OrderedSet;
+use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX};
 use crate::base::rng::Rng;
 use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
@@ -42,7 +41,7 @@ pub(super) const EPOCH_BITS: u32 = ERASURES_MAX.leading_zeros() + 31;
 /// How often a write of this store is repeated after another activation superseded it.
 const ATTEMPTS: u32 = 32;
 
-const MISSING_KEY: &str = "the key store has no key for this entity; restore a backup of the key store \
+pub(super) const MISSING_KEY: &str = "the key store has no key for this entity; restore a backup of the key store \
                            that was taken after that of the store";
 
 /// Waits before a retry. Without a random delay, two nodes can supersede each other indefinitely.
@@ -63,7 +62,7 @@ pub(super) struct Encrypted {
     /// Set by [`check_keys`](Self::check_keys).
     pub(super) index_key: OnceLock<ring::hmac::Key>,
     /// When the key store last failed a load for only some entities.
-    key_outage: parking_lot::Mutex<Option<time::Instant>>,
+    pub(super) key_outage: parking_lot::Mutex<Option<time::Instant>>,
 }
 
 impl Encrypted {
@@ -217,79 +216,6 @@ impl Encrypted {
         Ok((found, is_current))
     }
 
-    async fn load_keys(&self, entities: &OrderedSet<EntityId>) -> Result<Keys, StoreError> {
-        let keys = self.encryption.load(entities).await;
-        if keys.as_ref().is_err_and(|it| it.as_partial().is_some()) {
-            *self.key_outage.lock() = Some(time::now());
-        }
-        keys
-    }
-
-    /// While a part of the key store is down, keeps loads that must fail from writing to the store.
-    pub(super) async fn require_keys(&self, entities: &[EntityId]) -> Result<(), StoreError> {
-        let outage = *self.key_outage.lock();
-        if outage.is_some_and(|last| time::now() < last + STORE_TIMEOUT) {
-            let entities = entities.iter().cloned().collect();
-            self.load_keys(&entities).await?;
-        }
-        Ok(())
-    }
-
-    /// Reads the keys of loaded entities, and creates those of the ones without encrypted data.
-    ///
-    /// A new key for any other would hide the loss, and keep the right key from being saved again.
-    pub(super) async fn keys_to_open(
-        &self,
-        loaded: Vec<(&EntityId, &Activation)>,
-    ) -> Result<Keys, StoreError> {
-        let entities = loaded.iter().map(|&(entity, _)| entity.clone()).collect();
-        let mut keys = self.load_keys(&entities).await?;
-        for (entity, found) in loaded {
-            if !keys.contains_key(entity) && self.has_encrypted_data(entity, found).await? {
-                keys.insert(entity.clone(), Err(MISSING_KEY.to_owned()));
-            }
-        }
-        self.encryption.create_missing(entities, keys).await
-    }
-
-    async fn has_encrypted_data(
-        &self,
-        entity: &EntityId,
-        found: &Activation,
-    ) -> Result<bool, StoreError> {
-        if found.last_event <= found.snapshot.event {
-            return Ok(found.snapshot.state.as_deref().is_some_and(is_encrypted));
-        }
-        let last = self.inner.events(entity, found.last_event - 1, 1).await?;
-        Ok(last.iter().any(|event| is_encrypted(&event.data)))
-    }
-
-    /// Reads the keys of the writers and of their recipients.
-    async fn keys_for<'a>(
-        &self,
-        writes: impl IntoIterator<Item = &'a Write> + Clone,
-    ) -> Result<Keys, StoreError> {
-        let needed: OrderedSet<_> = writes
-            .clone()
-            .into_iter()
-            .flat_map(key_owners)
-            .cloned()
-            .collect();
-        let keys = self.encryption.load_or_create(needed).await;
-        keys.map_err(|error| {
-            let Some(partial) = error.as_partial() else {
-                return error.unwritten();
-            };
-            let is_affected =
-                |write: &&Write| key_owners(write).any(|owner| partial.entities.contains(owner));
-            let affected = writes.into_iter().filter(is_affected);
-            partial
-                .source
-                .clone()
-                .only_for(affected.map(|write| write.entity.clone()))
-        })
-    }
-
     /// Encrypts a write, or returns its outcome if it must not be committed.
     fn encrypt(
         &self,
@@ -303,6 +229,10 @@ impl Encrypted {
                 WriteOutcome::NoKey
             })
         };
+        if write.key_id.is_some() && !loaded.contains_key(&write.entity) {
+            // The activation must end, so that the next load reports the lost key.
+            return Err(WriteOutcome::Conflict);
+        }
         let key = load(&write.entity)?;
         // If the key store has lost the key with which the entity was loaded, its earlier values are
         // unreadable, and so would be any event that builds on them.
@@ -398,11 +328,6 @@ fn merge(refusals: Vec<Option<WriteOutcome>>, outcomes: Vec<WriteOutcome>) -> Ve
     let mut outcomes = outcomes.into_iter();
     let outcome = |refusal: Option<_>| refusal.or_else(|| outcomes.next());
     refusals.into_iter().map_while(outcome).collect()
-}
-
-fn key_owners(write: &Write) -> impl Iterator<Item = &EntityId> {
-    let recipients = write.put.iter().map(|record| &record.entity);
-    recipients.chain([&write.entity])
 }
 
 fn is_key_of(key: &DataKey, write: &Write) -> bool {
