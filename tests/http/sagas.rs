@@ -124,3 +124,13 @@ fn oversized_input_or_signal_is_refused_on_any_node() {
         assert_eq!(reply(server.get("/Print/1/status")), "NotStarted");
     }
 }
+
+#[tokio::test]
+async fn saga_without_sha256_keys_is_reported_once() {
+    let warnings = akt_tests::support::Warnings::capture();
+    let node = bare().saga::<Print>().start().await.unwrap();
+    for _ in 0..2 {
+        drop(Api::new(node.system()).saga::<Print>());
+    }
+    assert_eq!(warnings.take().matches("SHA256_KEYS").count(), 1);
+}

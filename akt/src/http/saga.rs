@@ -37,6 +37,16 @@ fn not_found() -> Problem {
     Problem::new(Class::NOT_FOUND, "no saga has this ID")
 }
 
+fn warn_of_weak_keys(api: &Api, kind: &str) {
+    if api.system.is_first_warning("weak saga keys", kind) {
+        tracing::warn!(
+            kind,
+            "HTTP clients could choose two IDs that get the same idempotency keys in `ctx.step`; \
+             set `Saga::SHA256_KEYS`"
+        );
+    }
+}
+
 impl Api {
     /// Responds with 404 to a signal or a request for a result, unless the saga
     /// [exists](SagaRef::existing).
@@ -47,7 +57,12 @@ impl Api {
 
     /// Serves sagas of a kind at `/{kind}/{id}/start`, `status` and `result`. A policy sees those
     /// three names as the method.
+    ///
+    /// Clients choose the IDs, so this logs a warning unless the saga sets [`Saga::SHA256_KEYS`].
     pub fn saga<S: Saga>(mut self) -> Self {
+        if !S::SHA256_KEYS {
+            warn_of_weak_keys(&self, S::NAME);
+        }
         let start = Operation {
             docs: "Starts the saga. Returns `false` if its ID is already in use, so it is safe to retry.",
             verbs: Verbs::Post,
