@@ -26,11 +26,13 @@ const BYPASS: &str = "can bypass the middleware";
 const VALID: u16 = 0;
 /// The middleware passes requests on without a session.
 const EXPIRED: u16 = 1;
+/// Nobody may use the restricted paths.
+const REVOKED: u16 = 2;
 
 #[derive(Clone)]
 struct Session(String);
 
-/// `state` is [`VALID`], [`EXPIRED`] or the status of every response.
+/// `state` is [`VALID`], [`EXPIRED`], [`REVOKED`] or the status of every response.
 async fn guard(State(state): State<Arc<AtomicU16>>, mut request: Request, next: Next) -> Response {
     let user = request.headers()["cookie"].to_str().unwrap().to_owned();
     let path = request.uri().path();
@@ -42,7 +44,8 @@ async fn guard(State(state): State<Arc<AtomicU16>>, mut request: Request, next: 
             return StatusCode::UNAUTHORIZED.into_response();
         }
         VALID if is_restricted && user != "ada" => return StatusCode::FORBIDDEN.into_response(),
-        VALID => drop(request.extensions_mut().insert(Session(user))),
+        REVOKED if is_restricted => return StatusCode::FORBIDDEN.into_response(),
+        VALID | REVOKED => drop(request.extensions_mut().insert(Session(user))),
         EXPIRED => {}
         status => return StatusCode::from_u16(status).unwrap().into_response(),
     }
@@ -169,6 +172,20 @@ async fn socket_ends_with_the_session_of_a_middleware() {
         }
         assert_eq!(reply["close"], code, "{state}");
     }
+}
+
+#[tokio::test]
+async fn socket_ends_when_the_path_of_a_subscription_is_revoked() {
+    let site = Guarded::start(|api| with_sessions(api.socket_middleware(true))).await;
+    let mut page = Page::connect(site.address, "ada").await;
+    assert_eq!(page.ask(deposit()).await["value"], "1");
+    let mut reply = page.ask(subscribe(2, "Account a events", json!({}))).await;
+    assert_ne!(reply["type"], "error");
+    site.state.store(REVOKED, Ordering::SeqCst);
+    while reply["close"].is_null() {
+        reply = page.receive().await;
+    }
+    assert_eq!(reply["close"], 4401);
 }
 
 #[tokio::test]

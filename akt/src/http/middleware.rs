@@ -41,7 +41,7 @@ impl Api {
     /// | When | Request | If it does not reach the API |
     /// |---|---|---|
     /// | Before a call or subscription | To its route: a `GET` if the route has one, and otherwise a `POST` | It is `forbidden` |
-    /// | At each [authentication](Self::reauthenticate_after) | The handshake, which `authenticate` then gets | The socket closes |
+    /// | At each [authentication](Self::reauthenticate_after) | The handshake, which `authenticate` then gets, and one to the route of each subscription | The socket closes |
     ///
     /// The status 401 closes the socket, so that the client authenticates again.
     /// After 408, 429 or 5xx, the client retries. A route of your own with the same path would

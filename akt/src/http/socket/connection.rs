@@ -20,6 +20,7 @@ use super::identity::Identity;
 use super::protocol::{CLOSING, Close, Command, Header, Id, PONG, Protocol, Reply};
 use super::slot::OpenViews;
 use super::transport::Transport;
+use crate::actor::CallInfo;
 use crate::base::limits::HTTP_KEEP_ALIVE;
 use crate::base::time;
 use crate::http::problem::{Class, Problem};
@@ -195,7 +196,11 @@ impl Connection {
 
     /// Returns `false`, and begins to close the socket, if the credentials are no longer valid.
     async fn verify_identity(&mut self) -> Result<bool, Close> {
-        let Err(close) = self.identity.verify(&self.service).await else {
+        if !self.identity.is_expired(&self.service) {
+            return Ok(true);
+        }
+        let guarded = self.exchanges.guarded();
+        let Err(close) = self.identity.verify(&self.service, guarded).boxed().await else {
             return Ok(true);
         };
         self.begin_close(close).await?;
@@ -270,6 +275,8 @@ impl Connection {
         if let Some(handshake) = &self.identity.request {
             middleware::check_call(&self.service.api, handshake, &request.route.call).await?;
         }
+        let is_guarded = !is_call && self.service.api.socket_middleware == Some(true);
+        let guarded = is_guarded.then(|| Box::new(CallInfo::clone(&request.route.call)));
         let started = match command {
             Command::Subscribe => request.subscribe(protocol)?,
             Command::Sync => request.sync(self.views.clone()),
@@ -285,6 +292,7 @@ impl Connection {
             replies: started.replies,
             slot: started.slot,
             client: started.client,
+            guarded,
         });
         Ok(())
     }

@@ -8,6 +8,7 @@ use futures_util::StreamExt;
 
 use super::protocol::{Id, Replies, Reply};
 use super::slot::Slot;
+use crate::actor::CallInfo;
 use crate::base::limits::socket::{CALLS, REQUEST_BYTES, SUBSCRIPTIONS};
 use crate::http::overload::ClientGuard;
 use crate::http::problem::Class;
@@ -21,6 +22,8 @@ pub(super) struct Exchange {
     /// Set for a view whose client is told when it is stale.
     pub(super) slot: Option<Arc<Slot>>,
     pub(super) client: ClientGuard,
+    /// Set for a subscription that the middleware checks at each authentication.
+    pub(super) guarded: Option<Box<CallInfo>>,
 }
 
 impl Exchange {
@@ -73,6 +76,12 @@ impl Exchanges {
 
     pub(super) fn has_subscriptions(&self) -> bool {
         self.open.iter().any(|exchange| !exchange.is_call)
+    }
+
+    pub(super) fn guarded(&self) -> Vec<CallInfo> {
+        let open = self.open.iter();
+        open.filter_map(|it| it.guarded.as_deref().cloned())
+            .collect()
     }
 
     /// Calls have their own limits, so that subscriptions cannot block them.

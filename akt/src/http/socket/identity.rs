@@ -5,13 +5,13 @@ use std::time::Duration;
 use axum::http::HeaderValue;
 use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
-use futures_util::FutureExt;
 
 use super::protocol::Close;
-use crate::actor::Caller;
+use crate::actor::{CallInfo, Caller};
 use crate::base::limits::socket::IDLE_REAUTHENTICATION;
 use crate::base::time::{self, Instant};
 use crate::http::middleware;
+use crate::http::problem::Problem;
 use crate::http::route::Service;
 
 pub(super) struct Identity {
@@ -60,16 +60,28 @@ impl Identity {
         remaining.max(IDLE_REAUTHENTICATION)
     }
 
-    pub(super) async fn verify(&mut self, service: &Service) -> Result<(), Close> {
+    /// Returns `true` if [`verify`](Self::verify) must precede the next message.
+    pub(super) fn is_expired(&self, service: &Service) -> bool {
+        self.request.is_some()
+            && time::now().duration_since(self.verified) >= service.api.reauthenticate_after
+    }
+
+    /// Authenticates again, and asks the middleware about each of `subscriptions`.
+    pub(super) async fn verify(
+        &mut self,
+        service: &Service,
+        subscriptions: Vec<CallInfo>,
+    ) -> Result<(), Close> {
         let Some(request) = &self.request else {
             return Ok(());
         };
-        if time::now().duration_since(self.verified) < service.api.reauthenticate_after {
-            return Ok(());
-        }
         // The open subscriptions were authorized with the old claims.
-        if authenticate(service, request).boxed().await? != self.caller {
+        if authenticate(service, request).await? != self.caller {
             return Err(Close::UNAUTHENTICATED);
+        }
+        for call in &subscriptions {
+            let checked = middleware::check_call(&service.api, request, call).await;
+            checked.map_err(|problem| close_for(&problem))?;
         }
         self.verified = time::now();
         Ok(())
@@ -77,10 +89,15 @@ impl Identity {
 }
 
 async fn authenticate(service: &Service, request: &Parts) -> Result<Caller, Close> {
-    match middleware::authenticate(service, request).await {
-        Ok(caller) => Ok(caller),
-        Err(problem) if problem.status().is_server_error() => Err(Close::TRY_LATER),
-        Err(_) => Err(Close::UNAUTHENTICATED),
+    let caller = middleware::authenticate(service, request).await;
+    caller.map_err(|problem| close_for(&problem))
+}
+
+fn close_for(problem: &Problem) -> Close {
+    if problem.status().is_server_error() {
+        Close::TRY_LATER
+    } else {
+        Close::UNAUTHENTICATED
     }
 }
 
