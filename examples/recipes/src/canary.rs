@@ -1,7 +1,7 @@
 //! Gives a new release a small share of the grains.
 //!
 //! A node owns grains in proportion to its weight, so a canary beside two stable nodes gets 1/21 of
-//! them. The lowest weight is the default, so raise that of the stable nodes first, in a rolling restart.
+//! them. The default weight is 1, the minimum, so raise that of the stable nodes first, in a rolling restart.
 //! `AKT_WEIGHT` sets it without code.
 //!
 //! Compare `akt_handler_errors_total` between the nodes; `akt_build_info` has their versions. To roll

@@ -13,6 +13,7 @@ use akt::Node;
 use akt::prelude::*;
 use anyhow::Context;
 use rskafka::client::partition::PartitionClient;
+use rskafka::record::RecordAndOffset;
 
 use crate::Account;
 
@@ -55,23 +56,26 @@ pub async fn consume(node: &Node, partition: &PartitionClient) -> anyhow::Result
     for batch in records.chunks(BATCH) {
         let mut next = from;
         for found in batch {
-            let id = format!("{name}/{}", found.offset);
-            let key = found
-                .record
-                .key
-                .clone()
-                .and_then(|key| String::from_utf8(key).ok());
-            let key = key.with_context(|| format!("{id} has no valid key"))?;
-            let value = found.record.value.as_deref().unwrap_or_default();
-            let cents =
-                serde_json::from_slice(value).with_context(|| format!("{id} is malformed"))?;
-            node.grain::<Account>(key)
-                .deposit(cents)
-                .idempotency_key(id)
-                .await?;
+            if let Err(error) = apply(node, &name, found).await {
+                // Otherwise, every retry would repeat the earlier records, even after their keys expire.
+                position.advance(next).await?;
+                return Err(error);
+            }
             next = found.offset + 1;
         }
         position.advance(next).await?;
     }
     Ok(records.len())
+}
+
+async fn apply(node: &Node, partition: &str, found: &RecordAndOffset) -> anyhow::Result<()> {
+    let id = format!("{partition}/{}", found.offset);
+    let key = found.record.key.clone();
+    let key = key.and_then(|key| String::from_utf8(key).ok());
+    let key = key.with_context(|| format!("{id} has no valid key"))?;
+    let value = found.record.value.as_deref().unwrap_or_default();
+    let cents = serde_json::from_slice(value).with_context(|| format!("{id} is malformed"))?;
+    let account = node.grain::<Account>(key);
+    account.deposit(cents).idempotency_key(id).await?;
+    Ok(())
 }

@@ -3,6 +3,7 @@
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 
+use akt_recipes::Account;
 use akt_recipes::kafka::{Position, consume};
 use rskafka::client::ClientBuilder;
 use rskafka::client::partition::{Compression, UnknownTopicHandling};
@@ -57,7 +58,6 @@ async fn records_take_effect_once_despite_a_restart_and_a_second_consumer() {
         .await
         .unwrap();
 
-    // The malformed record stops each run after 44 calls whose position is not saved.
     let start = async || {
         host(&sqlite(&folder))
             .grain::<Position>()
@@ -65,6 +65,15 @@ async fn records_take_effect_once_despite_a_restart_and_a_second_consumer() {
             .await
             .unwrap()
     };
+    // A consumer that crashed has applied these, but has not saved its position.
+    let node = start().await;
+    let account = node.grain::<Account>("ada".into());
+    for offset in 0..44 {
+        let key = format!("deposits/0/{offset}");
+        account.deposit(1).idempotency_key(key).await.unwrap();
+    }
+    node.shutdown().await;
+
     for _ in 0..2 {
         let node = start().await;
         let error = consume(&node, &partition).await.unwrap_err();
@@ -75,7 +84,7 @@ async fn records_take_effect_once_despite_a_restart_and_a_second_consumer() {
 
     let node = start().await;
     let position = node.grain::<Position>("deposits/0".into());
-    assert_eq!(position.offset().await, Ok(256));
+    assert_eq!(position.offset().await, Ok(300));
     position.advance(301).await.unwrap();
     tokio::try_join!(consume(&node, &partition), consume(&node, &partition)).unwrap();
     assert_eq!(consume(&node, &partition).await.unwrap(), 0);
