@@ -48,7 +48,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | start a cluster node in one step (feature `cluster`) | `Node` |
 //! | manage cluster membership and call grains (feature `cluster`) | `cluster::Cluster`, `grain::Grains` |
 //! | connect the clusters of several datacenters (feature `datacenter`) | `datacenter::Datacenters` |
-//! | keep state across crashes (feature `sqlite` or `postgres`) | `persistence` |
+//! | keep state across crashes (feature `sqlite` or `postgres`, or the crate `akt-mongodb`) | `persistence` |
 //! | change several durable grains atomically (also feature `cluster`) | `grain::Transaction` |
 //! | query, project and publish stored events (also feature `cluster`) | `projection` |
 //! | run workflows that survive crashes and undo their steps (feature `saga`) | `saga` |
