@@ -19,6 +19,8 @@ use crate::world::{Mark, Outcome, SECOND, World, pass};
 
 /// Covers the work for which no user waits, such as a postponed call or a saga that a restore revived.
 const SETTLING: Duration = Duration::from_secs(45);
+/// Covers the delay of a task whose node has crashed four times in a row.
+const TASK_DELAY: Duration = Duration::from_mins(2);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Account {
@@ -31,12 +33,33 @@ type Ledgers = BTreeMap<Account, Vec<Entry>>;
 
 pub async fn audit(node: Node) {
     let auditor = User::new(node, OpId::MAX, 0);
-    while let Err(violation) = check(&auditor).await {
-        if auditor.world.is_overdue(auditor.began, SETTLING) {
-            return auditor.world.report(violation);
+    let world = &auditor.world;
+    settle(world, SETTLING, || check(&auditor)).await;
+    // Nobody waits for a task that a restore has revived, but its result delays its grain's expiry.
+    settle(world, TASK_DELAY, || check_tasks_ended(&auditor)).await;
+}
+
+/// Repeats `check` until it passes, and reports its violation after `limit`.
+async fn settle<F: Future<Output = Checked>>(
+    world: &World,
+    limit: Duration,
+    check: impl Fn() -> F,
+) {
+    let began = world.now();
+    while let Err(violation) = check().await {
+        if world.is_overdue(began, limit) {
+            return world.report(violation);
         }
         pass(3 * SECOND).await;
     }
+}
+
+async fn check_tasks_ended(auditor: &User) -> Checked {
+    let wallets = auditor.node.stored::<Wallet>();
+    let list = || wallets.calls().try_collect::<Vec<_>>();
+    let mut calls = auditor.ask(list).await?;
+    calls.retain(|(_, call)| call.task.is_some());
+    ensure(calls.is_empty(), "every task ends", calls)
 }
 
 async fn check(auditor: &User) -> Checked {
