@@ -110,9 +110,17 @@ async fn bytes_of_each<R>(spawn: impl AsyncFn(u64) -> Result<R, SpawnError>) -> 
     // Allocate and touch the storage for the references before measuring.
     kept.resize_with(ACTORS, || None);
     let before = resident();
-    for (number, place) in kept.iter_mut().enumerate() {
-        let number = u64::try_from(number).unwrap_or_default();
-        *place = Some(spawn(number).await.expect("it starts"));
+    let mut numbers = 0..;
+    // Waiting for each start separately would wake two threads per actor.
+    for places in kept.chunks_mut(25) {
+        let starts = numbers
+            .by_ref()
+            .take(places.len())
+            .map(|number| spawn(number));
+        let started = futures_util::future::join_all(starts).await;
+        for (place, actor) in places.iter_mut().zip(started) {
+            *place = Some(actor.expect("it starts"));
+        }
     }
     let after = resident();
     // Keep the actors alive so that the next measurement cannot reuse their memory.

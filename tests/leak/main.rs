@@ -120,8 +120,6 @@ async fn tenants(system: &ActorSystem, count: usize) {
 
 #[test]
 fn memory_does_not_grow_with_actors_that_have_ended() {
-    let passing = 100_000;
-    let living = 2_000;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -129,16 +127,19 @@ fn memory_does_not_grow_with_actors_that_have_ended() {
         .expect("a runtime");
     runtime.wait(async {
         let system = ActorSystem::new("leak").expect("a system");
+        // A round is small, so that the pages that the pools keep for it cannot hide a leak.
+        let round = async || {
+            passers(&system, 1_000).await;
+            tenants(&system, 20).await;
+        };
+        // This loads the code and starts the threads.
+        round().await;
         let before = resident();
-        for _ in 0..13 {
-            passers(&system, passing).await;
-            tenants(&system, living).await;
+        for _ in 0..300 {
+            round().await;
         }
-        // The pools release unused pages with a delay. One small object per actor would keep 42 MB.
-        until("the memory is released", || {
-            resident() < before + 32_000_000
-        })
-        .await;
+        // The pools release unused pages with a delay. One small object per actor would keep 9.6 MB.
+        until("the memory is released", || resident() < before + 6_000_000).await;
         system.shutdown().await;
         assert_eq!(system.top_level_actors(), 0);
     });

@@ -18,9 +18,12 @@ struct Scanner<'a> {
 }
 
 impl Scanner<'_> {
-    /// Consumes one comment, literal, word or character.
+    /// Consumes one comment or literal, or some of the code between them.
     fn step(&mut self) {
-        if self.rest.starts_with("//") {
+        let plain = plain_length(self.rest.as_bytes());
+        if plain > 0 {
+            self.keep(plain);
+        } else if self.rest.starts_with("//") {
             let end = self.rest.find('\n').unwrap_or(self.rest.len());
             self.hide(end);
         } else if self.rest.starts_with("/*") {
@@ -53,6 +56,21 @@ impl Scanner<'_> {
         self.out.extend(spaces);
         self.rest = rest;
     }
+}
+
+/// Length of the code, up to a space, in which no comment or literal can start.
+///
+/// It sees every byte of the repository, and an iterator is slow in an unoptimized build.
+fn plain_length(text: &[u8]) -> usize {
+    let mut length = 0;
+    let mut at = 0;
+    while at < text.len() && !matches!(text[at], b'/' | b'"' | b'\'' | b'#') {
+        if text[at] == b' ' {
+            length = at + 1;
+        }
+        at += 1;
+    }
+    length
 }
 
 /// Length of the nested block comment at the start of `text`.
