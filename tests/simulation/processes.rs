@@ -59,6 +59,18 @@ impl Database for Files {
     }
 }
 
+/// Prints the number of available voters every second.
+async fn report_voters(node: Node) {
+    let mut ticks = tokio::time::interval(SECOND);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    loop {
+        ticks.tick().await;
+        if let Ok(Some(quorum)) = node.cluster().quorum().await {
+            println!("{} voters", quorum.voters.len());
+        }
+    }
+}
+
 #[tokio::main(flavor = "current_thread")]
 async fn registers(folder: &std::path::Path) {
     let builder =
@@ -68,6 +80,7 @@ async fn registers(folder: &std::path::Path) {
         .await
         .unwrap();
     println!("ready");
+    tokio::spawn(report_voters(node.clone()));
     let now = || std::time::UNIX_EPOCH.elapsed().unwrap().as_nanos() as i64;
     register::load(node, true, now, |op| {
         println!(
@@ -121,6 +134,12 @@ fn five_processes_are_linearizable_under_kills_pauses_and_partitions() {
     recover(&mut harness, &all[1..]);
     harness.resume(0);
     recover(&mut harness, &all);
+    // Four members have three voters. Until all five vote again, nodes 3 and 4 can be a quorum.
+    let reports = all.map(|node| harness.history.count(node, "5 voters"));
+    harness.until("all nodes vote", |history| {
+        all.iter()
+            .all(|&node| history.count(node, "5 voters") > reports[node] + 1)
+    });
     harness.partition(&[3, 4]);
     recover(&mut harness, &all[..3]);
     harness.heal();
