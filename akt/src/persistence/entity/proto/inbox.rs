@@ -9,7 +9,6 @@
 //! it is dropped. A dropped record is read again, and no later one can have overtaken it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::mem::take;
 
 use bytes::Bytes;
 
@@ -51,6 +50,10 @@ pub(super) struct Inbox {
     pub(super) is_woken: bool,
     /// The last read left due records behind.
     has_more: bool,
+    /// A write has freed capacity for them, but too many records still wait in the mailbox.
+    is_read_postponed: bool,
+    /// How many records waited after the last read, less those that the mailbox has dropped.
+    filled: usize,
     /// The last read ended at its size limit.
     is_cut: bool,
     /// The size of the last page, if it was full of small records.
@@ -138,14 +141,35 @@ impl Inbox {
     }
 
     pub(super) fn take_record(&mut self, due: DueToken) -> Option<Record> {
-        self.assign(due)?;
+        let is_assigned = self.assign(due).is_some();
+        // The step may write nothing, for example if it stashes the call.
+        self.resume_read();
+        if !is_assigned {
+            return None;
+        }
         Some(self.queued.remove(&due.token)?.record)
     }
 
     pub(super) fn written(&mut self) {
-        if take(&mut self.has_more) {
-            self.is_woken = true;
+        self.is_read_postponed = self.has_more;
+        self.resume_read();
+    }
+
+    /// Requests a postponed read once half of the waiting records are dequeued, and returns whether it did.
+    ///
+    /// A read starts at the oldest record, so an earlier one would mostly return those that wait. With slow
+    /// handlers, each call has a write of its own, and would then cost a whole page.
+    ///
+    /// The actor admits or defers each waiting record that is not dropped, and both call this.
+    fn resume_read(&mut self) -> bool {
+        debug_assert!(self.has_more || !self.is_read_postponed);
+        if !self.is_read_postponed || self.waiting.len() > self.filled / 2 {
+            return false;
         }
+        self.is_read_postponed = false;
+        self.has_more = false;
+        self.is_woken = true;
+        true
     }
 
     pub(super) fn next(&mut self) -> u64 {
@@ -248,10 +272,11 @@ impl Core {
         self.drive();
     }
 
-    /// Starts the next read if the actor has dequeued all of a page that was cut. A write would do so,
-    /// but deferred calls write nothing.
+    /// Starts a postponed read, or the next one if the actor has dequeued all of a page that was cut.
+    /// A write would do so, but deferred calls write nothing.
     pub(crate) fn note_deferred(&mut self) {
-        if self.inbox.is_cut && self.inbox.waiting.is_empty() {
+        let is_resumed = self.inbox.resume_read();
+        if is_resumed || (self.inbox.is_cut && self.inbox.waiting.is_empty()) {
             self.start_read();
         }
     }
@@ -298,6 +323,7 @@ impl Core {
         let can_grow = page.has_more && 2 * bytes <= DURABLE_PENDING_BYTES && !is_mailbox_bounded;
         self.inbox.full_page = (can_grow && !self.inbox.is_cut).then_some(count);
         self.inbox.has_more = page.has_more;
+        self.inbox.is_read_postponed = false;
         let queued = self.inbox.records();
         // A full page of deferred calls may be waiting for one that is not in order yet.
         let is_stalled = self.inbox.count(Kept::Deferred) >= STORE_PAGE;
@@ -313,6 +339,7 @@ impl Core {
                 tokens.push(self.inbox.push(record));
             }
         }
+        self.inbox.filled = self.inbox.waiting.len();
         tokens
     }
 
@@ -327,6 +354,7 @@ impl Core {
     /// Handles the drop of an envelope. If it was not opened, a record must be read again.
     pub(crate) fn release_due(&mut self, due: DueToken) {
         self.inbox.has_more |= if self.inbox.unassigned.remove(&due.token) {
+            self.inbox.filled = self.inbox.filled.saturating_sub(1);
             self.inbox.waiting.pop_back().flatten().is_some()
         } else {
             self.inbox.queued.remove(&due.token).is_some()
@@ -348,13 +376,45 @@ mod tests {
         inbox.full_page = Some(STORE_BACKLOG_PAGE);
         assert_eq!(inbox.page_size(), STORE_BACKLOG_PAGE);
 
-        let record = Record {
+        inbox.push(record());
+        assert_eq!(inbox.page_size(), STORE_PAGE);
+    }
+
+    #[test]
+    fn read_after_a_write_waits_until_half_of_the_page_is_dequeued() {
+        type Dequeue = fn(&mut Inbox, DueToken);
+        let handle: Dequeue = |inbox, due| {
+            inbox.take_record(due).expect("it was read");
+            inbox.written();
+        };
+        let stash: Dequeue = |inbox, due| {
+            let record = inbox.take_record(due).expect("it was read");
+            inbox.stash(record);
+        };
+        let defer: Dequeue = |inbox, due| {
+            inbox.assign(due).expect("it was read");
+            inbox.resume_read();
+        };
+        for dequeue in [handle, stash, defer] {
+            let mut inbox = Inbox::default();
+            let tokens: Vec<_> = (0..STORE_PAGE).map(|_| inbox.push(record())).collect();
+            inbox.filled = STORE_PAGE;
+            inbox.has_more = true;
+            inbox.written();
+            for due in tokens.into_iter().take(STORE_PAGE / 2) {
+                assert!(!inbox.is_woken);
+                dequeue(&mut inbox, due);
+            }
+            assert!(inbox.is_woken);
+        }
+    }
+
+    fn record() -> Record {
+        Record {
             entity: EntityId::new("List", Vec::new()),
             name: Bytes::new(),
             data: Bytes::new(),
             due: Record::IMMEDIATE,
-        };
-        inbox.push(record);
-        assert_eq!(inbox.page_size(), STORE_PAGE);
+        }
     }
 }

@@ -51,7 +51,13 @@ pub(crate) enum Claimant {
 impl Core {
     /// Makes the running step handle and delete the record of an envelope, and returns that.
     pub(crate) fn admit_due(&mut self, due: DueToken) -> Option<Record> {
-        let record = self.inbox.take_record(due)?;
+        let Some(record) = self.inbox.take_record(due) else {
+            // No step follows, whose end would start a read that was postponed until now.
+            if self.inbox.is_woken {
+                self.drive();
+            }
+            return None;
+        };
         self.step.changes.require_call(&record.name);
         self.step.changes.delete(record.name.clone());
         // The record is empty if the call was sent before this entity was erased.
