@@ -122,7 +122,7 @@ impl AdminBuilder {
             let stop = || async move {
                 drop(running);
                 // Waiting frees the port before the shutdown returns.
-                futures_util::future::join_all(tasks).await;
+                crate::base::join::join_all(tasks).await;
             };
             system
                 .on_shutdown_of_part(Phase::FLUSH, "admin", stop)

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use crate::actor::{AskFault, SendFault};
 use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::query::Query;
 use crate::admin::state::State;
+use crate::base::join::join_all;
 use crate::base::ordered::CompactSort;
 use crate::base::{limits, time};
 use crate::cluster::{Member, MemberStatus};

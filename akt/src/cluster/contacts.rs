@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::base::is_simulated;
-use crate::base::ordered::OrderedSet;
+use crate::base::ordered::{CompactSort, OrderedSet};
 use crate::base::rng::Rng;
 use crate::cluster::discovery::Discovered;
 use crate::cluster::error::JoinError;
@@ -139,7 +139,7 @@ impl Contacts {
             // Stands in for chitchat's own rounds with random members.
             let mut peers: Vec<_> = view.peers().map(|node| node.addr).collect();
             let mut rng = Rng::from_os();
-            peers.sort_by_cached_key(|_| rng.next_u64());
+            peers.compact_sort_by_cached_key(|_| rng.next_u64());
             chosen.extend(peers.into_iter().take(if is_quiet { 1 } else { 3 }));
         }
         chosen

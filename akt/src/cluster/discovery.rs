@@ -10,11 +10,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_core::future::BoxFuture;
-use futures_util::future::{join_all, select};
+use futures_util::future::select;
 use futures_util::{StreamExt, stream};
 use tokio::sync::watch;
 
 use crate::base::backoff::Backoff;
+use crate::base::join::join_all;
 use crate::base::limits::DISCOVERY_ADDRESSES;
 use crate::base::ordered::CompactSort;
 use crate::base::time;

@@ -180,7 +180,7 @@ impl Placement {
     #[cfg(feature = "admin")]
     pub(crate) fn ranking(&self, hash: u64) -> Vec<NodeId> {
         let mut all = self.candidates.to_vec();
-        all.sort_by_cached_key(|candidate| Reverse(candidate.weighted_score(hash)));
+        all.compact_sort_by_cached_key(|candidate| Reverse(candidate.weighted_score(hash)));
         all.into_iter().map(|candidate| candidate.node).collect()
     }
 

@@ -10,12 +10,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, oneshot};
 
 use crate::actor::meter::Measure;
+use crate::base::join::join_all;
 use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::service::bridge::Bridge;

@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, join, join_all};
+use futures_util::future::{BoxFuture, join};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot, watch};
 
 use crate::actor::meter::Measure;
+use crate::base::join::join_all;
 use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::service::{Link, LinkError, Service};

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 use futures_util::StreamExt;
-use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 
 use crate::actor::{AskFault, RemoteFacet, SendFault};
+use crate::base::join::join_all;
 use crate::base::{limits, time};
 use crate::datacenter::driver::{Driver, POLL_INTERVAL};
 use crate::datacenter::{DatacenterConfig, DatacenterSpawn, State, Table};

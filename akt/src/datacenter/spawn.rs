@@ -79,7 +79,7 @@ impl Driver {
             .members(datacenter)
             .usable()
             .map_err(AskFault::from)?;
-        members.sort_by_cached_key(|_| self.remote.system().random());
+        members.compact_sort_by_cached_key(|_| self.remote.system().random());
         let mut placed = Err(OperationError::NoNode);
         for addr in members {
             match self.remote.request(addr, &Place(order.clone())).await {

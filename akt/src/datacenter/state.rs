@@ -6,11 +6,11 @@
 use std::future::ready;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::actor::AskFault;
+use crate::base::join::join_all;
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::datacenter::State;

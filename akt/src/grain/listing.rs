@@ -6,12 +6,13 @@
 use std::sync::Weak;
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use tokio::task::consume_budget;
 
 use crate::actor::call::caller::Credentials;
 use crate::actor::{AskFault, CallInfo, Caller, MessageContext, SendFault};
+use crate::base::join::try_join_all;
 use crate::base::limits;
 use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::grain::activity::other_hosts;

@@ -6,12 +6,13 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use futures_util::future::{BoxFuture, try_join_all};
+use futures_util::future::BoxFuture;
 
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{Call, WireProtocol};
 use crate::base::catch_up::next_tick_millis;
+use crate::base::join::try_join_all;
 use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::base::{limits, time};

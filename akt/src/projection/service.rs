@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join, join_all};
+use futures_util::future::{BoxFuture, join};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -18,6 +18,7 @@ use super::runner::Runner;
 use super::stall::Backlog;
 use super::{ProjectionError, ProjectionHandle, Projections, import, renamed};
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::join::join_all;
 use crate::base::limits::{
     PROJECTION_BATCH, PROJECTION_NAME_BYTES, PROJECTION_PURGE_INTERVAL, PROJECTION_STOP_TIMEOUT,
 };

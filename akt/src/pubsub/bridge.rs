@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
-use futures_util::future::join_all;
 use futures_util::stream::FuturesOrdered;
 use serde::{Deserialize, Serialize};
 
+use crate::base::join::join_all;
 use crate::base::limits;
 use crate::cluster::service::bridge::{Bridge, has_prefix};
 use crate::cluster::service::framing::Reader;

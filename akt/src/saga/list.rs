@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 
 use super::host::Stored;
@@ -14,6 +14,7 @@ use super::status::Command;
 use super::step_records::StepRecords;
 use super::{Saga, SagaHistory, SagaStatus, index, status_index};
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::join::join_all;
 use crate::base::limits::SAGA_BULK_TIMEOUT;
 use crate::base::text::Sanitized;
 use crate::base::time;

@@ -6,7 +6,6 @@ use axum::extract::Query;
 use axum::extract::rejection::{JsonRejection, QueryRejection};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use futures_util::future::join_all;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -15,6 +14,7 @@ use crate::actor::AskError;
 use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::rows::{Column, Format};
 use crate::admin::state::{Shared, State};
+use crate::base::join::join_all;
 use crate::base::limits::ADMIN_QUERY_TIMEOUT;
 use crate::base::time;
 use crate::dispatch::task;

@@ -2,7 +2,6 @@
 
 use std::sync::{Arc, Weak};
 
-use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use super::table::{Scope, Table};
@@ -11,6 +10,7 @@ use crate::admin::peers;
 use crate::admin::query::Query;
 use crate::admin::rows::{Column, Format, NODE, Rows};
 use crate::admin::state::State;
+use crate::base::join::join_all;
 use crate::base::ordered::OrderedSet;
 use crate::base::{limits, time};
 use crate::cluster::{Member, MemberEvent, MemberEvents, MemberStatus};

@@ -21,6 +21,9 @@ pub(crate) trait CompactSort<T> {
     fn compact_sort_by_key<K: Ord>(&mut self, mut key: impl FnMut(&T) -> K) {
         self.compact_sort_by(|one, other| key(one).cmp(&key(other)));
     }
+
+    /// Calls `key` once for each item, in order, unless there are fewer than two.
+    fn compact_sort_by_cached_key<K: Ord>(&mut self, key: impl FnMut(&T) -> K);
 }
 
 impl<T> CompactSort<T> for [T] {
@@ -29,6 +32,18 @@ impl<T> CompactSort<T> for [T] {
             return;
         }
         let sources = sorted_indices(self.len(), &mut |a, b| compare(&self[a], &self[b]));
+        permute(sources, &mut |a, b| self.swap(a, b));
+    }
+
+    fn compact_sort_by_cached_key<K: Ord>(&mut self, mut key: impl FnMut(&T) -> K) {
+        if self.len() < 2 {
+            return;
+        }
+        let mut keys = Vec::with_capacity(self.len());
+        for item in &*self {
+            keys.push(key(item));
+        }
+        let sources = sorted_indices(self.len(), &mut |a, b| keys[a].cmp(&keys[b]));
         permute(sources, &mut |a, b| self.swap(a, b));
     }
 }

@@ -127,6 +127,9 @@ proptest! {
     fn sort_is_stable(mut items: Vec<u8>) {
         let mut expected = items.clone();
         expected.sort_by_key(|item| item % 8);
+        let mut cached = items.clone();
+        cached.compact_sort_by_cached_key(|item| item % 8);
+        prop_assert_eq!(&cached, &expected);
         items.compact_sort_by_key(|item| item % 8);
         prop_assert_eq!(items, expected);
     }

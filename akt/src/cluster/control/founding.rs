@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use futures_core::future::BoxFuture;
-use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use super::state::{Catalog, Command};
 use super::{Announcement, Control, KNOWN, Known, LeaderChanged, LogId, Served, Term};
 use crate::actor::grant::Epoch;
+use crate::base::join::join_all;
 use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::cluster::disk::{Change, DiskError, VoterId};

@@ -12,11 +12,11 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use futures_core::future::BoxFuture;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::{Control, Served};
+use crate::base::join::join_all;
 use crate::cluster::disk::{DiskError, VoterId, WriteCount};
 use crate::cluster::member::MemberStatus;
 use crate::remote::{NodeId, Request};

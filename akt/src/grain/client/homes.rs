@@ -10,12 +10,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::Links;
+use crate::base::join::join_all;
 use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::Misconfigurations;

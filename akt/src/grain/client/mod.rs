@@ -11,11 +11,11 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::actor::Caller;
 use crate::actor::call::caller::Credentials;
+use crate::base::join::join_all;
 use crate::base::time;
 use crate::cluster::Hosts;
 use crate::grain::handoff::{Coordinator, ViewEpoch, flush_forwarded};

@@ -5,10 +5,9 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
-
 use super::DurableService;
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::join::join_all;
 use crate::base::limits::{REMINDER_POLL_INTERVAL, STORE_RETRY};
 use crate::base::ordered::OrderedSet;
 use crate::base::time;

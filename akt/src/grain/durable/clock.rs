@@ -7,13 +7,13 @@
 use std::net::SocketAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::store_clock::StoreClock;
 use crate::actor::{AskFault, SendFault};
+use crate::base::join::join_all;
 use crate::base::ordered::CompactSort;
 use crate::base::time::{self, Anchor, WallClock};
 use crate::cluster::Cluster;

@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
@@ -36,6 +36,7 @@ use super::service::Service;
 use super::task::Runner;
 use super::transaction::Transactions;
 use crate::actor::{AskFault, ReplySink, StoreError};
+use crate::base::join::join_all;
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
 use crate::base::ordered::OrderedSet;
 use crate::base::time;

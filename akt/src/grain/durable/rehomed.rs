@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 
 use super::hosts;
 use crate::actor::StoreError;
+use crate::base::join::join_all;
 use crate::base::limits::STORE_TIMEOUT;
 use crate::base::ordered::OrderedSet;
 use crate::base::time;

@@ -8,11 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::{join_all, select};
+use futures_util::future::select;
 use tokio::sync::mpsc;
 
 use super::{DurableService, now, wake};
 use crate::actor::StoreError;
+use crate::base::join::join_all;
 use crate::base::limits::{REMINDER_POLL_INTERVAL, REMINDER_RETRY, STORE_PAGE};
 use crate::base::ordered::CompactSort;
 use crate::base::time;

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
 use crate::actor::StopKind;
+use crate::base::join::join_all;
 use crate::base::{limits, time};
 use crate::grain::client::divert_clients;
 use crate::grain::handoff::Coordinator;

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
-
 use crate::actor::SendFault;
+use crate::base::join::join_all;
 use crate::base::{limits, time};
 use crate::cluster::control::{Shard, ShardLock};
 use crate::dispatch::task;

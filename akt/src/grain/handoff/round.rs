@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::time::Instant;
 
 use super::coordinator::Hosting;
 use crate::actor::StopKind;
 use crate::actor::meter::Measure;
 use crate::base::backoff::Backoff;
+use crate::base::join::join_all;
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::grain::entry::Entry;

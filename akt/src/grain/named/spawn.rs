@@ -7,12 +7,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use super::host::HostActor;
 use super::{Directory, actor_kind};
 use crate::actor::{ActorPath, SpawnError, TypedRef, WireProtocol};
+use crate::base::join::join_all;
 use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::{limits, time};
 use crate::cluster::MemberStatus;
@@ -329,7 +329,9 @@ impl Directory {
                 let start = self.turn.fetch_add(1, Ordering::Relaxed) % nodes.len().max(1);
                 nodes.rotate_left(start);
             }
-            Placement::Random => nodes.sort_by_cached_key(|_| self.router.system().random()),
+            Placement::Random => {
+                nodes.compact_sort_by_cached_key(|_| self.router.system().random())
+            }
             Placement::Local => nodes.retain(|node| *node == coordinator.me),
             Placement::Node(wanted) => nodes.retain(|node| *node == wanted),
             Placement::NameHash => nodes.compact_sort_by_key(|node| {

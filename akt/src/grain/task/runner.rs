@@ -18,6 +18,7 @@ use super::protocol::{
 use super::registry::{Registry, Spawned};
 use super::{scan, scheduler};
 use crate::base::limits::{TASK_COMMIT_TIMEOUT, TASK_SCANNED_CHECK_INTERVAL, TASK_WATCH_TIME};
+use crate::base::ordered::CompactSort;
 use crate::base::panic::discard;
 use crate::base::time;
 use crate::cluster::Cluster;
@@ -264,7 +265,7 @@ impl Runner {
             .hosts_of(owner)
             .collect();
         // This spreads the tasks, and sends a repeated offer to the same host.
-        hosts.sort_by_cached_key(|host| stable_id(&format!("{} {}", host.addr, job.key)));
+        hosts.compact_sort_by_cached_key(|host| stable_id(&format!("{} {}", host.addr, job.key)));
         for host in hosts {
             if let Ok(true) = self.ask(host.addr, TaskRequest::Offer(job.clone())).await {
                 return;

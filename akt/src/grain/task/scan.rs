@@ -6,12 +6,12 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
 
 use super::kind::Kind;
 use super::protocol::{Job, Location};
 use super::runner::Runner;
 use crate::actor::StoreError;
+use crate::base::join::join_all;
 use crate::base::limits::{
     STORE_PAGE, TASK_CHECK_INTERVAL, TASK_SCAN_INTERVAL_MAX, TASK_WAITING_CHECK_INTERVAL,
 };

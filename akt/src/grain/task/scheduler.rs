@@ -14,7 +14,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 
@@ -26,6 +26,7 @@ use super::runner::Runner;
 use super::start_log::{Start, StartLog};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
+use crate::base::join::join_all;
 use crate::base::limits::TASK_LOCAL_QUEUE;
 use crate::base::ordered::OrderedMap;
 use crate::base::rng::Rng;

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use serde_json::{Map, Value};
-use similar::{Algorithm, capture_diff_slices};
+use similar::DiffOp;
+use similar::algorithms::{Capture, Compact, Replace, myers};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::base::identity::LocalHash;
@@ -110,7 +111,7 @@ impl Writer {
 
     fn arrays(&mut self, path: &str, old: &[Value], new: &[Value]) -> Option<()> {
         let hashes = |items: &[Value]| items.iter().map(LocalHash::of).collect::<Vec<_>>();
-        let runs = capture_diff_slices(Algorithm::Myers, &hashes(old), &hashes(new));
+        let runs = align(&hashes(old), &hashes(new));
         let mut old = old.iter();
         let mut new = new.iter();
         // An index refers to the array as the earlier operations have left it.
@@ -129,4 +130,11 @@ impl Writer {
         }
         Some(())
     }
+}
+
+/// Does what `similar::capture_diff_slices` does, without compiling the five other algorithms.
+fn align(old: &[LocalHash], new: &[LocalHash]) -> Vec<DiffOp> {
+    let mut runs = Compact::new(Replace::new(Capture::new()), old, new);
+    let Ok(()) = myers::diff(&mut runs, old, 0..old.len(), new, 0..new.len());
+    runs.into_inner().into_inner().into_ops()
 }

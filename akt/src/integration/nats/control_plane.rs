@@ -10,11 +10,11 @@ use async_nats::jetstream::kv::{
 use async_nats::jetstream::{self, stream};
 use bytes::Bytes;
 use futures_core::future::BoxFuture;
-use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 
 use super::NatsConfig;
+use crate::base::join::try_join_all;
 use crate::base::limits::DATACENTERS;
 use crate::datacenter::{ControlPlane, ControlPlaneError, Entry};
 use crate::integration::provider::check_duration;

@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dashmap::DashMap;
-use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 #[cfg(feature = "cluster")]
 use crate::actor::grant::Stamp;
+use crate::base::join::join_all;
 use crate::base::time;
 use crate::remote::Remote;
 use crate::remote::core::Core;

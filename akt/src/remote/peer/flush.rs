@@ -4,9 +4,9 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use futures_util::future::join_all;
 use tokio::sync::Notify;
 
+use crate::base::join::join_all;
 use crate::base::{limits, time};
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::{Header, Kind, frame};

@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::{Either, join_all, select};
+use futures_util::future::{Either, select};
 use quinn::SendStream;
 
+use crate::base::join::join_all;
 use crate::base::limits;
 use crate::dispatch::{Linger, LingerLimit, task};
 use crate::remote::proto::association::CONTROL_LANE;

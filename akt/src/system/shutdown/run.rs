@@ -7,11 +7,11 @@ use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::actor::{ActorPath, AnyRef, StopKind};
+use crate::base::join::join_all;
 use crate::base::limits::{SHUTDOWN_KILL_GRACE, SHUTDOWN_LISTED, SHUTDOWN_PHASE_FACTOR};
 use crate::base::ordered::OrderedSet;
 use crate::base::panic::{catch, contain, discard};
