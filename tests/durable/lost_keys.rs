@@ -157,3 +157,47 @@ async fn older_key_store_is_reported_and_can_be_completed() {
     assert_eq!(list.items().await, Ok(vec![1]));
     assert_eq!(account.read().await, Ok((1, 1)));
 }
+
+#[tokio::test(start_paused = true)]
+async fn pending_send_outlasts_an_older_key_store() {
+    let store = MemoryStore::new();
+    let start = async |keys: &MemoryKeyStore, hosts_accounts: bool| {
+        let encryption = Encryption::new(MasterKey::new([1; 32]), keys.clone());
+        let mut node = builder(store.clone()).grain::<List>();
+        if hosts_accounts {
+            node = node.grain::<Account>();
+        }
+        node.encryption(encryption).start().await.unwrap()
+    };
+    let deposit = async |node: &Node, sender: &str| {
+        let send = run(&list(node, sender), |_, ctx| {
+            let account = ctx.grain::<Account>("a".into());
+            ctx.send_durable(account.emit(vec![Change::Deposited(1)]));
+        });
+        send.await
+    };
+    let keys = MemoryKeyStore::new();
+    let backup = MemoryKeyStore::new();
+    let back_up = async || {
+        let rows = keys.list(EntityId::new("", Vec::new()), 1000).await;
+        backup.save(rows.unwrap()).await.unwrap();
+    };
+    // Without a host of accounts, the send is all that the recipient has.
+    let node = start(&keys, false).await;
+    back_up().await;
+    deposit(&node, "first").await.unwrap();
+    node.shutdown().await;
+
+    let node = start(&backup, false).await;
+    let refused = deposit(&node, "second").await;
+    assert_eq!(kind(refused), akt::persistence::StoreErrorKind::Config);
+    node.shutdown().await;
+    let node = start(&backup, true).await;
+    let account = node.grain::<Account>("a".into());
+    assert_eq!(kind(account.read().await), Corrupt);
+    pass(600).await;
+
+    back_up().await;
+    pass(600).await;
+    assert_eq!(account.read().await, Ok((1, 1)));
+}

@@ -6,12 +6,12 @@ use bytes::Bytes;
 
 use super::cipher::Place;
 use super::keyring::Keys;
-use super::store::{Encrypted, Reader, generation_of, key_of, or_reason};
-use crate::persistence::StoreError;
+use super::store::{Encrypted, MISSING_KEY, Reader, generation_of, key_of, or_reason};
 use crate::persistence::journal::indexed;
 use crate::persistence::store::{
     DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, Store, StoreFuture,
 };
+use crate::persistence::{StoreError, format};
 
 pub(super) fn decrypt_with(keys: &Keys, records: &mut [Record]) {
     for run in records.chunk_by_mut(|a, b| a.entity == b.entity) {
@@ -51,7 +51,16 @@ impl IndexedStore for Encrypted {
                 .filter_map(|(entity, loaded)| Some((entity, &loaded.as_ref()?.activation)))
                 .collect();
             let keys = self.keys_to_open(existing).await?;
+            // A recipient has no row until it has handled a call.
+            let pairs = entities.iter().zip(&found);
+            let unknown = pairs.filter_map(|(entity, loaded)| loaded.is_none().then_some(entity));
+            let lost = self.recipients_without_keys(unknown.collect()).await?;
             for (entity, loaded) in entities.iter().zip(&mut found) {
+                if lost.contains(entity) {
+                    let snapshot = &mut loaded.insert(Loaded::default()).activation.snapshot;
+                    snapshot.state = Some(format::unreadable(MISSING_KEY));
+                    continue;
+                }
                 let Some(loaded) = loaded else { continue };
                 let key = key_of(&keys, entity);
                 let stored = generation_of(&loaded.activation);

@@ -1,18 +1,17 @@
 //! Reads the data keys for a batch, and creates those of new entities.
 //!
-//! An entity that has an encrypted state but no key gets none, except in a repair. A new key would hide
-//! the loss, and keep the right key from being saved again.
-
-use futures_util::future::try_join_all;
+//! An entity that has an encrypted state, event or pending call but no key gets none, except in a repair.
+//! A new key would hide the loss, and keep the right key from being saved again.
 
 use super::cipher::is_encrypted;
 use super::keyring::Keys;
 use super::store::{Encrypted, MISSING_KEY};
+use crate::base::join::try_join_all;
 use crate::base::limits::STORE_TIMEOUT;
 use crate::base::ordered::OrderedSet;
 use crate::base::time;
 use crate::persistence::StoreError;
-use crate::persistence::store::{Activation, EntityId, Write};
+use crate::persistence::store::{Activation, DueBy, EntityId, PageLimit, Write};
 
 /// How many entities without a key a commit reads at once.
 const CONCURRENT_READS: usize = 16;
@@ -48,7 +47,52 @@ impl Encrypted {
                 keys.insert(entity.clone(), Err(MISSING_KEY.to_owned()));
             }
         }
+        let missing = entities.iter().filter(|entity| !keys.contains_key(*entity));
+        for entity in self.recipients_without_keys(missing.collect()).await? {
+            keys.insert(entity, Err(MISSING_KEY.to_owned()));
+        }
         self.encryption.create_missing(entities, keys).await
+    }
+
+    /// Returns those `entities` that have an encrypted call pending, but no key.
+    pub(super) async fn recipients_without_keys(
+        &self,
+        entities: Vec<&EntityId>,
+    ) -> Result<OrderedSet<EntityId>, StoreError> {
+        let mut recipients = self.with_encrypted_calls(entities).await?;
+        // The keys are read second, because a sender saves the key before it commits the call.
+        let keys = self.load_keys(&recipients).await?;
+        recipients.retain(|entity| !keys.contains_key(entity));
+        Ok(recipients)
+    }
+
+    /// Returns those `entities` that have an encrypted call pending. A durable send creates the key of its
+    /// recipient, which may have stored nothing else yet.
+    async fn with_encrypted_calls(
+        &self,
+        entities: Vec<&EntityId>,
+    ) -> Result<OrderedSet<EntityId>, StoreError> {
+        let always = i64::MAX.cast_unsigned();
+        let mut calls = Vec::new();
+        match self.inner.indexed() {
+            Some(store) if !entities.is_empty() => {
+                let query = |entity: &EntityId| DueBy {
+                    entity: entity.clone(),
+                    now: always,
+                };
+                let queries = entities.into_iter().map(query).collect();
+                for page in store.due_pages(queries, PageLimit::of_count(1)).await? {
+                    calls.extend(page.records);
+                }
+            }
+            _ => {
+                for entity in entities {
+                    calls.extend(self.inner.due(entity, always, 1).await?);
+                }
+            }
+        }
+        calls.retain(|call| is_encrypted(&call.data));
+        Ok(calls.into_iter().map(|call| call.entity).collect())
     }
 
     async fn has_encrypted_data(
@@ -102,7 +146,7 @@ impl Encrypted {
         let mut keys = self.encryption.load(&entities).await?;
         entities.retain(|entity| !keys.contains_key(entity));
         let missing: Vec<_> = entities.difference(&repaired).collect();
-        let mut encrypted = OrderedSet::new();
+        let mut encrypted = self.with_encrypted_calls(missing.clone()).await?;
         for chunk in missing.chunks(CONCURRENT_READS) {
             let reads = try_join_all(chunk.iter().map(|entity| self.if_encrypted(entity)));
             encrypted.extend(reads.await?.into_iter().flatten());
