@@ -1,21 +1,23 @@
 //! A simulated disk, which can fill up.
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use redb::StorageBackend;
-use redb::backends::InMemoryBackend;
 
 use crate::base::ordered::OrderedMap;
+
+type Contents = Arc<Mutex<Vec<u8>>>;
 
 #[derive(Debug, Clone, Default)]
 pub(super) struct Disk(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    files: OrderedMap<PathBuf, Arc<InMemoryBackend>>,
+    files: OrderedMap<PathBuf, Contents>,
     is_full: bool,
     /// The number of processes that have ended on this machine.
     crashes: u64,
@@ -48,7 +50,7 @@ impl Disk {
 #[derive(Debug)]
 pub(super) struct File {
     disk: Disk,
-    contents: Arc<InMemoryBackend>,
+    contents: Contents,
     /// The disk's count when the file was opened.
     crashes: u64,
 }
@@ -69,16 +71,25 @@ impl File {
 
 impl StorageBackend for File {
     fn len(&self) -> io::Result<u64> {
-        self.contents.len()
+        Ok(self.contents.lock().len() as u64)
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.contents.read(offset, out)
+        let contents = self.contents.lock();
+        let range = range_in(&contents, offset, out.len())?;
+        out.copy_from_slice(&contents[range]);
+        Ok(())
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.check_writable()?;
-        self.contents.set_len(len)
+        let len = usize::try_from(len).map_err(io::Error::other)?;
+        let mut contents = self.contents.lock();
+        // In a debug build, `resize` writes one byte at a time, and a new database takes megabytes.
+        let zeros = vec![0; len.saturating_sub(contents.len())];
+        contents.extend_from_slice(&zeros);
+        contents.truncate(len);
+        Ok(())
     }
 
     fn sync_data(&self) -> io::Result<()> {
@@ -87,6 +98,17 @@ impl StorageBackend for File {
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
         self.check_writable()?;
-        self.contents.write(offset, data)
+        let mut contents = self.contents.lock();
+        let range = range_in(&contents, offset, data.len())?;
+        contents[range].copy_from_slice(data);
+        Ok(())
+    }
+}
+
+fn range_in(contents: &[u8], offset: u64, len: usize) -> io::Result<Range<usize>> {
+    let start = usize::try_from(offset).map_err(io::Error::other)?;
+    match start.checked_add(len) {
+        Some(end) if end <= contents.len() => Ok(start..end),
+        _ => Err(io::ErrorKind::InvalidInput.into()),
     }
 }
