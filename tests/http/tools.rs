@@ -121,9 +121,7 @@ fn generated_client_makes_calls() {
 fn event_source_misses_and_repeats_nothing_across_restarts() {
     const PAGE: &str = "<script>
         window.seen = [];
-        window.opened = 0;
         const source = new EventSource('Account/a/events');
-        source.onopen = () => opened++;
         source.onmessage = event => seen.push(JSON.parse(event.data).Deposited);
     </script>";
     let directory = tempfile::tempdir().unwrap();
@@ -146,32 +144,39 @@ fn event_source_misses_and_repeats_nothing_across_restarts() {
             api.route("/page", get(Html(PAGE))),
         )
     };
-    let mut amounts = 1..;
+    let mut deposits = 0;
+    // Returns the number of events so far.
     let mut deposit = || {
         let account = writer.grain::<Account>("a".into());
-        for amount in amounts.by_ref().take(20) {
+        for _ in 0..20 {
+            deposits += 1;
             runtime
-                .wait(async { account.deposit(amount).await })
+                .wait(async { account.deposit(deposits).await })
                 .unwrap();
         }
+        deposits
     };
 
     let mut server = serve(0);
     let port = server.address.port();
     let browser = Browser::start();
     browser.open(&format!("http://{}/api/page", server.address));
-    for round in 1..=2 {
-        deposit();
-        eventually(|| browser.eval("opened"), |opened| *opened == round);
+    // New events show that the current node serves the page. The number of `open` events does not,
+    // because the browser may reconnect to a node that is still stopping.
+    let expect_events = |count| {
+        let expected: Vec<_> = (1..=count).collect();
+        let seen = eventually(
+            || browser.eval("seen"),
+            |seen| seen.as_array().unwrap().len() >= expected.len(),
+        );
+        assert_eq!(seen, json!(expected));
+    };
+    for _ in 0..2 {
+        expect_events(deposit());
         deposit();
         server.stop();
         deposit();
         server = serve(port);
     }
-    deposit();
-    let seen = eventually(
-        || browser.eval("seen"),
-        |seen| seen.as_array().unwrap().len() >= 140,
-    );
-    assert_eq!(seen, json!((1..=140).collect::<Vec<_>>()));
+    expect_events(deposit());
 }
