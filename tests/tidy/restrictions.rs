@@ -5,11 +5,7 @@ use crate::workspace::{File, Violation, Workspace};
 
 /// Files that may contain `unsafe`, with the reason. A trailing `/` covers a whole directory. Tests
 /// next to a listed file are also allowed.
-const UNSAFE: [(&str, &str); 21] = [
-    (
-        "akt/src/base/thread_safe.rs",
-        "`Send` and `Sync` for structs whose fields the compiler has checked",
-    ),
+const UNSAFE: [(&str, &str); 20] = [
     (
         "akt/src/queue/block.rs",
         "message slots that are written once and read once",

@@ -14,7 +14,6 @@ use crate::admin::query::Query;
 use crate::admin::rankings::Rankings;
 use crate::admin::samples::Samples;
 use crate::admin::token::{DataTokens, Token};
-use crate::base::thread_safe::thread_safe;
 use crate::cluster::{Cluster, MemberEvent};
 use crate::dispatch::task;
 use crate::grain::{Grains, NotReady};
@@ -29,27 +28,25 @@ pub(super) type MemberLog = VecDeque<(u64, MemberEvent)>;
 
 pub(super) type QueryHandler = fn(Arc<State>, Query) -> BoxFuture<'static, ApiResult<Value>>;
 
-thread_safe! {
-    pub(super) struct State {
-        pub(super) system: ActorSystem,
-        pub(super) token: Token,
-        #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
-        pub(super) data_tokens: DataTokens,
-        pub(super) metrics: Metrics,
-        /// Set once the node has joined.
-        pub(super) cluster: OnceLock<Cluster>,
-        /// Set once the node has started.
-        pub(super) grains: OnceLock<Grains>,
-        pub(super) samples: Mutex<Samples>,
-        pub(super) member_log: Mutex<MemberLog>,
-        pub(super) dead_letters: RecentDeadLetters,
-        pub(super) rankings: Rankings,
-        /// The requests to drain this node that are being checked or were accepted.
-        pub(super) drains: AtomicUsize,
-        /// Handles the queries that this node sends to itself. It is a field because the handler reads
-        /// the tables, which send queries.
-        pub(super) handle_query: QueryHandler,
-    }
+pub(super) struct State {
+    pub(super) system: ActorSystem,
+    pub(super) token: Token,
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    pub(super) data_tokens: DataTokens,
+    pub(super) metrics: Metrics,
+    /// Set once the node has joined.
+    pub(super) cluster: OnceLock<Cluster>,
+    /// Set once the node has started.
+    pub(super) grains: OnceLock<Grains>,
+    pub(super) samples: Mutex<Samples>,
+    pub(super) member_log: Mutex<MemberLog>,
+    pub(super) dead_letters: RecentDeadLetters,
+    pub(super) rankings: Rankings,
+    /// The requests to drain this node that are being checked or were accepted.
+    pub(super) drains: AtomicUsize,
+    /// Handles the queries that this node sends to itself. It is a field because the handler reads
+    /// the tables, which send queries.
+    pub(super) handle_query: QueryHandler,
 }
 
 pub(super) struct Unready {

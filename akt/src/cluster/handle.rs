@@ -11,7 +11,6 @@ use parking_lot::Mutex;
 use tokio::sync::{OnceCell, mpsc, oneshot, watch};
 
 use crate::base::ordered::OrderedMap;
-use crate::base::thread_safe::thread_safe;
 use crate::cluster::builder::ClusterBuilder;
 use crate::cluster::control::RecoveryError;
 use crate::cluster::control::{Control, LeaseLength, NoQuorum, Quorum};
@@ -62,24 +61,22 @@ pub struct Cluster {
     shared: Arc<Shared>,
 }
 
-thread_safe! {
-    struct Shared {
-        system: ActorSystem,
-        remote: Option<Remote>,
-        membership: Arc<Membership>,
-        /// `None` when there is no network.
-        commands: Option<mpsc::Sender<Command>>,
-        max_pause: Duration,
-        /// The kinds of the members that have announced theirs.
-        hosted_kinds: ArcSwap<OrderedMap<NodeId, Vec<KindId>>>,
-        /// The grain service's placement, which knows weights and groups.
-        placements: ArcSwap<Placements>,
-        before_leave: Mutex<Option<BoxFuture<'static, ()>>>,
-        is_leaving: AtomicBool,
-        left: OnceCell<()>,
-        control: Arc<Control>,
-        discovery: Mutex<Option<task::JoinHandle<()>>>,
-    }
+struct Shared {
+    system: ActorSystem,
+    remote: Option<Remote>,
+    membership: Arc<Membership>,
+    /// `None` when there is no network.
+    commands: Option<mpsc::Sender<Command>>,
+    max_pause: Duration,
+    /// The kinds of the members that have announced theirs.
+    hosted_kinds: ArcSwap<OrderedMap<NodeId, Vec<KindId>>>,
+    /// The grain service's placement, which knows weights and groups.
+    placements: ArcSwap<Placements>,
+    before_leave: Mutex<Option<BoxFuture<'static, ()>>>,
+    is_leaving: AtomicBool,
+    left: OnceCell<()>,
+    control: Arc<Control>,
+    discovery: Mutex<Option<task::JoinHandle<()>>>,
 }
 
 impl Cluster {

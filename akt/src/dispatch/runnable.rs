@@ -16,7 +16,6 @@ use super::pool::{Dispatcher, Handle};
 use super::{inline, worker};
 use crate::base::limits::{SLICE, THROUGHPUT};
 use crate::base::panic::{catch, discard};
-use crate::base::thread_safe::thread_safe;
 use crate::base::time::cpu_now;
 
 /// The outcome of a turn.
@@ -92,17 +91,15 @@ pub(crate) struct RunVTable {
     pub(crate) run: unsafe fn(NonNull<TaskHead>, Pace) -> After,
 }
 
-thread_safe! {
-    /// An actor's dispatcher and system. All actors of a dispatcher share one, so each needs only one
-    /// pointer for both.
-    pub(crate) struct Home {
-        pub(crate) dispatcher: Handle,
-        pub(crate) fairness: Fairness,
-        /// Set if a single actor has a dedicated thread.
-        pub(crate) pinned: Option<Pinned>,
-        /// Data of the actor layer, opaque to the dispatcher.
-        pub(crate) home_services: Box<dyn Any + Send + Sync>,
-    }
+/// An actor's dispatcher and system. All actors of a dispatcher share one, so each needs only one
+/// pointer for both.
+pub(crate) struct Home {
+    pub(crate) dispatcher: Handle,
+    pub(crate) fairness: Fairness,
+    /// Set if a single actor has a dedicated thread.
+    pub(crate) pinned: Option<Pinned>,
+    /// Data of the actor layer, opaque to the dispatcher.
+    pub(crate) home_services: Box<dyn Any + Send + Sync>,
 }
 
 /// Limits on how long actors and workers run before yielding.

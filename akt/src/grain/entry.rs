@@ -15,7 +15,6 @@ use crate::actor::cell::subscribers::{Permits, Subscribers};
 use crate::actor::refs::target::Activations;
 use crate::actor::{ActorPath, AnyRef, InboundCall, SendFault, StopKind};
 use crate::base::panic::contain;
-use crate::base::thread_safe::thread_safe;
 use crate::cluster::control::ShardLock;
 use crate::grain::activation::{Live, Parcel};
 use crate::grain::admission::{Entrance, EntryAdmission};
@@ -41,36 +40,34 @@ struct MigratingState {
     generation: u32,
 }
 
-thread_safe! {
-    pub(super) struct Entry {
-        pub(super) slot: Slot<Live, Parcel>,
-        pub(super) key: BoxedKey,
-        pub(super) hash: u64,
-        pub(super) host: Weak<Host>,
-        fence: Arc<Fence>,
-        is_strict: bool,
-        /// Allocated only for a strict grain.
-        pub(super) shard: OnceBox<Mutex<Option<Arc<ShardLock>>>>,
-        current: Mutex<Option<AnyRef>>,
-        /// The fence's generation when the activation was created, 0 if it is strict, or [`SUPERSEDED`].
-        pub(super) generation: AtomicU32,
-        /// Consecutive activations that ended before handling a message.
-        pub(super) failed_starts: AtomicU32,
-        open_replies: AtomicU32,
-        open_streams: AtomicU32,
-        /// The next owner holds a call, and waits for the activation to end.
-        pub(super) is_claimed: AtomicBool,
-        /// The activation is stopping for a handoff.
-        pub(super) is_moving: AtomicBool,
-        /// The activation is stopping because it is idle.
-        pub(super) is_passivating: AtomicBool,
-        /// The grain is deleted, and active only for its subscribers.
-        pub(super) stays_deleted: AtomicBool,
-        pub(super) last_use: LastUse,
-        pub(super) admission: EntryAdmission,
-        /// Allocated on first use, to keep idle entries small.
-        state: OnceBox<Mutex<Option<MigratingState>>>,
-    }
+pub(super) struct Entry {
+    pub(super) slot: Slot<Live, Parcel>,
+    pub(super) key: BoxedKey,
+    pub(super) hash: u64,
+    pub(super) host: Weak<Host>,
+    fence: Arc<Fence>,
+    is_strict: bool,
+    /// Allocated only for a strict grain.
+    pub(super) shard: OnceBox<Mutex<Option<Arc<ShardLock>>>>,
+    current: Mutex<Option<AnyRef>>,
+    /// The fence's generation when the activation was created, 0 if it is strict, or [`SUPERSEDED`].
+    pub(super) generation: AtomicU32,
+    /// Consecutive activations that ended before handling a message.
+    pub(super) failed_starts: AtomicU32,
+    open_replies: AtomicU32,
+    open_streams: AtomicU32,
+    /// The next owner holds a call, and waits for the activation to end.
+    pub(super) is_claimed: AtomicBool,
+    /// The activation is stopping for a handoff.
+    pub(super) is_moving: AtomicBool,
+    /// The activation is stopping because it is idle.
+    pub(super) is_passivating: AtomicBool,
+    /// The grain is deleted, and active only for its subscribers.
+    pub(super) stays_deleted: AtomicBool,
+    pub(super) last_use: LastUse,
+    pub(super) admission: EntryAdmission,
+    /// Allocated on first use, to keep idle entries small.
+    state: OnceBox<Mutex<Option<MigratingState>>>,
 }
 
 impl Entry {

@@ -20,7 +20,6 @@ use crate::actor::refs::target::Activations;
 use crate::actor::{SendFault, SpawnError, StopKind, StopReason, WireName};
 use crate::base::ordered::CompactSort;
 use crate::base::panic::catch;
-use crate::base::thread_safe::thread_safe;
 use crate::base::{is_simulated, limits};
 use crate::cluster::control::Shard;
 use crate::grain::activation::{Fault, Live, Parcel};
@@ -49,29 +48,27 @@ const SWEEPS_PER_IDLE: u32 = 8;
 
 const MIN_SWEEP_INTERVAL: Duration = Duration::from_millis(10);
 
-thread_safe! {
-    pub(super) struct Host {
-        pub(super) router: Router,
-        pub(super) vtable: &'static KindVTable,
-        pub(super) name: WireName,
-        /// `None` if this node only calls the kind.
-        pub(super) kind: Option<Arc<Registration>>,
-        /// Set for a durable kind that this node hosts.
-        pub(super) admission: Option<Arc<Admission>>,
-        pub(super) writers: Writers,
-        entries: DashMap<KeyBytes, Arc<Entry>, KeyHashing>,
-        insertions: AtomicU64,
-        pub(super) subscriptions: Subscriptions,
-        pub(super) live: Registry,
-        active: AtomicUsize,
-        changed: Box<[Notify]>,
-        /// For a stateless worker, the directories of each key's further activations.
-        pub(super) workers: Vec<Arc<Self>>,
-        turn: AtomicUsize,
-        singletons: Vec<KeyBytes>,
-        /// Set if grains of this kind can be evicted.
-        tracker: OnceLock<Arc<Tracker>>,
-    }
+pub(super) struct Host {
+    pub(super) router: Router,
+    pub(super) vtable: &'static KindVTable,
+    pub(super) name: WireName,
+    /// `None` if this node only calls the kind.
+    pub(super) kind: Option<Arc<Registration>>,
+    /// Set for a durable kind that this node hosts.
+    pub(super) admission: Option<Arc<Admission>>,
+    pub(super) writers: Writers,
+    entries: DashMap<KeyBytes, Arc<Entry>, KeyHashing>,
+    insertions: AtomicU64,
+    pub(super) subscriptions: Subscriptions,
+    pub(super) live: Registry,
+    active: AtomicUsize,
+    changed: Box<[Notify]>,
+    /// For a stateless worker, the directories of each key's further activations.
+    pub(super) workers: Vec<Arc<Self>>,
+    turn: AtomicUsize,
+    singletons: Vec<KeyBytes>,
+    /// Set if grains of this kind can be evicted.
+    tracker: OnceLock<Arc<Tracker>>,
 }
 
 impl Host {

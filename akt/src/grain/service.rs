@@ -10,7 +10,6 @@ use tokio::sync::watch;
 
 use crate::actor::{AnyRef, InboundCall, SendFault};
 use crate::base::ordered::OrderedMap;
-use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
@@ -33,21 +32,19 @@ use std::net::SocketAddr;
 /// A call that has been forwarded this often may come from a foreign node, so it stays in this datacenter.
 const FOREIGN_HOPS: u8 = 2;
 
-thread_safe! {
-    pub(super) struct Service {
-        router: Router,
-        pub(super) directory: Arc<Directory>,
-        /// Has a receiver for each schedule tick that is being delivered.
-        pub(super) firing: watch::Sender<()>,
-        pub(super) hosts: OrderedMap<KindId, Arc<Host>>,
-        #[cfg(feature = "persistence")]
-        pub(super) indexes: Vec<Arc<super::index::HostedIndex>>,
-        /// The memory in use, in percent of the eviction threshold.
-        #[cfg(feature = "metrics")]
-        pub(super) memory_pressure: Arc<std::sync::atomic::AtomicU32>,
-        /// Hosts of the kinds that this node only calls. They hold calls and never activate.
-        called: DashMap<TypeId, Arc<Host>>,
-    }
+pub(super) struct Service {
+    router: Router,
+    pub(super) directory: Arc<Directory>,
+    /// Has a receiver for each schedule tick that is being delivered.
+    pub(super) firing: watch::Sender<()>,
+    pub(super) hosts: OrderedMap<KindId, Arc<Host>>,
+    #[cfg(feature = "persistence")]
+    pub(super) indexes: Vec<Arc<super::index::HostedIndex>>,
+    /// The memory in use, in percent of the eviction threshold.
+    #[cfg(feature = "metrics")]
+    pub(super) memory_pressure: Arc<std::sync::atomic::AtomicU32>,
+    /// Hosts of the kinds that this node only calls. They hold calls and never activate.
+    called: DashMap<TypeId, Arc<Host>>,
 }
 
 /// The running service of a system, as references find it.

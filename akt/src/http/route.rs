@@ -21,7 +21,6 @@ use super::problem::{Class, Problem};
 use super::versions::VERSIONS_PARAMETER;
 use super::{Api, client, events, measures, middleware, query, request, socket};
 use crate::actor::{CallInfo, Caller};
-use crate::base::thread_safe::thread_safe;
 use crate::base::time;
 use crate::wire::json::{Json, Shape};
 
@@ -42,15 +41,13 @@ pub(super) enum Access {
     },
 }
 
-thread_safe! {
-    pub(super) struct Service {
-        pub(super) api: Api,
-        access: Access,
-        document: Value,
-        /// Lets a generated client notice that the API has changed.
-        pub(super) fingerprint: HeaderValue,
-        pub(super) budget: Arc<Budget>,
-    }
+pub(super) struct Service {
+    pub(super) api: Api,
+    access: Access,
+    document: Value,
+    /// Lets a generated client notice that the API has changed.
+    pub(super) fingerprint: HeaderValue,
+    pub(super) budget: Arc<Budget>,
 }
 
 /// The router has no fallback, so that it can be merged with one that has.

@@ -34,7 +34,6 @@ pub use client::{Balancing, Client, ClientBuilder};
 pub use error::NodeError;
 
 use crate::actor::RemoteFacet;
-use crate::base::thread_safe::thread_safe;
 use crate::cluster::Cluster;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
@@ -44,33 +43,31 @@ use crate::grain::{
 use crate::remote::{LookupError, OperationError, Remote, Spawnable};
 use crate::system::{ActorSystem, ShutdownReport};
 
-thread_safe! {
-    /// A running node. Clones refer to the same node, and dropping them does not stop it.
-    ///
-    /// # Examples
-    ///
-    /// ```no_run
-    /// use akt::Node;
-    /// use akt::remote::Identity;
-    ///
-    /// # async fn run() -> Result<(), Box<dyn std::error::Error>> {
-    /// let node = Node::builder("shop")
-    ///     .listen("127.0.0.1:7001")
-    ///     .seeds(["localhost:7000"])
-    ///     .identity(Identity::development("a shared secret")?)
-    ///     .start()
-    ///     .await?;
-    /// node.terminated().await; // returns after SIGTERM, once the grains have moved
-    /// # Ok(()) }
-    /// ```
-    #[derive(Debug, Clone)]
-    pub struct Node {
-        grains: Grains,
-        #[cfg(feature = "datacenter")]
-        datacenters: Option<crate::datacenter::Datacenters>,
-        #[cfg(feature = "admin")]
-        admin: Option<crate::admin::Admin>,
-    }
+/// A running node. Clones refer to the same node, and dropping them does not stop it.
+///
+/// # Examples
+///
+/// ```no_run
+/// use akt::Node;
+/// use akt::remote::Identity;
+///
+/// # async fn run() -> Result<(), Box<dyn std::error::Error>> {
+/// let node = Node::builder("shop")
+///     .listen("127.0.0.1:7001")
+///     .seeds(["localhost:7000"])
+///     .identity(Identity::development("a shared secret")?)
+///     .start()
+///     .await?;
+/// node.terminated().await; // returns after SIGTERM, once the grains have moved
+/// # Ok(()) }
+/// ```
+#[derive(Debug, Clone)]
+pub struct Node {
+    grains: Grains,
+    #[cfg(feature = "datacenter")]
+    datacenters: Option<crate::datacenter::Datacenters>,
+    #[cfg(feature = "admin")]
+    admin: Option<crate::admin::Admin>,
 }
 
 impl Node {

@@ -30,7 +30,6 @@ use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES, STORE_TIMEOUT,
 };
 use crate::base::ordered::OrderedMap;
-use crate::base::thread_safe::thread_safe;
 use crate::base::time::{self, Pulse};
 use crate::dispatch::Handle;
 use crate::system::ActorSystem;
@@ -38,31 +37,29 @@ use crate::system::ActorSystem;
 /// How many entities share one query for due records.
 const DUE_READS: usize = 128;
 
-thread_safe! {
-    pub(crate) struct Journal {
-        source: StoreSource,
-        #[cfg(feature = "encryption")]
-        encryption: Option<Arc<super::encryption::Encryption>>,
-        #[cfg(feature = "encryption")]
-        clock: Arc<time::WallClock>,
-        connection: OnceCell<Connection>,
-        pub(super) admission: Arc<Admission>,
-        pub(super) dispatcher: Handle,
-        pub(super) recoveries: Semaphore,
-        pub(super) commit_queue: CommitQueue,
-        pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
-        /// Beats whenever the store has accepted a write.
-        pub(crate) pulse: Arc<Pulse>,
-        /// Starts the task that deletes expired records.
-        pub(super) expiry: Once,
-        pub(super) restore_detector: RestoreDetector,
-        pub(super) rename_checks: RenameChecks,
-        pub(crate) sharing: Sharing,
-        /// By kind.
-        write_watchers: RwLock<OrderedMap<&'static str, Arc<Notify>>>,
-        /// The name of each kind, and the initial state of its first entity. Entities share both.
-        kinds: RwLock<OrderedMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
-    }
+pub(crate) struct Journal {
+    source: StoreSource,
+    #[cfg(feature = "encryption")]
+    encryption: Option<Arc<super::encryption::Encryption>>,
+    #[cfg(feature = "encryption")]
+    clock: Arc<time::WallClock>,
+    connection: OnceCell<Connection>,
+    pub(super) admission: Arc<Admission>,
+    pub(super) dispatcher: Handle,
+    pub(super) recoveries: Semaphore,
+    pub(super) commit_queue: CommitQueue,
+    pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
+    /// Beats whenever the store has accepted a write.
+    pub(crate) pulse: Arc<Pulse>,
+    /// Starts the task that deletes expired records.
+    pub(super) expiry: Once,
+    pub(super) restore_detector: RestoreDetector,
+    pub(super) rename_checks: RenameChecks,
+    pub(crate) sharing: Sharing,
+    /// By kind.
+    write_watchers: RwLock<OrderedMap<&'static str, Arc<Notify>>>,
+    /// The name of each kind, and the initial state of its first entity. Entities share both.
+    kinds: RwLock<OrderedMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
 }
 
 pub(crate) struct Connection {

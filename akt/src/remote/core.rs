@@ -13,7 +13,6 @@ use tokio::sync::{Notify, watch};
 
 use crate::actor::{ActorPath, AnyRef, DeadLetter, DeadLetterReason, InboundCall};
 use crate::base::rng::Rng;
-use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::NodeId;
@@ -94,46 +93,44 @@ pub(crate) trait InboundGrain: Send + Sync + 'static {
     }
 }
 
-thread_safe! {
-    /// One node.
-    pub(crate) struct Core {
-        pub(crate) id: NodeId,
-        pub(crate) options: Options,
-        pub(crate) stats: Stats,
-        /// Wakes the timer task.
-        pub(crate) timer: Notify,
-        pub(crate) gossip_receiver: flume::Receiver<(SocketAddr, Bytes)>,
-        gossip_sender: flume::Sender<(SocketAddr, Bytes)>,
-        /// Gone once the node is shut down.
-        pub(super) endpoint: Mutex<Option<QuicEndpoint>>,
-        pub(super) closed_ports: Arc<ClosedPorts>,
-        /// Without the protocols: see [`Core::hello`].
-        pub(super) hello: Hello,
-        pub(crate) protocols: Protocols,
-        peers: Peers,
-        /// Exported actors. Other nodes can reach only these.
-        exports: DashMap<u64, AnyRef>,
-        exports_swept_at: AtomicUsize,
-        /// Exported streams.
-        pub(super) streams: Streams,
-        pub(super) watches: Watches,
-        grains: OnceLock<Arc<dyn InboundGrain>>,
-        pub(super) hooks: Hooks,
-        /// The datacenter of this node or, if it has none, the one that its cluster has named.
-        pub(super) datacenter: OnceLock<String>,
-        pub(super) services: Services,
-        pub(super) sessions: Sessions,
-        pub(super) epochs: Epochs,
-        pub(super) foreign_epochs: ForeignEpochs,
-        pub(super) backlog: Arc<NodeBacklog>,
-        /// Whether the identity has been replaced. Notifies of each replacement.
-        pub(super) reloads: watch::Sender<bool>,
-        pub(super) kinds: Kinds,
-        closing: watch::Sender<bool>,
-        connections: watch::Sender<usize>,
-        rng: Mutex<Rng>,
-        system: ActorSystem,
-    }
+/// One node.
+pub(crate) struct Core {
+    pub(crate) id: NodeId,
+    pub(crate) options: Options,
+    pub(crate) stats: Stats,
+    /// Wakes the timer task.
+    pub(crate) timer: Notify,
+    pub(crate) gossip_receiver: flume::Receiver<(SocketAddr, Bytes)>,
+    gossip_sender: flume::Sender<(SocketAddr, Bytes)>,
+    /// Gone once the node is shut down.
+    pub(super) endpoint: Mutex<Option<QuicEndpoint>>,
+    pub(super) closed_ports: Arc<ClosedPorts>,
+    /// Without the protocols: see [`Core::hello`].
+    pub(super) hello: Hello,
+    pub(crate) protocols: Protocols,
+    peers: Peers,
+    /// Exported actors. Other nodes can reach only these.
+    exports: DashMap<u64, AnyRef>,
+    exports_swept_at: AtomicUsize,
+    /// Exported streams.
+    pub(super) streams: Streams,
+    pub(super) watches: Watches,
+    grains: OnceLock<Arc<dyn InboundGrain>>,
+    pub(super) hooks: Hooks,
+    /// The datacenter of this node or, if it has none, the one that its cluster has named.
+    pub(super) datacenter: OnceLock<String>,
+    pub(super) services: Services,
+    pub(super) sessions: Sessions,
+    pub(super) epochs: Epochs,
+    pub(super) foreign_epochs: ForeignEpochs,
+    pub(super) backlog: Arc<NodeBacklog>,
+    /// Whether the identity has been replaced. Notifies of each replacement.
+    pub(super) reloads: watch::Sender<bool>,
+    pub(super) kinds: Kinds,
+    closing: watch::Sender<bool>,
+    connections: watch::Sender<usize>,
+    rng: Mutex<Rng>,
+    system: ActorSystem,
 }
 
 impl fmt::Debug for Core {

@@ -18,7 +18,6 @@ use crate::actor::meter::{Measure, Meter};
 use crate::actor::{ActorPath, AnyRef, DeadLetter, Declared, Lifecycle, StopKind};
 use crate::base::panic::contain;
 use crate::base::rng::Rng;
-use crate::base::thread_safe::thread_safe;
 use crate::base::time::{Instant, WallClock};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::dispatch::{Dispatcher, Fairness, Home, Owner, TimerId, TimerService};
@@ -38,46 +37,44 @@ use crate::system::shutdown::{self, Shutdown};
 use crate::system::warnings::Reported;
 use crate::system::wire_names::WireNames;
 
-thread_safe! {
-    /// The shared state of a system.
-    pub(super) struct Core {
-        pub(super) name: String,
-        /// The tokio runtime that the system was started on.
-        pub(super) runtime: task::Handle,
-        pub(super) dispatcher: Dispatcher,
-        pub(super) timers: TimerService<TimerEvent>,
-        pub(super) schedules: Schedules,
-        pub(super) roots: RootActors,
-        pub(super) tallies: Tallies,
-        /// As configured, so `inspects` means message spans.
-        observation: Observation,
-        pub(super) metering: Metering,
-        /// Notified when the last top-level actor terminates.
-        pub(super) empty: Notify,
-        pub(super) names: Names,
-        wire_names: WireNames,
-        pub(super) dead_letter_sink: DeadLetterSink,
-        pub(super) extensions: Extensions,
-        pub(super) reported: Reported,
-        /// See [`ActorSystem::grain_slot`](super::ActorSystem::grain_slot).
-        #[cfg(feature = "cluster")]
-        pub(super) grain_slot: std::sync::OnceLock<Box<dyn Any + Send + Sync>>,
-        pub(super) events: EventStream,
-        lifecycle: Publisher<Lifecycle>,
-        pub(super) shutdown: Shutdown,
-        pub(super) shutdown_timeout: Duration,
-        supervision: Supervision,
-        top_failure: RootFailurePolicy,
-        pub(super) dispatchers: Dispatchers,
-        pub(super) fairness: Fairness,
-        pub(super) bounds: Bounds,
-        /// The default `Home` for actors. Weak, because a `Home` holds a strong reference to its
-        /// system.
-        home: Mutex<Weak<Home>>,
-        always_serialize: bool,
-        rng: Mutex<Rng>,
-        pub(super) me: Weak<Self>,
-    }
+/// The shared state of a system.
+pub(super) struct Core {
+    pub(super) name: String,
+    /// The tokio runtime that the system was started on.
+    pub(super) runtime: task::Handle,
+    pub(super) dispatcher: Dispatcher,
+    pub(super) timers: TimerService<TimerEvent>,
+    pub(super) schedules: Schedules,
+    pub(super) roots: RootActors,
+    pub(super) tallies: Tallies,
+    /// As configured, so `inspects` means message spans.
+    observation: Observation,
+    pub(super) metering: Metering,
+    /// Notified when the last top-level actor terminates.
+    pub(super) empty: Notify,
+    pub(super) names: Names,
+    wire_names: WireNames,
+    pub(super) dead_letter_sink: DeadLetterSink,
+    pub(super) extensions: Extensions,
+    pub(super) reported: Reported,
+    /// See [`ActorSystem::grain_slot`](super::ActorSystem::grain_slot).
+    #[cfg(feature = "cluster")]
+    pub(super) grain_slot: std::sync::OnceLock<Box<dyn Any + Send + Sync>>,
+    pub(super) events: EventStream,
+    lifecycle: Publisher<Lifecycle>,
+    pub(super) shutdown: Shutdown,
+    pub(super) shutdown_timeout: Duration,
+    supervision: Supervision,
+    top_failure: RootFailurePolicy,
+    pub(super) dispatchers: Dispatchers,
+    pub(super) fairness: Fairness,
+    pub(super) bounds: Bounds,
+    /// The default `Home` for actors. Weak, because a `Home` holds a strong reference to its
+    /// system.
+    home: Mutex<Weak<Home>>,
+    always_serialize: bool,
+    rng: Mutex<Rng>,
+    pub(super) me: Weak<Self>,
 }
 
 impl Core {

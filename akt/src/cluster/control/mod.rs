@@ -63,7 +63,6 @@ use self::raft::{Replica, ToReplica};
 use self::recovery::Export;
 use self::restored::{SeenProgress, SeenWrites};
 use self::storage::{Applied, LogStore};
-use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::cluster::disk::{Change, Disk, DiskError, VoterId};
 use crate::cluster::member::Member;
@@ -203,21 +202,19 @@ trait Served: Request {
     fn serve(self, control: Arc<Control>, from: NodeId) -> BoxFuture<'static, Self::Response>;
 }
 
-thread_safe! {
-    pub(crate) struct Control {
-        system: ActorSystem,
-        remote: Option<Remote>,
-        membership: Arc<Membership>,
-        disk: Disk,
-        lease: LeaseLength,
-        local: tokio::sync::Mutex<Local>,
-        /// The newest leader that has announced itself.
-        announced: watch::Sender<Option<Announcement>>,
-        leading: watch::Sender<Option<Arc<Leader>>>,
-        /// This node runs a grain service, which has duties on the leader, and is not leaving.
-        is_eligible: AtomicBool,
-        seen_progress: SeenProgress,
-    }
+pub(crate) struct Control {
+    system: ActorSystem,
+    remote: Option<Remote>,
+    membership: Arc<Membership>,
+    disk: Disk,
+    lease: LeaseLength,
+    local: tokio::sync::Mutex<Local>,
+    /// The newest leader that has announced itself.
+    announced: watch::Sender<Option<Announcement>>,
+    leading: watch::Sender<Option<Arc<Leader>>>,
+    /// This node runs a grain service, which has duties on the leader, and is not leaving.
+    is_eligible: AtomicBool,
+    seen_progress: SeenProgress,
 }
 
 impl Control {

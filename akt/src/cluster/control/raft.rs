@@ -29,7 +29,6 @@ use super::runtime::{LogFilter, Runtime};
 use super::state::{Command, Outcome};
 use super::storage::{LogStore, Machine};
 use super::{Control, LogId, Served};
-use crate::base::thread_safe::thread_safe;
 use crate::base::time;
 use crate::cluster::disk::{DiskError, VoterId};
 use crate::remote::{NodeId, Request, cbor};
@@ -44,17 +43,15 @@ const ELECTION_MIN: Duration = Duration::from_millis(600);
 const ELECTION_MAX: Duration = Duration::from_millis(900);
 const SNAPSHOT_ENTRIES: u64 = 512;
 
-thread_safe! {
-    pub(super) struct Replica {
-        pub(super) log: LogId,
-        pub(super) raft: Raft<Types, Machine>,
-        pub(super) store: LogStore,
-        pub(super) machine: Machine,
-        pub(super) responses: Arc<Responses>,
-        pub(super) log_filter: LogFilter,
-        /// Each request holds a receiver while it is handled.
-        is_stopping: watch::Sender<bool>,
-    }
+pub(super) struct Replica {
+    pub(super) log: LogId,
+    pub(super) raft: Raft<Types, Machine>,
+    pub(super) store: LogStore,
+    pub(super) machine: Machine,
+    pub(super) responses: Arc<Responses>,
+    pub(super) log_filter: LogFilter,
+    /// Each request holds a receiver while it is handled.
+    is_stopping: watch::Sender<bool>,
 }
 
 impl Replica {

@@ -16,7 +16,6 @@ use super::{FlushForwarded, Gateway, Leaving, REFRESH, Relayed, WatchTopology};
 use crate::actor::{AskFault, InboundCall, SendFault};
 use crate::base::join::join_all;
 use crate::base::ordered::{Entry, OrderedMap, OrderedSet};
-use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::cluster::Hosts;
 use crate::dispatch::task;
@@ -39,28 +38,26 @@ struct Report {
     leaving: Option<NodeId>,
 }
 
-thread_safe! {
-    pub(crate) struct Members {
-        pub(crate) remote: Remote,
-        /// Set if the members are in another datacenter.
-        pub(super) datacenter: Option<Arc<str>>,
-        pub(super) reroute: Arc<dyn Reroute>,
-        /// The `host:port` of each contact point.
-        pub(super) contacts: watch::Sender<Vec<String>>,
-        /// Whether calls are refused because the contact points may be out of date.
-        pub(super) is_stale: AtomicBool,
-        /// Why a contact point last could not be used.
-        pub(super) failure: Mutex<Option<String>>,
-        reachable: Mutex<OrderedMap<SocketAddr, Report>>,
-        /// The members in the latest report, which are still dialed when none is reachable.
-        last_reported: Mutex<Vec<NodeId>>,
-        /// Follows the reports, one change at a time.
-        routes: RwLock<Routes>,
-        switching: tokio::sync::Mutex<()>,
-        changed: Notify,
-        /// The last contact point that answered a client, for when no member is known to be reachable.
-        fallback: Mutex<Option<SocketAddr>>,
-    }
+pub(crate) struct Members {
+    pub(crate) remote: Remote,
+    /// Set if the members are in another datacenter.
+    pub(super) datacenter: Option<Arc<str>>,
+    pub(super) reroute: Arc<dyn Reroute>,
+    /// The `host:port` of each contact point.
+    pub(super) contacts: watch::Sender<Vec<String>>,
+    /// Whether calls are refused because the contact points may be out of date.
+    pub(super) is_stale: AtomicBool,
+    /// Why a contact point last could not be used.
+    pub(super) failure: Mutex<Option<String>>,
+    reachable: Mutex<OrderedMap<SocketAddr, Report>>,
+    /// The members in the latest report, which are still dialed when none is reachable.
+    last_reported: Mutex<Vec<NodeId>>,
+    /// Follows the reports, one change at a time.
+    routes: RwLock<Routes>,
+    switching: tokio::sync::Mutex<()>,
+    changed: Notify,
+    /// The last contact point that answered a client, for when no member is known to be reachable.
+    fallback: Mutex<Option<SocketAddr>>,
 }
 
 impl Members {

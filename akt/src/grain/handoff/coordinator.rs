@@ -11,7 +11,6 @@ use tokio::sync::{Notify, watch};
 
 use crate::actor::{SendFault, WireName};
 use crate::base::ordered::CompactSort;
-use crate::base::thread_safe::thread_safe;
 use crate::base::time;
 use crate::cluster::control::Sessions;
 use crate::cluster::{
@@ -156,26 +155,24 @@ pub(super) struct State {
     retired: Vec<Weak<View>>,
 }
 
-thread_safe! {
-    pub(in crate::grain) struct Coordinator {
-        pub(in crate::grain) cluster: Cluster,
-        pub(in crate::grain) me: NodeId,
-        pub(in crate::grain) fence: Arc<Fence>,
-        pub(in crate::grain) sessions: Sessions,
-        pub(in crate::grain) hosting: Hosting,
-        pub(super) state: Mutex<State>,
-        pub(super) progress: watch::Sender<Progress>,
-        /// Notifies only of new epochs, for the many tasks that rounds do not concern.
-        epochs: watch::Sender<ViewEpoch>,
-        /// The number of rounds started.
-        pub(super) rounds: AtomicU64,
-        pub(super) round_wanted: Notify,
-        /// The entries whose calls are held.
-        pub(super) resolving: Mutex<Slab<Weak<Resolving>>>,
-        view: ArcSwap<View>,
-        /// The membership version that the view reflects.
-        members_version: AtomicU64,
-    }
+pub(in crate::grain) struct Coordinator {
+    pub(in crate::grain) cluster: Cluster,
+    pub(in crate::grain) me: NodeId,
+    pub(in crate::grain) fence: Arc<Fence>,
+    pub(in crate::grain) sessions: Sessions,
+    pub(in crate::grain) hosting: Hosting,
+    pub(super) state: Mutex<State>,
+    pub(super) progress: watch::Sender<Progress>,
+    /// Notifies only of new epochs, for the many tasks that rounds do not concern.
+    epochs: watch::Sender<ViewEpoch>,
+    /// The number of rounds started.
+    pub(super) rounds: AtomicU64,
+    pub(super) round_wanted: Notify,
+    /// The entries whose calls are held.
+    pub(super) resolving: Mutex<Slab<Weak<Resolving>>>,
+    view: ArcSwap<View>,
+    /// The membership version that the view reflects.
+    members_version: AtomicU64,
 }
 
 impl Coordinator {

@@ -66,20 +66,17 @@ use crate::actor::durable::methods::MethodTable;
 use crate::actor::durable::{Gate, StepNumber};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AnyRef, StoreError, Ticket};
-use crate::base::thread_safe::thread_safe;
 use crate::persistence::DurableOptions;
 use crate::persistence::snapshot::Carried;
 
-thread_safe! {
-    pub(crate) struct Entity {
-        env: Env,
-        /// The stored fields as the actor was created, for an entity that has no stored state.
-        initial: OnceLock<Arc<Bytes>>,
-        carried: Mutex<Carried>,
-        /// No user code runs under this lock.
-        state: Mutex<Form>,
-        this: Weak<Self>,
-    }
+pub(crate) struct Entity {
+    env: Env,
+    /// The stored fields as the actor was created, for an entity that has no stored state.
+    initial: OnceLock<Arc<Bytes>>,
+    carried: Mutex<Carried>,
+    /// No user code runs under this lock.
+    state: Mutex<Form>,
+    this: Weak<Self>,
 }
 
 impl Deref for Entity {

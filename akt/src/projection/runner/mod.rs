@@ -37,47 +37,44 @@ use crate::base::limits::{
 };
 use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
-use crate::base::thread_safe::thread_safe;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::Store;
 use crate::persistence::journal::unix_millis;
 use crate::persistence::store::{Event, History, Positions, SLICES, SaveOutcome, SliceRange};
 
-thread_safe! {
-    pub(super) struct Runner {
-        definition: Arc<Definition>,
-        cluster: Cluster,
-        store: Arc<dyn Store>,
-        /// This node's ID.
-        node: String,
-        /// May be outdated at any time. That is safe, because the store rejects a write that is based
-        /// on an outdated version or offset.
-        record: Record,
-        reload_at: Instant,
-        /// The store's timeline before this step ran a handler or the setup hook. Its writes require it.
-        timeline: Option<u64>,
-        /// The projection may have been paused since this node's last batch.
-        was_suspended: bool,
-        /// This runner has seen a build that was set up, so any further setup is for a rebuild.
-        has_seen_build: bool,
-        heads: Heads,
-        /// Changes when this node has changed a projection's record, or is shutting down.
-        signal: watch::Receiver<()>,
-        /// Since when each runner in the record has not been a member.
-        absent: OrderedMap<String, Instant>,
-        /// Set while the setup waits for a version pin. From this time on, an older version may be pinned.
-        pin_deadline: Option<Instant>,
-        retries: OrderedMap<u16, Retry>,
-        /// The last error, until it is in the record.
-        error: Option<StoredError>,
-        /// The last handled event of each page of a batch whose commit failed. The store may have lost them.
-        unconfirmed: Vec<Event>,
-        prefetched: Vec<Page>,
-        batch_size: usize,
-        batches: usize,
-        progress: Arc<Mutex<Progress>>,
-    }
+pub(super) struct Runner {
+    definition: Arc<Definition>,
+    cluster: Cluster,
+    store: Arc<dyn Store>,
+    /// This node's ID.
+    node: String,
+    /// May be outdated at any time. That is safe, because the store rejects a write that is based
+    /// on an outdated version or offset.
+    record: Record,
+    reload_at: Instant,
+    /// The store's timeline before this step ran a handler or the setup hook. Its writes require it.
+    timeline: Option<u64>,
+    /// The projection may have been paused since this node's last batch.
+    was_suspended: bool,
+    /// This runner has seen a build that was set up, so any further setup is for a rebuild.
+    has_seen_build: bool,
+    heads: Heads,
+    /// Changes when this node has changed a projection's record, or is shutting down.
+    signal: watch::Receiver<()>,
+    /// Since when each runner in the record has not been a member.
+    absent: OrderedMap<String, Instant>,
+    /// Set while the setup waits for a version pin. From this time on, an older version may be pinned.
+    pin_deadline: Option<Instant>,
+    retries: OrderedMap<u16, Retry>,
+    /// The last error, until it is in the record.
+    error: Option<StoredError>,
+    /// The last handled event of each page of a batch whose commit failed. The store may have lost them.
+    unconfirmed: Vec<Event>,
+    prefetched: Vec<Page>,
+    batch_size: usize,
+    batches: usize,
+    progress: Arc<Mutex<Progress>>,
 }
 
 impl Runner {

@@ -40,7 +40,6 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::actor::{AskFault, DeadLetterReason, PendingReply, SendFault};
 use crate::base::text::Sanitized;
-use crate::base::thread_safe::thread_safe;
 use crate::base::time;
 use crate::remote::call::context::Propagator;
 use crate::remote::call::deadlock::Tracked;
@@ -115,57 +114,55 @@ struct DialFailures {
     latest_reason: Arc<str>,
 }
 
-thread_safe! {
-    /// One peer.
-    pub(crate) struct Peer {
-        pub(crate) addr: SocketAddr,
-        pub(crate) options: Options,
-        /// The feature bits from the latest handshake.
-        pub(super) features: AtomicU64,
-        /// Cloned by each forwarded ask that waits for a reply from this peer.
-        pub(super) relays: Arc<()>,
-        pub(super) tells: flush::Tells,
-        pub(super) forwarded: barrier::Forwarded,
-        /// Held until all readers of a connection have finished.
-        pub(super) reading: Arc<tokio::sync::Mutex<()>>,
-        /// Why the last dial was refused, if it was.
-        pub(super) refusal: Mutex<Option<(RefusalReason, Arc<str>)>>,
-        pub(super) route: Mutex<Route>,
-        /// Set if the latest handshake showed the peer to be in another datacenter.
-        datacenter: Mutex<Option<Arc<str>>>,
-        /// The datacenter that the peer named in the latest handshake, foreign or not.
-        pub(super) announced_datacenter: Mutex<Option<String>>,
-        pub(super) flow: flow::Flow,
-        pub(super) throttle: Throttle,
-        pub(super) backlog: backlog::Backlog,
-        pub(super) propagator: Option<Arc<dyn Propagator>>,
-        /// The lower of the two nodes' limits.
-        message_limit: AtomicUsize,
-        pub(super) core: Weak<Core>,
-        association: Mutex<Association<Waiting>>,
-        connections: Mutex<HashMap<Ticket, quinn::Connection>>,
-        theirs: Mutex<Theirs>,
-        /// One per lane: there is something to write.
-        wakes: Box<[Notify]>,
-        /// Whether requests are refused for now; readable without the lock.
-        full: AtomicBool,
-        /// Whether nothing is queued and no ask waits; readable without the lock.
-        idle: AtomicBool,
-        /// Wakes senders waiting for capacity, in FIFO order.
-        capacity_freed: Notify,
-        dial_failures: Mutex<DialFailures>,
-        /// Whether the peer is closed; readable without the lock.
-        closed: AtomicBool,
-        /// Whether the node's timer is armed for this peer. Cleared only under the `association` lock,
-        /// when no timeout or retry is pending.
-        armed: AtomicBool,
-        /// Asks to retry because their replies were lost.
-        retries: Mutex<Vec<RetryOnce>>,
-        /// Bytes retained for retries.
-        pub(super) kept: AtomicUsize,
-        /// The time since which every check has found the peer dormant.
-        dormant_since: Mutex<Option<Instant>>,
-    }
+/// One peer.
+pub(crate) struct Peer {
+    pub(crate) addr: SocketAddr,
+    pub(crate) options: Options,
+    /// The feature bits from the latest handshake.
+    pub(super) features: AtomicU64,
+    /// Cloned by each forwarded ask that waits for a reply from this peer.
+    pub(super) relays: Arc<()>,
+    pub(super) tells: flush::Tells,
+    pub(super) forwarded: barrier::Forwarded,
+    /// Held until all readers of a connection have finished.
+    pub(super) reading: Arc<tokio::sync::Mutex<()>>,
+    /// Why the last dial was refused, if it was.
+    pub(super) refusal: Mutex<Option<(RefusalReason, Arc<str>)>>,
+    pub(super) route: Mutex<Route>,
+    /// Set if the latest handshake showed the peer to be in another datacenter.
+    datacenter: Mutex<Option<Arc<str>>>,
+    /// The datacenter that the peer named in the latest handshake, foreign or not.
+    pub(super) announced_datacenter: Mutex<Option<String>>,
+    pub(super) flow: flow::Flow,
+    pub(super) throttle: Throttle,
+    pub(super) backlog: backlog::Backlog,
+    pub(super) propagator: Option<Arc<dyn Propagator>>,
+    /// The lower of the two nodes' limits.
+    message_limit: AtomicUsize,
+    pub(super) core: Weak<Core>,
+    association: Mutex<Association<Waiting>>,
+    connections: Mutex<HashMap<Ticket, quinn::Connection>>,
+    theirs: Mutex<Theirs>,
+    /// One per lane: there is something to write.
+    wakes: Box<[Notify]>,
+    /// Whether requests are refused for now; readable without the lock.
+    full: AtomicBool,
+    /// Whether nothing is queued and no ask waits; readable without the lock.
+    idle: AtomicBool,
+    /// Wakes senders waiting for capacity, in FIFO order.
+    capacity_freed: Notify,
+    dial_failures: Mutex<DialFailures>,
+    /// Whether the peer is closed; readable without the lock.
+    closed: AtomicBool,
+    /// Whether the node's timer is armed for this peer. Cleared only under the `association` lock,
+    /// when no timeout or retry is pending.
+    armed: AtomicBool,
+    /// Asks to retry because their replies were lost.
+    retries: Mutex<Vec<RetryOnce>>,
+    /// Bytes retained for retries.
+    pub(super) kept: AtomicUsize,
+    /// The time since which every check has found the peer dormant.
+    dormant_since: Mutex<Option<Instant>>,
 }
 
 impl fmt::Debug for Peer {

@@ -9,7 +9,6 @@ use futures_util::future::{Either, select};
 use quinn::Connection;
 use tokio::sync::RwLock;
 
-use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::ConnectionEvent;
@@ -36,18 +35,16 @@ pub(super) struct Established {
     pub(super) permissions: Permissions,
 }
 
-thread_safe! {
-    /// What all tasks of a connection share.
-    #[derive(Clone)]
-    pub(super) struct Shared {
-        pub(super) core: Arc<Core>,
-        pub(super) peer: Arc<Peer>,
-        pub(super) connection: Connection,
-        pub(super) ticket: Ticket,
-        pub(super) caller: Arc<Caller>,
-        /// The writer that waits for more frames holds this exclusively. The others wait for it as readers.
-        pub(super) lingering: Arc<RwLock<()>>,
-    }
+/// What all tasks of a connection share.
+#[derive(Clone)]
+pub(super) struct Shared {
+    pub(super) core: Arc<Core>,
+    pub(super) peer: Arc<Peer>,
+    pub(super) connection: Connection,
+    pub(super) ticket: Ticket,
+    pub(super) caller: Arc<Caller>,
+    /// The writer that waits for more frames holds this exclusively. The others wait for it as readers.
+    pub(super) lingering: Arc<RwLock<()>>,
 }
 
 /// Uses a connection until it is lost or closed.

@@ -17,7 +17,6 @@ use tokio_postgres::{Client, Error, Row, RowStream, Statement};
 
 use super::liveness;
 use super::settings::PoolMode;
-use crate::base::thread_safe::thread_safe;
 use crate::dispatch::task::TaskHandle;
 
 /// The settings with which a job runs its statements.
@@ -32,17 +31,15 @@ pub(super) enum Profile {
 /// Also undoes what a user's SQL has set. Behind a pooler, the default encoding is not the client's.
 const RESET: &str = "RESET ROLE; RESET ALL; SET client_encoding = 'UTF8';";
 
-thread_safe! {
-    pub(super) struct Connection {
-        pub(super) client: Client,
-        pub(super) mode: PoolMode,
-        pub(super) profile: Option<Profile>,
-        /// The statements that follow `BEGIN`.
-        local_settings: String,
-        /// Holds only akt's statements, of which there is a fixed number.
-        prepared: Mutex<HashMap<String, Statement>>,
-        _io: TaskHandle,
-    }
+pub(super) struct Connection {
+    pub(super) client: Client,
+    pub(super) mode: PoolMode,
+    pub(super) profile: Option<Profile>,
+    /// The statements that follow `BEGIN`.
+    local_settings: String,
+    /// Holds only akt's statements, of which there is a fixed number.
+    prepared: Mutex<HashMap<String, Statement>>,
+    _io: TaskHandle,
 }
 
 impl Connection {

@@ -21,7 +21,6 @@ use super::secondary::IndexTables;
 use super::settings::{PoolMode, PoolSettings, Settings};
 use super::transaction::Transaction;
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::thread_safe::thread_safe;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::batch;
@@ -68,19 +67,17 @@ const IS_NEARLY_FULL: &str = "
         - coalesce(current_setting('reserved_connections', true)::int, 0)
         - (SELECT sum(numbackends) FROM pg_catalog.pg_stat_database) < least(total / 10, 10)";
 
-thread_safe! {
-    /// A database, and a node's connections to it.
-    pub(super) struct Database {
-        pub(super) connector: Connector,
-        pub(super) namespace: Namespace,
-        /// The setting for the connections that write states and events.
-        compression: Option<&'static str>,
-        pub(super) budget: Budget,
-        pub(super) polls: Polls,
-        pub(super) index_tables: IndexTables,
-        pub(super) objects: ObjectCheck,
-        pub(super) blocked_jobs: BlockedJobs,
-    }
+/// A database, and a node's connections to it.
+pub(super) struct Database {
+    pub(super) connector: Connector,
+    pub(super) namespace: Namespace,
+    /// The setting for the connections that write states and events.
+    compression: Option<&'static str>,
+    pub(super) budget: Budget,
+    pub(super) polls: Polls,
+    pub(super) index_tables: IndexTables,
+    pub(super) objects: ObjectCheck,
+    pub(super) blocked_jobs: BlockedJobs,
 }
 
 /// One job's access to the connections. Its limit keeps the job from occupying all of them.
