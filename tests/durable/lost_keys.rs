@@ -1,5 +1,8 @@
 //! Nothing is committed under a data key that the key store has lost.
 
+use std::time::UNIX_EPOCH;
+
+use akt::node::NodeBuilder;
 use akt::persistence::encryption::{
     Encryption, KeyStore, MasterKey, MemoryKeyStore, PostgresKeyStore, SqliteKeyStore,
 };
@@ -10,6 +13,16 @@ use crate::durable::aborts::pair;
 use crate::durable::fixtures::*;
 use crate::durable::postgres::connect;
 use crate::durable::postgres_server::Server;
+
+fn encrypted(store: &MemoryStore, keys: &MemoryKeyStore) -> NodeBuilder {
+    let encryption = Encryption::new(MasterKey::new([1; 32]), keys.clone());
+    builder(store.clone()).encryption(encryption)
+}
+
+async fn copy_keys(from: &MemoryKeyStore, to: &MemoryKeyStore) {
+    let rows = from.list(EntityId::new("", Vec::new()), 1000).await;
+    to.save(rows.unwrap()).await.unwrap();
+}
 
 /// Credits twelve accounts, in transactions that another one coordinates.
 async fn transfer(node: &Node, amount: u64) {
@@ -121,18 +134,13 @@ async fn older_key_store_is_reported_and_can_be_completed() {
     let warnings = Warnings::capture();
     let store = MemoryStore::new();
     let start = async |keys: &MemoryKeyStore| {
-        let encryption = Encryption::new(MasterKey::new([1; 32]), keys.clone());
-        let node = builder(store.clone()).grain::<List>().grain::<Account>();
-        node.encryption(encryption).start().await.unwrap()
+        let node = encrypted(&store, keys).grain::<List>().grain::<Account>();
+        node.start().await.unwrap()
     };
     let keys = MemoryKeyStore::new();
     let backup = MemoryKeyStore::new();
-    let back_up = async || {
-        let rows = keys.list(EntityId::new("", Vec::new()), 1000).await;
-        backup.save(rows.unwrap()).await.unwrap();
-    };
     let node = start(&keys).await;
-    back_up().await;
+    copy_keys(&keys, &backup).await;
     node.grain::<List>("a".into()).push(1).await.unwrap();
     let account = node.grain::<Account>("a".into());
     account.emit(vec![Change::Deposited(1)]).await.unwrap();
@@ -152,7 +160,7 @@ async fn older_key_store_is_reported_and_can_be_completed() {
     let refused = sender.forward(list.clone(), 2).await;
     assert_eq!(kind(refused), akt::persistence::StoreErrorKind::Config);
 
-    back_up().await;
+    copy_keys(&keys, &backup).await;
     tokio::time::sleep(secs(60)).await;
     assert_eq!(list.items().await, Ok(vec![1]));
     assert_eq!(account.read().await, Ok((1, 1)));
@@ -160,44 +168,81 @@ async fn older_key_store_is_reported_and_can_be_completed() {
 
 #[tokio::test(start_paused = true)]
 async fn pending_send_outlasts_an_older_key_store() {
-    let store = MemoryStore::new();
-    let start = async |keys: &MemoryKeyStore, hosts_accounts: bool| {
-        let encryption = Encryption::new(MasterKey::new([1; 32]), keys.clone());
-        let mut node = builder(store.clone()).grain::<List>();
-        if hosts_accounts {
-            node = node.grain::<Account>();
+    // These sends are older than the encryption, and precede the encrypted one.
+    for plaintext_sends in [0, 2] {
+        let store = MemoryStore::new();
+        let start = async |keys: &MemoryKeyStore, hosts_accounts: bool| {
+            let mut node = encrypted(&store, keys).grain::<List>();
+            if hosts_accounts {
+                node = node.grain::<Account>();
+            }
+            node.start().await.unwrap()
+        };
+        let deposit = async |node: &Node, sender: &str| {
+            let send = run(&list(node, sender), |_, ctx| {
+                let account = ctx.grain::<Account>("a".into());
+                ctx.send_durable(account.emit(vec![Change::Deposited(1)]));
+            });
+            send.await
+        };
+        // Without a host of accounts, the sends are all that the recipient has.
+        let node = builder(store.clone()).grain::<List>();
+        let node = node.start().await.unwrap();
+        for _ in 0..plaintext_sends {
+            deposit(&node, "plaintext").await.unwrap();
         }
-        node.encryption(encryption).start().await.unwrap()
+        node.shutdown().await;
+
+        let keys = MemoryKeyStore::new();
+        let backup = MemoryKeyStore::new();
+        let node = start(&keys, false).await;
+        copy_keys(&keys, &backup).await;
+        deposit(&node, "first").await.unwrap();
+        node.shutdown().await;
+
+        let node = start(&backup, false).await;
+        let refused = deposit(&node, "second").await;
+        assert_eq!(kind(refused), akt::persistence::StoreErrorKind::Config);
+        node.shutdown().await;
+        let node = start(&backup, true).await;
+        let account = node.grain::<Account>("a".into());
+        assert_eq!(kind(account.read().await), Corrupt);
+        pass(600).await;
+
+        copy_keys(&keys, &backup).await;
+        pass(600).await;
+        let sends = plaintext_sends + 1;
+        assert_eq!(account.read().await, Ok((sends, sends)));
+    }
+}
+
+/// All grains of a kind list their failed calls in one entity of akt's own.
+#[tokio::test(start_paused = true)]
+async fn lost_key_of_an_internal_entity_blocks_no_grain() {
+    let store = MemoryStore::new();
+    let start = async |keys: &MemoryKeyStore| {
+        let node = encrypted(&store, keys).grain::<List>();
+        node.start().await.unwrap()
     };
-    let deposit = async |node: &Node, sender: &str| {
-        let send = run(&list(node, sender), |_, ctx| {
-            let account = ctx.grain::<Account>("a".into());
-            ctx.send_durable(account.emit(vec![Change::Deposited(1)]));
+    // Returns the number of failed calls so far.
+    let fail_a_call = async |node: &Node| {
+        let send = run(&list(node, "a"), |_, ctx| {
+            let this = ctx.this();
+            ctx.send_durable(this.push_and_err(2));
         });
-        send.await
+        send.await.unwrap();
+        pass(60).await;
+        let failed = node.grains().failed_calls::<List>(UNIX_EPOCH, 9);
+        failed.await.unwrap().len()
     };
     let keys = MemoryKeyStore::new();
     let backup = MemoryKeyStore::new();
-    let back_up = async || {
-        let rows = keys.list(EntityId::new("", Vec::new()), 1000).await;
-        backup.save(rows.unwrap()).await.unwrap();
-    };
-    // Without a host of accounts, the send is all that the recipient has.
-    let node = start(&keys, false).await;
-    back_up().await;
-    deposit(&node, "first").await.unwrap();
+    let node = start(&keys).await;
+    list(&node, "a").push(1).await.unwrap();
+    copy_keys(&keys, &backup).await;
+    assert_eq!(fail_a_call(&node).await, 1);
     node.shutdown().await;
 
-    let node = start(&backup, false).await;
-    let refused = deposit(&node, "second").await;
-    assert_eq!(kind(refused), akt::persistence::StoreErrorKind::Config);
-    node.shutdown().await;
-    let node = start(&backup, true).await;
-    let account = node.grain::<Account>("a".into());
-    assert_eq!(kind(account.read().await), Corrupt);
-    pass(600).await;
-
-    back_up().await;
-    pass(600).await;
-    assert_eq!(account.read().await, Ok((1, 1)));
+    let node = start(&backup).await;
+    assert_eq!(fail_a_call(&node).await, 2);
 }

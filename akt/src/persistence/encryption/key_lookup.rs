@@ -11,10 +11,15 @@ use crate::base::limits::STORE_TIMEOUT;
 use crate::base::ordered::OrderedSet;
 use crate::base::time;
 use crate::persistence::StoreError;
+use crate::persistence::format::is_internal_kind;
 use crate::persistence::store::{Activation, DueBy, EntityId, PageLimit, Write};
 
 /// How many entities without a key a commit reads at once.
 const CONCURRENT_READS: usize = 16;
+/// How many pending calls of an entity without a key are searched for an encrypted one.
+const CHECKED_CALLS: usize = 4096;
+/// A time by which every record is due. SQL stores compare times as signed integers.
+const ALWAYS: u64 = i64::MAX.cast_unsigned();
 
 impl Encrypted {
     async fn load_keys(&self, entities: &OrderedSet<EntityId>) -> Result<Keys, StoreError> {
@@ -70,29 +75,44 @@ impl Encrypted {
     /// recipient, which may have stored nothing else yet.
     async fn with_encrypted_calls(
         &self,
-        entities: Vec<&EntityId>,
+        mut entities: Vec<&EntityId>,
     ) -> Result<OrderedSet<EntityId>, StoreError> {
-        let always = i64::MAX.cast_unsigned();
-        let mut calls = Vec::new();
-        match self.inner.indexed() {
-            Some(store) if !entities.is_empty() => {
-                let query = |entity: &EntityId| DueBy {
-                    entity: entity.clone(),
-                    now: always,
-                };
-                let queries = entities.into_iter().map(query).collect();
-                for page in store.due_pages(queries, PageLimit::of_count(1)).await? {
-                    calls.extend(page.records);
+        // All grains of a kind write records to akt's own entities, so refusing those a key would block
+        // healthy grains. The records are not calls, and their names say what they are about.
+        entities.retain(|entity| !is_internal_kind(&entity.kind));
+        let mut encrypted = OrderedSet::new();
+        let store = self.inner.indexed().filter(|_| !entities.is_empty());
+        if let Some(store) = store {
+            // One read settles all entities but those whose oldest calls predate the encryption.
+            let query = |entity: &&EntityId| DueBy {
+                entity: EntityId::clone(entity),
+                now: ALWAYS,
+            };
+            let queries = entities.iter().map(query).collect();
+            let pages = store.due_pages(queries, PageLimit::of_count(1)).await?;
+            let mut plaintext = OrderedSet::new();
+            for call in pages.into_iter().flat_map(|page| page.records) {
+                if is_encrypted(&call.data) {
+                    encrypted.insert(call.entity);
+                } else {
+                    plaintext.insert(call.entity);
                 }
             }
-            _ => {
-                for entity in entities {
-                    calls.extend(self.inner.due(entity, always, 1).await?);
-                }
-            }
+            entities.retain(|entity| plaintext.contains(*entity) && !encrypted.contains(*entity));
         }
-        calls.retain(|call| is_encrypted(&call.data));
-        Ok(calls.into_iter().map(|call| call.entity).collect())
+        for chunk in entities.chunks(CONCURRENT_READS) {
+            let reads = try_join_all(chunk.iter().map(|entity| self.if_encrypted_call(entity)));
+            encrypted.extend(reads.await?.into_iter().flatten());
+        }
+        Ok(encrypted)
+    }
+
+    /// Returns `entity` if one of its first [`CHECKED_CALLS`] pending calls is encrypted.
+    async fn if_encrypted_call(&self, entity: &EntityId) -> Result<Option<EntityId>, StoreError> {
+        let calls = self.inner.due(entity, ALWAYS, CHECKED_CALLS).await;
+        let calls = calls.map_err(|error| error.unwritten().only_for([entity.clone()]))?;
+        let has_call = calls.iter().any(|call| is_encrypted(&call.data));
+        Ok(has_call.then(|| entity.clone()))
     }
 
     async fn has_encrypted_data(
