@@ -160,7 +160,7 @@ impl Inbox {
     /// A read starts at the oldest record, so an earlier one would mostly return those that wait. With slow
     /// handlers, each call has a write of its own, and would then cost a whole page.
     ///
-    /// The actor admits or defers each waiting record that is not dropped, and both call this.
+    /// The actor peeks at or admits each waiting record that is not dropped, and both call this.
     fn resume_read(&mut self) -> bool {
         debug_assert!(self.has_more || !self.is_read_postponed);
         if !self.is_read_postponed || self.waiting.len() > self.filled / 2 {
@@ -272,11 +272,10 @@ impl Core {
         self.drive();
     }
 
-    /// Starts a postponed read, or the next one if the actor has dequeued all of a page that was cut.
-    /// A write would do so, but deferred calls write nothing.
+    /// Starts the next read if the actor has dequeued all of a page that was cut. A write would do so,
+    /// but deferred calls write nothing.
     pub(crate) fn note_deferred(&mut self) {
-        let is_resumed = self.inbox.resume_read();
-        if is_resumed || (self.inbox.is_cut && self.inbox.waiting.is_empty()) {
+        if self.inbox.is_cut && self.inbox.waiting.is_empty() {
             self.start_read();
         }
     }
@@ -348,7 +347,11 @@ impl Core {
         let queued = self.inbox.assign(due)?;
         // Unless the call is deferred, it is admitted next.
         queued.kept = Kept::Deferred;
-        Some(&queued.record)
+        // If it is deferred, no step follows whose end would start the read.
+        if self.inbox.resume_read() {
+            self.drive();
+        }
+        Some(&self.inbox.queued.get(&due.token)?.record)
     }
 
     /// Handles the drop of an envelope. If it was not opened, a record must be read again.
