@@ -7,7 +7,7 @@ use super::cipher::is_encrypted;
 use super::keyring::Keys;
 use super::store::{Encrypted, MISSING_KEY};
 use crate::base::join::try_join_all;
-use crate::base::limits::STORE_TIMEOUT;
+use crate::base::limits::{STORE_PAGE, STORE_TIMEOUT};
 use crate::base::ordered::OrderedSet;
 use crate::base::time;
 use crate::persistence::StoreError;
@@ -16,8 +16,6 @@ use crate::persistence::store::{Activation, DueBy, EntityId, PageLimit, Write};
 
 /// How many entities without a key a commit reads at once.
 const CONCURRENT_READS: usize = 16;
-/// How many pending calls of an entity without a key are searched for an encrypted one.
-const CHECKED_CALLS: usize = 4096;
 /// A time by which every record is due. SQL stores compare times as signed integers.
 const ALWAYS: u64 = i64::MAX.cast_unsigned();
 
@@ -107,12 +105,23 @@ impl Encrypted {
         Ok(encrypted)
     }
 
-    /// Returns `entity` if one of its first [`CHECKED_CALLS`] pending calls is encrypted.
+    /// Returns `entity` if any of its pending calls is encrypted.
+    ///
+    /// `Store::due` has no cursor, so each read starts again with a larger limit. Only a backlog that
+    /// predates the encryption is read whole, and only until the entity has a key.
     async fn if_encrypted_call(&self, entity: &EntityId) -> Result<Option<EntityId>, StoreError> {
-        let calls = self.inner.due(entity, ALWAYS, CHECKED_CALLS).await;
-        let calls = calls.map_err(|error| error.unwritten().only_for([entity.clone()]))?;
-        let has_call = calls.iter().any(|call| is_encrypted(&call.data));
-        Ok(has_call.then(|| entity.clone()))
+        let mut limit = STORE_PAGE;
+        loop {
+            let calls = self.inner.due(entity, ALWAYS, limit).await;
+            let calls = calls.map_err(|error| error.unwritten().only_for([entity.clone()]))?;
+            if calls.iter().any(|call| is_encrypted(&call.data)) {
+                return Ok(Some(entity.clone()));
+            }
+            if calls.len() < limit {
+                return Ok(None);
+            }
+            limit = limit.saturating_mul(4);
+        }
     }
 
     async fn has_encrypted_data(
