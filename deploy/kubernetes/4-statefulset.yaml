@@ -40,7 +40,7 @@ spec:
               app: bank
       containers:
         - name: bank
-          image: akt-bank:0.1.4
+          image: akt-bank:0.1.5
           args: ["0.0.0.0:3000"]
           ports:
             - { name: http, containerPort: 3000 }
