@@ -21,6 +21,7 @@ debian_programs() {
     valgrind) echo valgrind:valgrind ;;
     recipes) echo python3:python3 openssl:openssl ;;
     site) echo python3:python3 ;;
+    buildah) echo buildah:buildah debootstrap:debootstrap ;;
   esac
 }
 

@@ -2,9 +2,15 @@
 FROM rust:1.95-bookworm AS build
 COPY --from=akt . /src/akt
 COPY . /src/service
-WORKDIR /src/service
-RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/service/target \
-    cargo build --release && cp target/release/service /usr/local/bin/
+# Cargo detects changes by modification time. COPY keeps those times, so a changed file can look older
+# than the cached build, which may also be another project's. Cargo therefore builds new copies of the
+# sources. The copy of akt is kept while its contents are the same, so that akt is not compiled again.
+RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
+    --mount=type=cache,id=akt-service,target=/cache,sharing=locked \
+    if ! diff -rq /src/akt /cache/akt >/dev/null 2>&1; then rm -rf /cache/akt && cp -r /src/akt /cache; fi \
+    && rm -rf /cache/service && cp -r /src/service /cache && cd /cache/service \
+    && cargo build --release --target-dir /cache/target \
+    && cp /cache/target/release/service /usr/local/bin/
 
 FROM debian:bookworm-slim
 # The roots verify PostgreSQL's certificate, and curl runs the health check. As PID 1, the service
