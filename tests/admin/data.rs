@@ -202,6 +202,83 @@ impl Shop {
     }
 }
 
+#[grain(key = u64, name = "shop.Customer", durable)]
+#[derive(Default)]
+struct Customer {
+    fax: Option<u64>,
+}
+
+#[handlers]
+impl Customer {
+    #[handler]
+    pub fn save(&mut self) {
+        self.fax = Some(1);
+    }
+}
+
+#[grain(key = u64, name = "shop.Customer", durable(drop_fields("fax")))]
+#[derive(Default)]
+struct NewCustomer {
+    phone: Option<u64>,
+}
+
+#[handlers]
+impl NewCustomer {
+    #[handler]
+    pub fn save(&mut self) {
+        self.phone = Some(1);
+    }
+}
+
+#[test]
+fn dropped_fields_are_listed_and_erased_in_batches() {
+    const GRAINS: u64 = 260;
+    let runtime = akt_tests::support::threads(1);
+    let store = MemoryStore::new();
+    let node = runtime.wait(async {
+        let old = node(&store, with_tokens()).grain::<Customer>();
+        let old = old.start().await.unwrap();
+        for key in 0..GRAINS {
+            old.grain::<Customer>(key).save().await.unwrap();
+        }
+        old.shutdown().await;
+        let new = node(&store, with_tokens()).grain::<NewCustomer>();
+        new.start().await.unwrap()
+    });
+    let api = Api(node.admin().unwrap().local_addr().unwrap());
+    let batch = |token, route: &str, force: bool, cursor: &str| {
+        let line = match route {
+            "dropped" => format!("GET /api/v1/data/dropped?kind=shop.Customer&cursor={cursor}"),
+            _ => format!("POST /api/v1/data/{route}"),
+        };
+        let body = json!({ "kind": "shop.Customer", "force": force, "cursor": cursor });
+        request(&api, token, &line, &body)
+    };
+    let total = |route: &str, force: bool, pointer: &str| {
+        let mut sum = 0;
+        let mut next = json!("");
+        while let Some(cursor) = next.as_str() {
+            let response = batch(WRITE, route, force, cursor);
+            assert_eq!(response.status, 200, "{route}");
+            let page = response.json();
+            sum += page.pointer(pointer).and_then(Value::as_u64).unwrap_or(0);
+            next = page["next"].clone();
+        }
+        sum
+    };
+
+    for (route, with_read_token) in [("dropped", 200), ("migrate", 403), ("erase-dropped", 403)] {
+        assert_eq!(batch(TOKEN, route, true, "").status, 401);
+        assert_eq!(batch(READ, route, true, "").status, with_read_token);
+        assert_eq!(batch(WRITE, route, true, "no-cursor").status, 400);
+    }
+    assert_eq!(total("erase-dropped", false, "/failures"), GRAINS);
+    assert_eq!(total("dropped", false, "/rows/0/values"), GRAINS);
+    assert_eq!(total("erase-dropped", true, "/grains"), GRAINS);
+    assert_eq!(total("dropped", false, "/rows/0/values"), 0);
+    assert_eq!(total("migrate", false, "/failures"), 0);
+}
+
 #[test]
 fn data_needs_its_own_tokens() {
     let purge = json!({ "kind": "shop.Order", "key": "order-2", "action": "purge" });

@@ -140,7 +140,11 @@ async fn dropped_field_is_erased_only_in_its_home() {
     first.shutdown().await;
 
     let second = start(node().grain_kind(GrainKind::<EmptyWallet>::default().home(home))).await;
-    tokio::time::sleep(std::time::Duration::from_secs(70)).await;
+    second
+        .stored::<EmptyWallet>()
+        .force_erase_dropped_fields()
+        .await
+        .unwrap();
     second.shutdown().await;
 
     // The first release cannot load a grain without its balance.

@@ -5,6 +5,7 @@ use std::fmt::Debug;
 
 use akt::grain::{GrainKind, GrainSpec};
 use akt::node::NodeBuilder;
+use akt::persistence::data::DataError;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{ENTRY_PREFIX, EntityId};
 use akt::persistence::{DurableLog, DurableMap, OrderedKey};
@@ -143,6 +144,10 @@ second_version!(Losing, durable(version = 2, from(RoomV1)), { messages: DurableL
 second_version!(Dropping, durable(version = 2, from(RoomV1), drop_fields("posts")), { messages: DurableLog<Post> });
 second_version!(Keeping, durable(version = 2, from(RoomV1)), { #[rename_from = "posts"] messages: DurableLog<Post> });
 
+async fn erase(node: &Node) -> Result<(), DataError> {
+    node.stored::<Erasing>().erase_dropped_fields().await
+}
+
 /// Counts `text` in the state and the entries, as an export would have them.
 async fn occurrences(store: &MemoryStore, text: &str) -> usize {
     occurrences_in(store, "a".into(), text).await
@@ -198,9 +203,11 @@ async fn dropped_fields_are_erased_without_an_activation() {
         for _ in 0..2 {
             let node = Erasing::on(&store).start().await.unwrap();
             store.inject(Fault::LostAck);
-            pass(65).await;
+            let stored = node.stored::<Erasing>();
+            // `Plain` has never stored `pinned`. The first attempt may or may not learn of its commit.
+            drop(stored.force_erase_dropped_fields().await);
             store.heal();
-            pass(90).await;
+            stored.force_erase_dropped_fields().await.unwrap();
             assert_eq!(occurrences(&store, "secret").await, 0);
             assert!(occurrences(&store, "kept").await >= 600);
             assert_eq!(node.grains().count(), 0);
@@ -220,7 +227,7 @@ async fn dropped_fields_are_erased_from_an_encrypted_store() {
         .await
         .unwrap();
     let node = encrypted(Erasing::on(&store)).start().await.unwrap();
-    pass(70).await;
+    erase(&node).await.unwrap();
     node.shutdown().await;
     assert_eq!(occurrences(&store, "kept").await, 0);
     let post = Logged::once(encrypted(Logged::on(&store)), 0)
@@ -230,23 +237,29 @@ async fn dropped_fields_are_erased_from_an_encrypted_store() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn erasure_resumes_at_its_stored_position_and_then_starts_over() {
+async fn unfinished_erasure_of_an_earlier_release_waits_for_the_command() {
     let store = Logged::filled(1).await;
     // The position follows every key.
     let position = std::fs::read("compat/erasure-position-1.bin").unwrap();
     let progress = EntityId::new("akt.schema", "Room/drop_fields");
     crate::durable::stored_schema::overwrite(&store, progress, Some(position)).await;
-    let _node = Erasing::on(&store).start().await.unwrap();
-    pass(70).await;
+    let node = Erasing::on(&store).start().await.unwrap();
+    pass(300).await;
     assert_eq!(occurrences(&store, "secret").await, 2);
-    pass(60).await;
+    erase(&node).await.unwrap();
     assert_eq!(occurrences(&store, "secret").await, 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn dropped_collection_is_deleted_without_an_activation() {
     let store = Logged::filled(3).await;
-    let _node = Dropping::on(&store).start().await.unwrap();
+    let node = Dropping::on(&store).start().await.unwrap();
+    pass(300).await;
+    assert_eq!(entry_records(&store, "Room").await.len(), 3);
+    node.stored::<Dropping>()
+        .erase_dropped_fields()
+        .await
+        .unwrap();
     pass(120).await;
     assert!(entry_records(&store, "Room").await.is_empty());
 }
@@ -255,14 +268,22 @@ async fn dropped_collection_is_deleted_without_an_activation() {
 async fn erasure_neither_fails_nor_undoes_the_writes_of_a_busy_grain() {
     let store = Logged::filled(1000).await;
     let node = Erasing::on(&store).start().await.unwrap();
-    pass(59).await;
+    // The count takes several batches, which end within the grain.
+    store.inject(Fault::Slow(secs(1) / 5));
+    let pending = node.stored::<Erasing>().dropped_fields().await.unwrap();
+    assert_eq!((&*pending[0].name, pending[0].values), ("text", 1000 + 1));
+
+    store.heal();
     store.inject(Fault::Slow(secs(1) / 100));
-    for position in 0..400 {
-        assert_eq!(
-            Erasing::call(&node, position).await.unwrap(),
-            "Some(Blank { likes: None })"
-        );
-    }
+    let calls = async {
+        for position in 0..400 {
+            assert_eq!(
+                Erasing::call(&node, position).await.unwrap(),
+                "Some(Blank { likes: None })"
+            );
+        }
+    };
+    tokio::join!(calls, erase(&node)).1.unwrap();
     assert_eq!(occurrences(&store, "secret").await, 0);
     assert_eq!(entry_records(&store, "Room").await.len(), 600);
 }
@@ -271,12 +292,14 @@ async fn erasure_neither_fails_nor_undoes_the_writes_of_a_busy_grain() {
 async fn erasure_does_not_postpone_expiry() {
     let store = Logged::filled(1).await;
     let kind = GrainKind::<Erasing>::default().expire_after(secs(80));
-    let _node = builder(store.clone())
+    let node = builder(store.clone())
         .grain_kind(kind)
         .start()
         .await
         .unwrap();
-    pass(70).await;
+    pass(60).await;
+    erase(&node).await.unwrap();
+    pass(10).await;
     assert_eq!(occurrences(&store, "secret").await, 0);
     assert_eq!(occurrences(&store, "kept").await, 2);
     pass(65).await;
@@ -284,7 +307,7 @@ async fn erasure_does_not_postpone_expiry() {
 }
 
 #[test]
-fn erasure_waits_for_the_last_old_host_and_covers_its_writes() {
+fn erasure_is_refused_beside_an_old_host_and_later_covers_its_writes() {
     let mut sim = Simulation::new(1, 3, |index, node| match index {
         2 => node.grain::<Logged>(),
         _ => node.grain::<Erasing>(),
@@ -306,7 +329,9 @@ fn erasure_waits_for_the_last_old_host_and_covers_its_writes() {
     sim.run_on(2, call_all);
     let written = secrets(&mut sim);
     assert!(written > 0);
-    sim.run_for(secs(65));
+    let erase_all = |node: Node| async move { erase(&node).await };
+    let error = sim.run_on(0, erase_all).unwrap_err();
+    assert!(error.to_string().contains("finish the deploy"), "{error}");
     assert_eq!(secrets(&mut sim), written);
 
     sim.shutdown(2);
@@ -317,7 +342,7 @@ fn erasure_waits_for_the_last_old_host_and_covers_its_writes() {
         }
     };
     sim.run_on(0, call_all);
-    sim.run_for(secs(50));
+    sim.run_on(1, erase_all).unwrap();
     assert_eq!(secrets(&mut sim), 0);
     sim.run_on(0, call_all);
 }

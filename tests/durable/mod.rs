@@ -21,6 +21,7 @@ mod events;
 mod evolution;
 pub mod fakes;
 mod faults;
+mod field_removal;
 mod first_writes;
 pub mod fixtures;
 mod gate;

@@ -126,7 +126,12 @@ async fn rollback_does_not_erase_a_field_that_reuses_a_dropped_name() {
     node.grain::<First>(1).claim().await.unwrap();
     node.shutdown().await;
     let node = deploy::<Dropping>(&store).await.unwrap();
-    pass(300).await;
+    let error = node
+        .stored::<Dropping>()
+        .erase_dropped_fields()
+        .await
+        .unwrap_err();
+    assert!(error.to_string().contains("a later release"), "{error}");
     node.shutdown().await;
     let node = deploy::<First>(&store).await.unwrap();
     assert_eq!(node.grain::<First>(1).claim().await, Ok(false));
@@ -232,7 +237,7 @@ async fn check_without_a_node_writes_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn golden_file_loads() {
-    for version in [1, 2] {
+    for version in [1, 2, 3] {
         let path = format!("compat/stored-schema-{version}.bin");
         let store = claimed().await;
         let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
@@ -242,12 +247,17 @@ async fn golden_file_loads() {
         }
         overwrite(&store, record(), Some(std::fs::read(path).unwrap())).await;
         assert_refused::<Careless>(&store, "rename_from").await;
+        // Only the third format records which fields have defaults.
+        let warnings = Warnings::capture();
+        let dropping = builder(store.clone()).grain::<Dropping>();
+        dropping.check_schema().await.unwrap();
+        assert_eq!(warnings.take().contains("cannot tell"), version < 3);
         // A check would refuse this value, so the start shows that the schema is recognized.
         let grain = EntityId::new("Name", 2_u32.to_be_bytes().to_vec());
         overwrite(&store, grain, Some(vec![1, 0])).await;
         let commits = store.commits();
         deploy::<First>(&store).await.unwrap();
-        assert_eq!(store.commits() - commits, u64::from(version == 1));
+        assert_eq!(store.commits() - commits, u64::from(version < 3));
     }
 }
 

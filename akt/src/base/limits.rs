@@ -1016,13 +1016,9 @@ pub const PURGE_RECORDS: usize = 16_384;
 /// How often the keys of a kind with `expire_after` are read per lifetime.
 pub const EXPIRY_SWEEPS: u32 = 8;
 
-/// How long all hosts of a kind must have the same `drop_fields` before stored values are erased.
+/// How long one request migrates grains, or counts or erases dropped fields, before it returns a cursor.
 #[cfg(all(feature = "cluster", feature = "persistence"))]
-pub(crate) const DROPPED_FIELDS_DELAY: Duration = Duration::from_mins(1);
-
-/// How long after a pass that has failed for some grains the next one begins.
-#[cfg(all(feature = "cluster", feature = "persistence"))]
-pub(crate) const DROPPED_FIELDS_RETRY: Duration = Duration::from_hours(1);
+pub(crate) const UPGRADE_BATCH_TIME: Duration = Duration::from_millis(500);
 
 /// How often a pass tries to erase dropped fields from one page of entries.
 #[cfg(all(feature = "cluster", feature = "persistence"))]

@@ -373,7 +373,8 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// The hosts read all keys of the kind [eight times](crate::base::limits::EXPIRY_SWEEPS) per
     /// lifetime, so a grain is purged after 1 to about 1.3 lifetimes. For those that are already
-    /// stored, the time starts at the first sweep.
+    /// stored, the time starts at the first sweep. A shorter `lifetime` in a later release applies to the
+    /// time that has already passed.
     ///
     /// Expiry costs one small record per grain. The empty row is removed after another lifetime, unless the grain
     /// was erased, still has keys of transactions, or [had events](Self::restart_event_numbers). Its data key

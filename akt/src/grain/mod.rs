@@ -71,7 +71,7 @@ mod vtable;
 pub use activity::IsActiveError;
 pub(crate) use activity::is_active;
 #[cfg(feature = "persistence")]
-pub use durable::{ReminderSetup, StoredGrains};
+pub use durable::{DroppedField, ReminderSetup, StoredGrains};
 pub use eviction::MemoryThreshold;
 pub use explain::Explanation;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};

@@ -84,7 +84,7 @@ fn storage_markers(
     indexes: &[Arc<super::index::HostedIndex>],
 ) -> Vec<KindId> {
     let types = kinds.iter().filter_map(|kind| (kind.stored_types)(kind));
-    let dropped = types.filter_map(|types| super::durable::dropped::marker(&*types));
+    let dropped = types.filter_map(|types| super::durable::upgrade::marker(&*types));
     indexes
         .iter()
         .map(|index| index.marker)

@@ -62,7 +62,8 @@ impl NodeBuilder {
     /// transactions, unread signals that are not in `Saga::SIGNALS`, and events that a snapshot covers.
     ///
     /// # Errors
-    /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails.
+    /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails. It also fails if
+    /// the types drop a field that the release which started last still needs. A starting node only warns of that.
     pub async fn check_schema(self) -> Result<Vec<UnregisteredKind>, NodeError> {
         self.check_schema_boxed().await
     }

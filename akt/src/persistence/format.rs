@@ -12,7 +12,7 @@ use super::record_kind::RecordKind;
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
 use crate::actor::remoting::transport::{
-    DUE, ENVELOPE, ERASE_DROPPED, KEYED, KEYED_AND_CHECKED, TASK, TRANSACTION, WAKE,
+    DUE, ENVELOPE, ERASE_DROPPED, KEYED, KEYED_AND_CHECKED, SAVE, TASK, TRANSACTION, WAKE,
 };
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
@@ -463,6 +463,8 @@ pub(crate) enum Envelope {
     },
     /// Makes the activation write, which ends it if it was superseded.
     Probe,
+    /// Makes the activation save its state, if it has a stored one. Version 0.1.4 refuses it.
+    Save,
     /// Makes the activation erase dropped fields from its state and a page of entries. Version 0.1.3
     /// refuses it.
     EraseDropped {
@@ -508,6 +510,7 @@ impl Envelope {
                 [&[DUE][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
             }
             Self::Probe => vec![3],
+            Self::Save => vec![SAVE],
             Self::EraseDropped { from } => [&[ERASE_DROPPED][..], &from].concat(),
             Self::Task(report) => [&[TASK][..], &report].concat(),
             Self::Transaction(call) => call.encode(),
@@ -539,6 +542,7 @@ impl Envelope {
                 token: body.try_get_u64().ok()?,
             },
             3 => Self::Probe,
+            SAVE if call.outsider.is_internal() => Self::Save,
             ERASE_DROPPED if call.outsider.is_internal() => Self::EraseDropped { from: body },
             TASK => Self::Task(body),
             TRANSACTION if body.len() == size_of::<u32>() => Self::Load {

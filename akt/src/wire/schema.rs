@@ -156,6 +156,8 @@ pub(crate) struct Outline {
     pub(crate) is_coded: bool,
     /// The fields of a struct, or each variant of an enum followed by its fields.
     pub(crate) members: Vec<Member>,
+    /// The positions in `members` of the fields whose type supplies a default, as `Option` does.
+    pub(crate) implicit_defaults: Vec<usize>,
     /// The name of the codec that writes the type.
     pub(crate) codec: String,
     /// The layout of a durable map's key.
@@ -306,7 +308,7 @@ impl SchemaWriter {
         }
     }
 
-    /// Records a doc comment or a default for the OpenAPI document. Without the `http` feature,
+    /// Records a doc comment or a default. Without the `http` feature,
     /// inlining removes the text from the program.
     #[doc(hidden)]
     #[inline]
@@ -317,7 +319,8 @@ impl SchemaWriter {
         docs: &'static str,
         has_default: bool,
     ) {
-        if cfg!(feature = "http")
+        let docs = if cfg!(feature = "http") { docs } else { "" };
+        if (cfg!(feature = "http") || has_default)
             && let Some(outline) = &mut self.outline
         {
             outline.annotations.push(Annotation {
@@ -485,6 +488,11 @@ pub struct FieldWriter<'a> {
 impl FieldWriter<'_> {
     /// Describes the next field. Fields of a tuple are named `0`, `1`, ….
     pub fn field<T>(&mut self, name: &str, part: Part<T>) {
+        if let Some(outline) = &mut self.schema.outline
+            && (part.missing)().is_some()
+        {
+            outline.implicit_defaults.push(outline.members.len());
+        }
         self.describe(name, WireType::of_part(&part));
     }
 

@@ -254,6 +254,9 @@ fn run(dir: &Path, target: &str, execute: impl Fn(&str)) {
     akt.expect(events, 0, r#"{"Withdrawn":{"amount":30}}"#);
     let entries = "data entries bank.Account ada balance --reverse";
     akt.expect(entries, 1, "has no collection \"balance\"");
+    akt.expect("data migrate bank.Account", 0, "visited 3 grains");
+    akt.expect("data dropped bank.Account", 1, "has `events`");
+    akt.expect("data erase-dropped bank.Account --force", 1, "has `events`");
     check_tokens(&akt);
     drop(bank);
 

@@ -98,7 +98,7 @@ pub async fn erase_member(user: &mut User) -> Checked<Outcome> {
     check_gone(user, &member).await
 }
 
-/// Replaces an account's state with itself, which must lose no concurrent change.
+/// Replaces an account's state with itself, and then saves every wallet. Neither may lose a concurrent change.
 pub async fn repair(user: &mut User) -> Checked<Outcome> {
     let entity = if user.below(2) == 0 {
         user.node.stored::<Wallet>().entity(&user.keys.wallet)
@@ -106,7 +106,10 @@ pub async fn repair(user: &mut User) -> Checked<Outcome> {
         user.world.mark(Mark::ShopReset(user.keys.shop));
         user.node.stored::<Shop>().entity(&user.keys.shop)
     };
-    rewrite(user, &entity.unwrap()).await
+    let outcome = rewrite(user, &entity.unwrap()).await?;
+    let migrated = user.node.stored::<Wallet>().migrate().await;
+    user.log(format_args!("{migrated:?}"));
+    Ok(outcome)
 }
 
 pub async fn rewrite(user: &User, entity: &StoredEntity) -> Checked<Outcome> {

@@ -368,7 +368,11 @@ pub(crate) fn stored_schema(model: &Message) -> TokenStream {
         let part = described(model, field);
         let names = field.names();
         let renamed = (!field.earlier.is_empty()).then(|| quote!(__schema.annotate_names(#names);));
-        quote!(#conditions __schema.field(#name, #part); #renamed)
+        let default = field
+            .default
+            .is_some()
+            .then(|| quote!(__schema.annotate_default(#name);));
+        quote!(#conditions __schema.field(#name, #part); #renamed #default)
     });
     let dropped = dropped_fields(model);
     quote!(__schema.version(#version); #(#fields)* #dropped)

@@ -45,6 +45,9 @@ pub(crate) trait Gate: OutputGate {
     /// Returns a copy of the call inside an envelope, without its caller.
     fn peek(&self, envelope: &InboundCall) -> Option<InboundCall>;
 
+    /// Returns `true` if the envelope's step must write the state, although it runs no handler.
+    fn saves_state(&self, envelope: &InboundCall) -> bool;
+
     /// Opens an envelope. If its call must be handled, passes it to `decode`, which returns whether
     /// the handler will run.
     fn open(&self, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool);

@@ -92,6 +92,8 @@ pub struct StoredSchema {
     pub(crate) renamed: Vec<&'static str>,
     /// The names in `drop_fields`.
     pub(crate) dropped: Vec<&'static str>,
+    /// The fields that take a default if a stored state lacks them.
+    pub(crate) optional: Vec<&'static str>,
     /// The fingerprint of the event type.
     pub(crate) events: Option<u64>,
     #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
@@ -125,6 +127,12 @@ impl StoredSchema {
         self.renamed.push(names);
     }
 
+    /// Records that a field has `#[default]`.
+    #[doc(hidden)]
+    pub fn annotate_default(&mut self, field: &'static str) {
+        self.optional.push(field);
+    }
+
     /// Records the state's `drop_fields`.
     #[doc(hidden)]
     pub fn annotate_dropped(&mut self, fields: &[&'static str]) {
@@ -143,6 +151,9 @@ impl StoredSchema {
     pub fn field<T>(&mut self, name: &'static str, part: Part<T>) {
         self.fields.insert(name, part.fingerprint());
         self.types.push((name, WireType::of_part(&part)));
+        if (part.missing)().is_some() {
+            self.optional.push(name);
+        }
     }
 }
 

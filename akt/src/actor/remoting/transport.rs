@@ -42,6 +42,9 @@ pub(crate) const TASK: u8 = 6;
 /// The first byte of the envelope that makes a grain erase dropped fields.
 #[cfg(feature = "persistence")]
 pub(crate) const ERASE_DROPPED: u8 = 7;
+/// The only byte of the envelope that makes a grain save its state.
+#[cfg(feature = "persistence")]
+pub(crate) const SAVE: u8 = 8;
 
 /// Serializes all or part of a message in the receiver's encoding.
 pub(crate) type Encode<'a> =

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::client::Client;
 use crate::error::{Error, Result};
 use crate::output::{self, Output, field, list};
+use crate::upgrade;
 
 const PAGE_ROWS: &str = "1000";
 
@@ -97,6 +98,8 @@ pub(crate) enum DataCommand {
     Drop(CallTarget),
     /// Delete a grain's state, events, reminders, waiting sends and idempotency keys.
     Purge(Target),
+    #[command(flatten)]
+    Upgrade(upgrade::UpgradeCommand),
 }
 
 #[derive(clap::Args)]
@@ -197,6 +200,7 @@ pub(crate) async fn run(client: &Client, command: DataCommand, output: Output) -
             (grain, json!({ "action": "drop", "call": call }))
         }
         DataCommand::Purge(grain) => (grain, json!({ "action": "purge" })),
+        DataCommand::Upgrade(command) => return upgrade::run(client, command, output).await,
     };
     repair(client, &grain, change, output).await
 }

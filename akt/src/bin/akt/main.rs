@@ -11,6 +11,7 @@ mod output;
 mod rename;
 mod sagas;
 mod store;
+mod upgrade;
 
 use std::io::{self, Write};
 use std::process::ExitCode;

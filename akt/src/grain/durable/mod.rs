@@ -4,7 +4,6 @@
 mod agreement;
 mod calls;
 pub(crate) mod clock;
-pub(super) mod dropped;
 pub(super) mod encoded;
 #[cfg(feature = "encryption")]
 mod erase;
@@ -17,6 +16,7 @@ mod scanner;
 mod schema;
 mod store_clock;
 mod stored;
+pub(crate) mod upgrade;
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -31,6 +31,7 @@ pub(super) use self::agreement::{check_before_start, describe_store};
 pub use self::calls::ReminderSetup;
 pub use self::stored::StoredGrains;
 pub(super) use self::stored::Types;
+pub use self::upgrade::DroppedField;
 use super::proto::{Request, Response};
 use super::service::Service;
 use super::task::Runner;
@@ -105,6 +106,14 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     if durable.kinds.is_empty() {
         return tasks;
     }
+    for kind in stored_kinds(service) {
+        if upgrade::marker(&*kind.types).is_some() {
+            tracing::info!(
+                kind = kind.types.name(),
+                "idle grains keep their dropped fields until `akt data erase-dropped`"
+            );
+        }
+    }
     for job in maintenance(service) {
         let durable = Arc::clone(&durable);
         tasks.push(task::spawn_on(system.runtime(), async move {
@@ -142,13 +151,6 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
 fn maintenance(service: &Arc<Service>) -> Vec<BoxFuture<'static, ()>> {
     let mut jobs = Runner::of(Arc::clone(service)).background_jobs();
     for kind in stored_kinds(service) {
-        if let Some(marker) = dropped::marker(&*kind.types) {
-            jobs.push(Box::pin(dropped::run(
-                Arc::clone(service),
-                kind.clone(),
-                marker,
-            )));
-        }
         if let Some(lifetime) = kind.types.expiry().lifetime {
             jobs.push(Box::pin(kind.expire(lifetime)));
         }

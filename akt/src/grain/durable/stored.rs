@@ -8,6 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, future};
 
+use super::upgrade::{self, Command, DroppedField};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::{Durability, StoredSchema, StoredState};
 #[cfg(feature = "metrics")]
@@ -168,6 +169,73 @@ impl<G: Grain> StoredGrains<G> {
         });
         all.try_filter_map(|checked| future::ok(Some(checked.entity).zip(checked.problem)))
             .boxed()
+    }
+
+    /// Activates each stored grain in turn, which runs its start hook, and saves its state with the
+    /// current types. Returns the number of grains. Call it once all hosts run the new release.
+    ///
+    /// A grain that is already active is only saved. An event-sourced grain commits what its hook emits.
+    /// Collection entries change only if the hook replaces them. The save counts as a write for
+    /// `expire_after` and `durable(changes)`, and the grain is passivated as after any other call.
+    ///
+    /// Like the methods for dropped fields, this covers the grains whose home is this datacenter. It stops
+    /// when the future is dropped, and is safe to repeat.
+    ///
+    /// ```
+    /// # use akt::grain::Grain;
+    /// # use akt::persistence::{Durable, data::DataError};
+    /// # async fn example<Customer: Grain + Durable>(node: akt::Node) -> Result<(), DataError> {
+    /// let count = node.stored::<Customer>().migrate().await?;
+    /// println!("migrated {count} customers");
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Errors
+    /// Fails if the store does, or if this node does not host the kind. A grain is skipped if it does not
+    /// start, if its host lacks a field, or if saving it would erase a dropped field. The other grains are
+    /// still migrated, and [`DataError::Invalid`] then names the first that was skipped.
+    pub async fn migrate(&self) -> Result<u64, DataError> {
+        Ok(upgrade::run(&self.kind, Command::Migrate).await?.grains)
+    }
+
+    /// Returns the fields in `drop_fields` that stored states and entries still have, sorted by name.
+    /// This reads the whole kind.
+    ///
+    /// # Errors
+    /// Fails if the store does, if a value does not decode, if the kind has `events`, or if this node
+    /// does not host it.
+    pub async fn dropped_fields(&self) -> Result<Vec<DroppedField>, DataError> {
+        Ok(upgrade::run(&self.kind, Command::CountDropped)
+            .await?
+            .dropped)
+    }
+
+    /// Erases the fields in `drop_fields` from all stored states and entries. A rollback does not bring
+    /// them back. This neither activates nor stops a grain, and does not postpone an idle grain's expiry.
+    ///
+    /// # Errors
+    /// Fails if the store does, while a host of the kind has other `drop_fields`, or if the kind has none,
+    /// has `events` or `changes`, or is not hosted on this node. It also fails if a later release has used
+    /// a dropped name again.
+    ///
+    /// A value that is [unmigrated](DroppedField::unmigrated) or does not decode is kept. The other grains
+    /// are still erased, and [`DataError::Invalid`] then names the first such grain.
+    pub async fn erase_dropped_fields(&self) -> Result<(), DataError> {
+        upgrade::run(&self.kind, Command::EraseDropped { is_forced: false })
+            .await
+            .map(drop)
+    }
+
+    /// Like [`erase_dropped_fields`](Self::erase_dropped_fields), but also erases from unmigrated values,
+    /// and erases a field whose name a later release has used again.
+    ///
+    /// # Errors
+    /// Fails in the other cases in which that method does.
+    pub async fn force_erase_dropped_fields(&self) -> Result<(), DataError> {
+        upgrade::run(&self.kind, Command::EraseDropped { is_forced: true })
+            .await
+            .map(drop)
     }
 }
 

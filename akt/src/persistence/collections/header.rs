@@ -210,6 +210,8 @@ pub(super) fn take_element(
     let value = input.encoded_value()?;
     // This shows the dropped fields to a caller that erases them from the unmigrated state.
     input.read_entries(value, &mut check)?;
-    let erased = FieldUsage::read(value, &mut check)?.without_dropped();
+    let erased = FieldUsage::read(value, &mut check)?
+        .without_dropped()
+        .map(|erased| erased.value);
     Ok(format::from_payload(erased.as_deref().unwrap_or(value)))
 }

@@ -1,17 +1,19 @@
-//! Erases the fields that `drop_fields` names from the stored states and entries of a kind.
+//! Finds and erases the fields that `drop_fields` names in the stored state and entries of a grain.
 //!
 //! Each page of entries is one write, fenced by the row as it was before the page was read. A write from
 //! outside would fail an activation's next one, so an active grain adds the page to a write of its own.
+
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
 use super::collections::StoredCollection;
-use super::{DataError, StoredEntity, StoredKind, read};
+use super::schema::removal::DeclaredFields;
+use super::{DataError, StoredEntity, read};
 use crate::actor::StoredSchema;
 use crate::base::limits::{DROPPED_FIELDS_ATTEMPTS, DROPPED_FIELDS_PAUSE_FACTOR};
 use crate::base::ordered::CompactSort;
-use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::collections::{mark_if_in_use, prefixes_in};
@@ -34,21 +36,54 @@ pub(crate) trait Activations: Sync {
     fn erase<'a>(&'a self, entity: &'a EntityId, from: Bytes) -> BoxFuture<'a, bool>;
 }
 
-/// The outcome of [`StoredKind::erase_dropped`].
-pub(crate) enum Pass {
-    Complete,
-    /// It has continued an earlier pass. A rollback in between may have written the fields again.
-    Resumed,
-    /// Some grains may still have the fields.
-    Incomplete,
+/// How the fields of a stored state or entry differ from those of its type, at any depth.
+#[derive(Default)]
+pub(crate) struct StoredFields {
+    /// The dropped fields that it still has.
+    pub(crate) dropped: BTreeSet<String>,
+    /// The fields that it lacks. They include those of `from` types and of akt's own headers.
+    pub(super) missing: BTreeSet<String>,
 }
 
-/// What was found in a page of entries.
+impl StoredFields {
+    /// Returns a field that was added after the value was last saved.
+    pub(crate) fn first_missing(&self, declared: &DeclaredFields) -> Option<&String> {
+        self.missing
+            .iter()
+            .find(|name| declared.contains_name(name))
+    }
+}
+
+/// What was found in a state and a page of its entries.
 #[derive(Default)]
-struct ErasedPage {
+pub(crate) struct DroppedPage {
+    pub(crate) state: StoredFields,
+    /// The entries that have dropped fields.
+    pub(crate) entries: Vec<StoredFields>,
     first_changed: Option<Bytes>,
-    next: Option<Bytes>,
-    error: Option<StoreError>,
+    pub(crate) next: Option<Bytes>,
+    /// An entry does not decode, and was left out.
+    pub(crate) error: Option<StoreError>,
+}
+
+impl DroppedPage {
+    pub(super) fn values(&self) -> impl Iterator<Item = &StoredFields> {
+        [&self.state].into_iter().chain(&self.entries)
+    }
+
+    /// Fails if a dropped field may be the only source of a field that its value lacks.
+    fn check_migrated(&self, declared: &DeclaredFields) -> Result<(), DataError> {
+        for value in self.values() {
+            if let Some(old) = value.dropped.first()
+                && let Some(new) = value.first_missing(declared)
+            {
+                return Err(DataError::Invalid(format!(
+                    "it has `{old}`, but not yet `{new}`; migrate it with a release that has both, or force the erasure"
+                )));
+            }
+        }
+        Ok(())
+    }
 }
 
 fn qualified(owner: &str, fields: &[&str]) -> Vec<String> {
@@ -74,14 +109,23 @@ pub(crate) fn dropped_fields(schema: &StoredSchema) -> Vec<String> {
     names
 }
 
+/// Returns `None` if the value has no dropped fields, and describes the value in `found`.
 fn without_dropped(
     stored: &[u8],
     decode: &mut dyn FnMut(&mut NamedReader<'_>) -> Result<(), NamedError>,
+    found: &mut StoredFields,
 ) -> Result<Option<Bytes>, format::DecodeFailure> {
     let erased = format::read(stored, |value| {
-        Ok(FieldUsage::read(value, decode)?.without_dropped())
+        let usage = FieldUsage::read(value, decode)?;
+        let erased = usage.without_dropped();
+        found.missing = usage.missing;
+        Ok(erased)
     })?;
-    Ok(erased.as_deref().map(format::from_payload))
+    let Some(erased) = erased else {
+        return Ok(None);
+    };
+    found.dropped = erased.fields;
+    Ok(Some(format::from_payload(&erased.value)))
 }
 
 /// Leaves most of the store's time to the grains.
@@ -90,106 +134,54 @@ async fn pause_after(start: Instant) {
     task::yield_now().await;
 }
 
-impl StoredKind {
-    /// Visits each grain from the stored position on.
+impl StoredEntity {
+    /// Reads the state and the page of entries at `from`, and changes nothing.
+    pub(crate) async fn read_dropped(&self, from: &Bytes) -> Result<DroppedPage, DataError> {
+        let row = self.row().await?;
+        let mut unused = self.empty_write(&row);
+        self.kind
+            .run_user_code(self.erase_page(&row, &mut unused, from))
+            .await
+    }
+
+    /// Erases from the state and the entries at `from`. The caller continues at the page's `next`.
+    ///
+    /// If a value has a dropped field and lacks one of `expected`, this fails and leaves the page as it is.
     pub(crate) async fn erase_dropped(
         &self,
         activations: &dyn Activations,
-    ) -> Result<Pass, StoreError> {
-        if let Some(field) = self.dropped_field_in_use().await? {
-            tracing::warn!(
-                kind = self.types.name(),
-                field,
-                "not erasing dropped fields, because a later release has used one of them"
-            );
-            return Ok(Pass::Incomplete);
-        }
-        let datacenter = activations.datacenter().map(|name| format!("/{name}"));
-        // The state of this entity is the next key. It has none between passes.
-        let progress = StoredEntity {
-            kind: self.clone(),
-            id: EntityId::new(
-                format::SCHEMA_KIND,
-                format!(
-                    "{}/drop_fields{}",
-                    self.types.name(),
-                    datacenter.unwrap_or_default()
-                ),
-            ),
-        };
-        let mut row = progress.fence().await?;
-        let position = row
-            .snapshot
-            .state
-            .as_deref()
-            .and_then(|it| format::decode::<Bytes>(it).ok());
-        let mut pass = if position.is_some() {
-            Pass::Resumed
-        } else {
-            Pass::Complete
-        };
-        let mut next = Some(position.unwrap_or_default());
-        while let Some(from) = next {
-            let page = self.rows(&from).await?;
-            for listed in page.items {
-                let entity = self.entity(listed.key);
-                if activations.is_foreign(&entity.id) {
-                    continue;
-                }
-                match Box::pin(entity.erase_dropped(activations)).await {
-                    // A key of another type belongs to no grain of this kind.
-                    Ok(()) | Err(DataError::Key(_)) => {}
-                    Err(DataError::Store(error)) if error.is_transient() => return Err(error),
-                    Err(_) if matches!(pass, Pass::Incomplete) => {}
-                    Err(error) => {
-                        tracing::warn!(entity = entity.path(), error = %Sanitized(&error), "failed to erase dropped fields");
-                        pass = Pass::Incomplete;
-                    }
-                }
-            }
-            next = page.next;
-            let mut write = progress.empty_write(&row);
-            let state = next.as_ref().map(format::encode).transpose()?;
-            write.snapshot = Some(Snapshot { state, event: 0 });
-            if !progress.commit(write).await? {
-                return Ok(Pass::Incomplete);
-            }
-            row.sequence += 1;
-        }
-        Ok(pass)
-    }
-}
-
-impl StoredEntity {
-    async fn erase_dropped(&self, activations: &dyn Activations) -> Result<(), DataError> {
-        let mut from = Bytes::new();
-        let mut attempts = 0;
-        let mut error = None;
-        while attempts < DROPPED_FIELDS_ATTEMPTS {
+        from: &Bytes,
+        expected: &DeclaredFields,
+    ) -> Result<DroppedPage, DataError> {
+        // The page is read again after each write, which shows whether the write has succeeded.
+        for _ in 0..DROPPED_FIELDS_ATTEMPTS {
             let start = time::now();
             let row = self.row().await?;
             let mut write = self.empty_write(&row);
-            let page = self
+            let mut page = self
                 .kind
-                .run_user_code(self.erase_page(&row, &mut write, &from))
+                .run_user_code(self.erase_page(&row, &mut write, from))
                 .await?;
-            error = error.or(page.error);
-            let mut next = page.next;
-            if write.snapshot.is_some() || page.first_changed.is_some() {
-                // The page is read again, which shows whether the write has succeeded.
-                let first = page.first_changed.unwrap_or_else(|| from.clone());
-                // An activation that starts after this question raises the epoch, or loads the result.
-                if !activations.erase(&self.id, first.clone()).await {
-                    self.commit_unchanged(write).await?;
+            page.check_migrated(expected)?;
+
+            // Only a page that begins with a change is written. A page that is limited by its size gains
+            // entries as they shrink, and would otherwise use up the attempts.
+            let is_written = match page.first_changed.take() {
+                Some(first) if first != from => {
+                    page.next = Some(first);
+                    false
                 }
-                next = Some(first);
+                Some(_) => true,
+                None => write.snapshot.is_some(),
+            };
+            // An activation that starts after this question raises the epoch, or loads the result.
+            if is_written && !activations.erase(&self.id, from.clone()).await {
+                self.commit_unchanged(write).await?;
             }
             pause_after(start).await;
-            let Some(next) = next else {
-                return error.map_or(Ok(()), |error| Err(error.into()));
-            };
-            attempts = if next == from { attempts + 1 } else { 0 };
-            from = next;
+            if !is_written {
+                return Ok(page);
+            }
         }
         Err(DataError::Changed)
     }
@@ -231,12 +223,17 @@ impl StoredEntity {
         row: &Activation,
         write: &mut Write,
         from: &Bytes,
-    ) -> Result<ErasedPage, DataError> {
+    ) -> Result<DroppedPage, DataError> {
         let Some(stored) = &row.snapshot.state else {
-            return Ok(ErasedPage::default());
+            return Ok(DroppedPage::default());
         };
         let mut replica = self.replica()?;
-        let erased = without_dropped(stored, &mut |input| replica.grain.fields().load(input));
+        let mut found = StoredFields::default();
+        let erased = without_dropped(
+            stored,
+            &mut |input| replica.grain.fields().load(input),
+            &mut found,
+        );
         if let Some(mut state) = erased.map_err(|failure| failure.of("state"))?
             && write.snapshot.is_none()
         {
@@ -252,10 +249,13 @@ impl StoredEntity {
         }
         let mut collections = StoredCollection::all(replica.grain.fields());
         collections.retain(|it| it.prefix.is_some() && !dropped_in(it.types.value_type).is_empty());
-        if collections.is_empty() {
-            return Ok(ErasedPage::default());
-        }
-        Ok(self.erase_entries(&collections, write, from).await?)
+        let mut page = if collections.is_empty() {
+            DroppedPage::default()
+        } else {
+            self.erase_entries(&collections, write, from).await?
+        };
+        page.state = found;
+        Ok(page)
     }
 
     async fn erase_entries(
@@ -263,13 +263,13 @@ impl StoredEntity {
         collections: &[StoredCollection],
         write: &mut Write,
         from: &Bytes,
-    ) -> Result<ErasedPage, StoreError> {
+    ) -> Result<DroppedPage, StoreError> {
         let mut range = RecordRange::with_prefix(self.id.clone(), &[ENTRY_PREFIX]);
         range.start = range.start.max(from.clone());
         let page = read(entry_store(self.kind.store().await?)?.range(range.clone())).await?;
-        let mut erased = ErasedPage {
+        let mut erased = DroppedPage {
             next: range.after(&page).map(|rest| rest.start),
-            ..ErasedPage::default()
+            ..DroppedPage::default()
         };
         for entry in page.records {
             let name = &entry.name;
@@ -283,9 +283,11 @@ impl StoredEntity {
             let Some(mut decode) = owner.filter(|_| !is_replaced).map(|it| it.types.read) else {
                 continue;
             };
-            match without_dropped(&entry.data, &mut decode) {
+            let mut found = StoredFields::default();
+            match without_dropped(&entry.data, &mut decode, &mut found) {
                 Ok(None) => {}
                 Ok(Some(data)) => {
+                    erased.entries.push(found);
                     erased.first_changed.get_or_insert_with(|| name.clone());
                     write.put.push(Record { data, ..entry });
                 }

@@ -263,7 +263,7 @@ impl StoredKind {
 #[derive(Clone)]
 pub struct StoredEntity {
     kind: StoredKind,
-    id: EntityId,
+    pub(crate) id: EntityId,
 }
 
 impl StoredEntity {

@@ -108,6 +108,10 @@ impl Gate for Entity {
         calls::peek(self, envelope)
     }
 
+    fn saves_state(&self, envelope: &InboundCall) -> bool {
+        calls::saves_state(self, envelope)
+    }
+
     fn open(&self, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool) {
         calls::open(self, envelope, decode);
     }

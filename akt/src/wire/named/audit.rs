@@ -76,8 +76,8 @@ impl Audit {
         self.unread.get()
     }
 
-    pub(super) fn into_missing(self) -> BTreeSet<String> {
-        self.missing.into_inner()
+    pub(super) fn take_missing(&self) -> BTreeSet<String> {
+        self.missing.take()
     }
 
     pub(super) fn into_details(self) -> Details {

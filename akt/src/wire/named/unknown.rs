@@ -21,7 +21,7 @@ pub(crate) fn read_noting_missing(
 ) -> Result<BTreeSet<String>, NamedError> {
     let audit = Audit::default();
     NamedReader::read_audited(bytes, Some(&audit), read)?;
-    Ok(audit.into_missing())
+    Ok(audit.take_missing())
 }
 
 /// The unknown fields of a stored value.

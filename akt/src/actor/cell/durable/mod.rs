@@ -360,6 +360,7 @@ impl Turn {
         };
         let mut is_decoded = true;
         let mut is_gated = false;
+        let mut saves_state = false;
         if let Some(mut call) = message.take_inbound() {
             // The other grains of a transaction must see the same caller.
             if call.is_transaction()
@@ -379,12 +380,16 @@ impl Turn {
                 is_decoded
             };
             if let Some(gate) = gate {
+                saves_state = gate.saves_state(&call);
                 gate.open(*call, &mut decode);
             } else {
                 decode(*call);
             }
         }
         if !is_decoded {
+            if saves_state {
+                self.prepare_step(Access::Write, false);
+            }
             drop(self.end_step(Ok(())));
             return false;
         }

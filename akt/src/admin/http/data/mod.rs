@@ -7,6 +7,7 @@ mod read;
 mod repair;
 #[cfg(feature = "saga")]
 mod saga;
+mod upgrade;
 
 use std::sync::Arc;
 
@@ -36,8 +37,15 @@ pub(super) fn routes(state: &Arc<State>) -> Router<Arc<State>> {
         .route("/calls", get(read::calls))
         .route("/tasks", get(read::tasks))
         .route("/check", get(read::check))
+        .route("/dropped", get(upgrade::dropped))
         .route_layer(reader);
     #[cfg(feature = "saga")]
     let routes = routes.route("/signal", post(saga::signal).route_layer(writer()));
-    routes.route("/repair", repair)
+    routes
+        .route("/repair", repair)
+        .route("/migrate", post(upgrade::migrate).route_layer(writer()))
+        .route(
+            "/erase-dropped",
+            post(upgrade::erase_dropped).route_layer(writer()),
+        )
 }

@@ -13,6 +13,7 @@ mod calls;
 mod entries;
 mod names;
 mod record;
+pub(crate) mod removal;
 mod tasks;
 mod values;
 
@@ -140,7 +141,7 @@ impl StoredKind {
         let change = earlier.as_ref().and_then(|it| it.change_to(&current));
         let reads_all = matches!(extent, Extent::Everything);
         if change.is_none() && !reads_all {
-            return Ok(());
+            return self.check_removals(earlier.as_ref(), extent).await;
         }
         let suspects_all = change.is_none();
         let change = change.unwrap_or_default();
@@ -173,7 +174,7 @@ impl StoredKind {
             problem = self.index_problem(extent).await?;
         }
         let Some(problem) = problem else {
-            return Ok(());
+            return self.check_removals(earlier.as_ref(), extent).await;
         };
         let detail = format!(
             "`{kind}` does not match its stored data: {problem} (to start anyway, set AKT_ACCEPT_SCHEMA={kind})"
@@ -273,7 +274,7 @@ impl StoredKind {
     }
 
     /// Returns a field that this code drops, but that the newest schema has, as after a rollback.
-    pub(super) async fn dropped_field_in_use(&self) -> Result<Option<String>, StoreError> {
+    pub(crate) async fn dropped_field_in_use(&self) -> Result<Option<String>, StoreError> {
         let current = SchemaRecord::of(self);
         let newest = recorded(self.store().await?, self.types.name()).await?;
         Ok(newest.and_then(|it| it.all.fields.first_dropped_by(&current.all.fields)))
@@ -283,7 +284,7 @@ impl StoredKind {
         let kind = self.types.name();
         let current = SchemaRecord::of(self);
         if let Some(earlier) = recorded(store, kind).await? {
-            return Ok(!earlier.covers(&current));
+            return Ok(!earlier.covers(&current) || earlier.last_started != current.last_started);
         }
         // A record of the wrong key would refuse the release that corrects it.
         let problem = self.key_problem(None, &current).await?;

@@ -171,6 +171,14 @@ impl FieldNames {
         Self(entries.collect())
     }
 
+    /// Returns each field that is not dropped, as `Owner::name`.
+    pub(super) fn paths(&self) -> Vec<String> {
+        let fields = self.fields().into_iter().filter(|it| !it.name.is_empty());
+        fields
+            .map(|it| format!("{}::{}", it.owner, it.name))
+            .collect()
+    }
+
     fn fields(&self) -> Vec<Field<'_>> {
         self.0.iter().filter_map(|it| Field::parse(it)).collect()
     }

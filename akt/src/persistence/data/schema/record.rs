@@ -1,9 +1,12 @@
 //! What a store records about the types of a kind.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::names::{Evidence, FieldNames, PossibleRename, owner_name};
+use super::removal::DeclaredFields;
 use crate::actor::StoreError;
 use crate::base::ordered::CompactSort;
 use crate::persistence::data::StoredKind;
@@ -13,9 +16,15 @@ use crate::wire::{Arguments, WireType, stable_id};
 /// How many schemas a record remembers. An older one is checked like a new one.
 const HISTORY: usize = 64;
 
-/// Version 0.1.3 has the first three, and drops the others when it records a schema.
-static FIELDS: Arguments =
-    Arguments::new(&["key", "fields", "accepted", "all_fields", "all_accepted"]);
+/// Version 0.1.3 has the first three, and 0.1.4 five. Each drops the others when it records a schema.
+static FIELDS: Arguments = Arguments::new(&[
+    "key",
+    "fields",
+    "accepted",
+    "all_fields",
+    "all_accepted",
+    "last_started",
+]);
 
 /// The state of a kind's entity in [`SCHEMA_KIND`](format::SCHEMA_KIND).
 pub(super) struct SchemaRecord {
@@ -26,6 +35,9 @@ pub(super) struct SchemaRecord {
     /// Those, the handlers and the types of a saga, with their former names. It is empty in a record
     /// of version 0.1.3.
     pub(super) all: Types,
+    /// The [fields](DeclaredFields::is_required) of the release that has started last. Unlike the
+    /// schemas, they follow a rollback. `None` in a record of version 0.1.4 or earlier.
+    pub(super) last_started: Option<BTreeMap<String, bool>>,
 }
 
 #[derive(Default)]
@@ -114,15 +126,27 @@ impl SchemaRecord {
         }
         numbers.extend(fields.0.iter().map(|names| stable_id(names)));
         let all = Types::new(&key, fields, &numbers);
-        Self { key, state, all }
+        let last_started = Some(DeclaredFields::of(kind).is_required);
+        Self {
+            key,
+            state,
+            all,
+            last_started,
+        }
     }
 
-    /// Returns `true` if `current` needs neither a check nor a new record.
+    /// Returns `true` if `current` has run on the store, and so needs no check.
     pub(super) fn covers(&self, current: &Self) -> bool {
         self.key == current.key && self.all.has_accepted(&current.all)
     }
 
     pub(super) fn inherit(&mut self, earlier: Self) {
+        // A rollback does not make its schema the newest one.
+        if earlier.covers(self) {
+            self.state = earlier.state;
+            self.all = earlier.all;
+            return;
+        }
         self.state.inherit(earlier.state);
         self.all.inherit(earlier.all);
     }
@@ -164,20 +188,32 @@ impl SchemaRecord {
     }
 
     pub(super) fn encode(self) -> Result<Bytes, StoreError> {
-        let Self { key, state, all } = self;
+        let Self {
+            key,
+            state,
+            all,
+            last_started,
+        } = self;
         let fields = (
             key,
             state.fields.0,
             state.accepted,
             all.fields.0,
             all.accepted,
+            last_started,
         );
         format::encode_record(&fields, Some(&FIELDS))
     }
 
     pub(super) fn decode(stored: &[u8]) -> Option<Self> {
-        let (key, fields, accepted, all_fields, all_accepted): (_, _, _, Option<_>, Option<_>) =
-            format::decode_fields(stored, &FIELDS).ok()?;
+        let (key, fields, accepted, all_fields, all_accepted, last_started): (
+            _,
+            _,
+            _,
+            Option<_>,
+            Option<_>,
+            _,
+        ) = format::decode_fields(stored, &FIELDS).ok()?;
         let state = Types {
             fields: FieldNames(fields),
             accepted,
@@ -186,7 +222,12 @@ impl SchemaRecord {
             fields: FieldNames(all_fields.unwrap_or_default()),
             accepted: all_accepted.unwrap_or_default(),
         };
-        Some(Self { key, state, all })
+        Some(Self {
+            key,
+            state,
+            all,
+            last_started,
+        })
     }
 }
 

@@ -15,6 +15,7 @@ use super::proto::{DueToken, ReplyStep};
 use super::transaction::join::admit_transaction;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
+use crate::actor::remoting::transport::SAVE;
 use crate::actor::{AskFault, InboundCall, ReplySink, Ticket};
 use crate::persistence::format::{Envelope, MALFORMED_ENVELOPE, named_call};
 use crate::persistence::stored_call::StoredCall;
@@ -72,9 +73,19 @@ pub(super) fn peek(entity: &Entity, envelope: &InboundCall) -> Option<InboundCal
         Envelope::Task(report) => core.peek_report(&report),
         Envelope::Wake { .. }
         | Envelope::Probe
+        | Envelope::Save
         | Envelope::EraseDropped { .. }
         | Envelope::Load { .. } => None,
     }
+}
+
+/// A grain that was deleted after a migration listed it must not get a state again.
+pub(super) fn saves_state(entity: &Entity, envelope: &InboundCall) -> bool {
+    // The first test spares all other envelopes a second decoding.
+    envelope.body.starts_with(&[SAVE])
+        && matches!(Envelope::decode(envelope), Some(Envelope::Save))
+        && !entity.options.has_events
+        && entity.codec().snapshots().has_state(0)
 }
 
 pub(super) fn open(
@@ -111,7 +122,7 @@ pub(super) fn open(
             entity.carried.lock().request_erasure(from);
             return probe(entity, envelope.sink.take());
         }
-        Some(Envelope::Probe) => return probe(entity, envelope.sink.take()),
+        Some(Envelope::Probe | Envelope::Save) => return probe(entity, envelope.sink.take()),
     }
     if let Some(sink) = envelope.sink.take() {
         sink.reply(&mut |_| Ok(()));
