@@ -1,5 +1,5 @@
-//! Reads redb delivery stores: one written by commit 515f845 (`.ci/compat 515f845 samples`), and one
-//! that records the message types of its queues.
+//! Reads redb delivery stores: one written by commit 515f845 (`.ci/compat 515f845 samples`), one that
+//! records the message types of its queues, and one with a rejected message.
 
 use std::fmt::Debug;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{env, fs, process};
 
 use akt::integration::redb::DeliveryStore;
-use akt::pattern::delivery::{Batch, Delivery, DurableQueue};
+use akt::pattern::delivery::{Batch, Delivery, DurableQueue, Rejection};
 use akt::prelude::*;
 use akt::wire::Wire;
 use akt_tests::support::Warnings;
@@ -195,4 +195,44 @@ async fn types_golden_file_loads() {
     }
     let file = StoreFile::decompress("golden-types", &fs::read(golden).unwrap());
     assert_warns_of_another_type(file).await;
+}
+
+fn rejection() -> Rejection {
+    Rejection::new(1, 5, Arc::from("out of stock"))
+}
+
+/// Returns a compressed store in which order 1 is rejected and order 2 is unconfirmed.
+async fn store_with_a_rejection() -> Vec<u8> {
+    let file = StoreFile::new("write-rejected");
+    let store = DeliveryStore::open(&file.0).await.unwrap();
+    let mut queue = store.queue::<Order>("orders");
+    let epoch = queue.load(0).await.unwrap().epoch;
+    let mut batch = Batch::new(vec![(1, order(1).into()), (2, order(2).into())], Vec::new());
+    batch.rejected.push(rejection());
+    queue.write(epoch, &batch).await.unwrap();
+    drop(queue);
+    drop(store);
+    zstd::encode_all(fs::read(&file.0).unwrap().as_slice(), 19).unwrap()
+}
+
+/// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
+#[tokio::test]
+async fn rejected_golden_file_loads() {
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("compat/delivery-rejected-1.redb.zst");
+    if env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") && !golden.exists() {
+        fs::write(&golden, store_with_a_rejection().await).unwrap();
+    }
+    let file = StoreFile::decompress("golden-rejected", &fs::read(golden).unwrap());
+    let store = DeliveryStore::open(&file.0).await.unwrap();
+    let mut queue = store.queue::<Order>("orders");
+    let loaded = queue.load(0).await.unwrap();
+    assert_eq!(loaded.rejected, [(rejection(), order(1).into())]);
+    assert_eq!(loaded.unconfirmed, [(2, order(2).into())]);
+
+    // A drained queue can change its type, which neither reads nor deletes the rejected message.
+    let drain = Batch::new(Vec::new(), vec![2]);
+    queue.write(loaded.epoch, &drain).await.unwrap();
+    let changed = store.queue::<Charge>("orders").load(0).await.unwrap();
+    assert_eq!((changed.rejected.len(), changed.unreadable.len()), (0, 1));
+    assert_eq!(queue.load(0).await.unwrap().rejected, loaded.rejected);
 }

@@ -18,10 +18,10 @@ use akt_tests::support::{
 use super::{Parcel, Plan, RETRY, depot, parcel};
 
 /// An unused path. Its file is removed on drop.
-struct File(PathBuf);
+pub(super) struct File(pub(super) PathBuf);
 
 impl File {
-    fn new(name: &str) -> Self {
+    pub(super) fn new(name: &str) -> Self {
         let name = format!("akt-delivery-{}-{name}.redb", std::process::id());
         let path = std::env::temp_dir().join(name);
         let _ = std::fs::remove_file(&path);
@@ -435,7 +435,7 @@ fn unstorable_message_is_returned_without_blocking_others() {
 }
 
 #[test]
-fn abandoned_message_is_removed_from_store() {
+fn rejected_message_is_no_longer_unconfirmed() {
     in_virtual_time(|system| async move {
         let plan = Plan::failing(1, usize::MAX, true);
         let depot = depot(&system, &plan).await;

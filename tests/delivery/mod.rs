@@ -1,10 +1,12 @@
 //! Reliable delivery: ordering, confirmations and recovery.
 
+mod attempts;
 mod chunks;
 mod contained;
 mod durable;
 mod point_to_point;
 mod pool;
+mod rejected;
 mod runs;
 
 use std::sync::Arc;

@@ -812,6 +812,10 @@ pub const DELIVERY_CONFIRM_BATCH: usize = 256;
 /// Default number of jobs assigned to a pool worker at once: one running and one queued.
 pub const DELIVERY_DEMAND: usize = 2;
 
+/// How long a pool gives no jobs to a worker that keeps failing while another one works.
+pub(crate) const DELIVERY_WORKER_PAUSE: Backoff =
+    Backoff::exponential(Duration::from_millis(100), Duration::from_secs(10));
+
 /// Maximum number of workers per pool.
 pub const DELIVERY_WORKERS_MAX: usize = 10_000;
 

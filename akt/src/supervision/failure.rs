@@ -136,6 +136,8 @@ pub(crate) struct ErasedFailure {
     failure: Failure,
     /// A second reference to the error, if it has the actor's own error type.
     own: Option<Arc<dyn Any + Send + Sync>>,
+    /// The handler of a reliable delivery panicked.
+    pub(crate) is_of_delivery: bool,
 }
 
 impl ErasedFailure {
@@ -147,6 +149,7 @@ impl ErasedFailure {
             Ok(own) => Self {
                 failure: Failure::Other(Arc::<E>::clone(&own)),
                 own: Some(own),
+                is_of_delivery: false,
             },
             Err(other) => Failure::Other(Arc::from(other)).into(),
         }
@@ -168,7 +171,11 @@ impl ErasedFailure {
 
 impl From<Failure> for ErasedFailure {
     fn from(failure: Failure) -> Self {
-        Self { failure, own: None }
+        Self {
+            failure,
+            own: None,
+            is_of_delivery: false,
+        }
     }
 }
 

@@ -86,6 +86,9 @@ pub enum Exhausted {
 /// window use exponential backoff from 10 ms to 1 s, reduced by up to 25% of random jitter. A
 /// further failure in the window stops the actor.
 ///
+/// A panic in the handler of a reliable delivery counts against the message's attempts instead, and
+/// the actor restarts at once unless its limit is 0.
+///
 /// ```
 /// use std::time::Duration;
 /// use akt::supervision::{Exhausted, Restart};
@@ -121,6 +124,10 @@ impl Restart {
     #[must_use]
     pub const fn never() -> Self {
         Self::limit(0, RESTART_WINDOW)
+    }
+
+    pub(crate) const fn is_never(&self) -> bool {
+        self.restarts == 0
     }
 
     /// Sets the backoff before the second and later restarts within the window. Messages stay

@@ -74,6 +74,8 @@ struct Inner {
     is_only_budget: bool,
     /// It is not passed on to the handler.
     token: Option<Arc<MessageToken>>,
+    /// The message is an attempt of a reliable delivery. This is not passed on to the handler.
+    is_delivery: bool,
 }
 
 /// Identifies, by its address, a message that an actor sends to itself. It is dropped with the
@@ -192,6 +194,16 @@ impl MessageContext {
             sequence: Some(sequence),
             ..Inner::default()
         }))
+    }
+
+    /// Marks a message as an attempt of a reliable delivery.
+    pub(crate) fn for_delivery(mut self) -> Self {
+        Arc::make_mut(&mut self.inner).is_delivery = true;
+        self
+    }
+
+    pub(crate) fn is_delivery(&self) -> bool {
+        self.inner.is_delivery
     }
 
     #[cfg(feature = "remote")]
@@ -328,9 +340,10 @@ impl MessageContext {
 
     /// Returns the context to propagate, without the expiry, the caller, the requester and the token.
     pub(crate) fn handed_on(mut self) -> Self {
-        if self.inner.token.is_some() || self.inner.requester.is_some() {
+        if self.inner.token.is_some() || self.inner.requester.is_some() || self.inner.is_delivery {
             let inner = Arc::make_mut(&mut self.inner);
             inner.token = None;
+            inner.is_delivery = false;
             inner.requester = None;
         }
         Self::from_inner(self.inner)
@@ -367,7 +380,7 @@ impl MessageContext {
     /// Returns `true` if the message has this context only to identify its sender.
     pub(crate) fn is_only_caller(&self) -> bool {
         let inner = &self.inner;
-        (!self.caller.is_internal() || inner.token.is_some())
+        (!self.caller.is_internal() || inner.token.is_some() || inner.is_delivery)
             && inner.deadline.is_none()
             && inner.trace.is_none()
             && inner.trace_state.is_none()

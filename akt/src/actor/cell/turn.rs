@@ -43,7 +43,7 @@ use crate::base::sync::spin;
 use crate::base::time::cpu_now;
 use crate::dispatch::{self, After, Pace, TaskHead};
 use crate::queue::{Popped, Settle};
-use crate::supervision::Failure;
+use crate::supervision::{ErasedFailure, Failure};
 
 /// The number of times to poll a slot that a producer has claimed but not published before
 /// yielding.
@@ -691,6 +691,11 @@ impl Turn {
 
     /// Handles a panic in a handler or hook.
     pub(super) fn panicked(&mut self, payload: Box<dyn Any + Send>) {
+        // The message's context is dropped below.
+        let context = self
+            .extras_if_any()
+            .and_then(|extras| extras.context.as_ref());
+        let is_of_delivery = context.is_some_and(crate::actor::MessageContext::is_delivery);
         #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             self.roll_back(Some(crate::actor::AskFault::Panicked));
@@ -700,7 +705,9 @@ impl Turn {
         self.drop_pending();
         #[cfg(feature = "cluster")]
         self.note_interruption();
-        if contain(|| self.failed(Failure::from_panic(payload).into())) {
+        let mut failure = ErasedFailure::from(Failure::from_panic(payload));
+        failure.is_of_delivery = is_of_delivery;
+        if contain(|| self.failed(failure)) {
             return;
         }
         // Failure handling itself panicked, so there is no supervision decision.

@@ -32,6 +32,7 @@
 //! Messages are stored with their field names and follow the evolution rules of `#[message]`. If a
 //! changed type cannot read a stored message, loading logs the reason, leaves the queue unchanged
 //! and fails with [`QueueError::Incompatible`](crate::pattern::delivery::QueueError::Incompatible).
+//! A rejected message that cannot be read is only logged, and stays in the file.
 //!
 //! Two kinds of message have no field names, and only the type that wrote them can read them:
 //!
@@ -41,6 +42,7 @@
 
 mod queue;
 mod record;
+mod rejected;
 mod store;
 
 pub use queue::FileQueue;

@@ -1,5 +1,5 @@
-//! A queue stored in three redb tables: heads, messages and types. Each load or write is one
-//! transaction.
+//! A queue stored in four redb tables: heads, messages, rejected messages and types. Each load or
+//! write is one transaction.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -11,6 +11,7 @@ use crate::actor::full_wire_name;
 use crate::base::rng::Rng;
 use crate::base::text::Sanitized;
 use crate::integration::redb::record::{FORMAT_2, Record};
+use crate::integration::redb::rejected::RejectedTable;
 use crate::integration::redb::store::{SharedDatabase, blocking, failed};
 use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError};
 use crate::wire::{AlignedBuffer, EncodeError, Wire, fingerprint};
@@ -78,7 +79,11 @@ impl<M: Wire + Sync> DurableQueue<M> for FileQueue<M> {
     async fn write(&mut self, epoch: u64, batch: &Batch<M>) -> Result<(), QueueError> {
         let database = Arc::clone(&self.database);
         let name = Arc::clone(&self.name);
-        let batch = Batch::new(batch.stored.clone(), batch.confirmed.clone());
+        let batch = Batch {
+            stored: batch.stored.clone(),
+            confirmed: batch.confirmed.clone(),
+            rejected: batch.rejected.clone(),
+        };
         blocking(move || database.transact(|tx| write(tx, &name, epoch, &batch))).await
     }
 }
@@ -100,6 +105,7 @@ fn load<M: Wire + Sync>(
         .map_err(failed)?;
     let mut loaded = Loaded::new(log, epoch, next, unconfirmed);
     loaded.unreadable = unreadable;
+    RejectedTable::open(transaction, name)?.load_into(&mut loaded)?;
     Ok(loaded)
 }
 
@@ -194,8 +200,16 @@ fn write<M: Wire + Sync>(
             .map_err(failed)?;
         next = seq.saturating_add(1);
     }
+    let mut rejected = RejectedTable::open(transaction, name)?;
+    for rejection in &batch.rejected {
+        if let Some(record) = table.remove((name, rejection.seq)).map_err(failed)? {
+            rejected.insert(rejection, record.value())?;
+        }
+    }
     for seq in &batch.confirmed {
-        table.remove((name, *seq)).map_err(failed)?;
+        if table.remove((name, *seq)).map_err(failed)?.is_none() {
+            rejected.remove(*seq)?;
+        }
     }
     heads
         .insert(name, (log, epoch, next, FORMAT_2))

@@ -8,10 +8,12 @@ use std::task::{Context, Poll};
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
 
-use crate::actor::{Accepts, ActorRef, Ask, AskError, AskFault, Call, SendFault};
+use crate::actor::{Accepts, ActorRef, Ask, AskError, AskFault, Call, MessageContext, SendFault};
 use crate::base::limits::DELIVERY_REASON_BYTES;
 use crate::base::panic::{Contained, catch, discard};
+use crate::base::text::Sanitized;
 use crate::pattern::delivery::Delivery;
+use crate::pattern::delivery::blame::is_outage;
 use crate::pattern::delivery::proto::Outcome;
 use crate::pattern::delivery::session::Session;
 
@@ -30,6 +32,12 @@ pub(super) struct Asks<K, E> {
     remote: Option<Session<K, E>>,
     /// The remote actor has stopped or its node is lost.
     pub(super) is_gone: bool,
+    /// Tells the consumer's supervision that a message is a delivery.
+    context: MessageContext,
+    /// The producer's name, for the log.
+    producer: Arc<str>,
+    /// The start of an outage has been logged, but not its end.
+    is_in_outage: bool,
 }
 
 /// An ask with its key. It may hold the message, or the error of the handler.
@@ -49,11 +57,14 @@ impl<K: Copy + Unpin, E> Future for Asked<K, E> {
 }
 
 impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(producer: Arc<str>) -> Self {
         Self {
             asks: FuturesUnordered::new(),
             remote: None,
             is_gone: false,
+            context: MessageContext::new().for_delivery(),
+            producer,
+            is_in_outage: false,
         }
     }
 
@@ -84,42 +95,57 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
         }
         let call = Call::new(actor, P::wrap(message), P::reply);
         // New futures are first polled in insertion order, so they get mailbox capacity in order.
-        let ask = Contained::new(call.into_future());
+        let ask = Contained::new(self.context.clone().enter(|| call.into_future()));
         self.asks.push(Asked { key, ask });
     }
 
     /// Polls for the next reply. If there are no asks, returns `Pending` without a wakeup.
     pub(super) fn poll_answer(&mut self, cx: &mut Context<'_>) -> Poll<(K, Answer)> {
-        if let Some(session) = &mut self.remote {
-            return session
-                .poll(cx, self.is_gone)
-                .map(|(key, result)| (key, answer(result)));
-        }
-        match self.asks.poll_next_unpin(cx) {
-            Poll::Ready(Some((key, result))) => Poll::Ready((key, answer(result))),
+        let polled = match &mut self.remote {
+            Some(session) => session.poll(cx, self.is_gone).map(Some),
+            // An ask that waits for capacity is sent by a poll, and needs the context then.
+            None => self.context.clone().enter(|| self.asks.poll_next_unpin(cx)),
+        };
+        match polled {
+            Poll::Ready(Some((key, result))) => Poll::Ready((key, self.answer(result))),
             Poll::Ready(None) | Poll::Pending => Poll::Pending,
         }
     }
-}
 
-fn answer<E: fmt::Display>(result: Result<(), AskError<E>>) -> Answer {
-    let Err(error) = result else {
-        return Answer::Outcome(Outcome::Confirmed);
-    };
-    let gone = matches!(
-        error,
-        AskError::Stopped | AskError::NotSent(SendFault::NoSuchActor)
-    );
-    if gone {
-        return Answer::Stopped;
+    fn answer(&mut self, result: Result<(), AskError<E>>) -> Answer {
+        let error = match result {
+            Ok(()) => {
+                if std::mem::take(&mut self.is_in_outage) {
+                    tracing::info!(producer = %self.producer, "consumer is available again");
+                }
+                return Answer::Outcome(Outcome::Confirmed);
+            }
+            Err(AskError::Stopped | AskError::NotSent(SendFault::NoSuchActor)) => {
+                return Answer::Stopped;
+            }
+            // Backpressure is routine, so it is not logged.
+            Err(AskError::MailboxFull | AskError::NotSent(SendFault::Backpressure)) => {
+                return Answer::Outcome(Outcome::NotHandled);
+            }
+            Err(error) => error,
+        };
+        if !is_outage(&error) {
+            let reason = reason(error);
+            return Answer::Outcome(Outcome::Failed { reason });
+        }
+
+        if !std::mem::replace(&mut self.is_in_outage, true) {
+            tracing::warn!(
+                producer = %self.producer, error = %Sanitized(&error),
+                "consumer is unavailable; its messages are retried without a limit"
+            );
+        }
+        Answer::Outcome(if error.not_delivered() {
+            Outcome::NotHandled
+        } else {
+            Outcome::Interrupted
+        })
     }
-    // Permanent errors count as failed attempts, so that retries eventually stop.
-    Answer::Outcome(if error.not_delivered() && error.is_transient() {
-        Outcome::NotHandled
-    } else {
-        let reason = reason(error);
-        Outcome::Failed { reason }
-    })
 }
 
 /// Formats and truncates the error. Its `Display` and `Drop` are user code and may panic.

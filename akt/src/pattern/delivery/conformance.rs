@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError};
+use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError, Rejection};
 
 /// Checks that a queue satisfies the [`DurableQueue`] contract.
 ///
@@ -63,8 +63,26 @@ where
         late == Err(QueueError::Fenced { by: taken.epoch }),
         "a write of an old epoch is refused",
     )?;
-    write(&mut second, taken.epoch, Vec::new(), &[2, 4]).await?;
+
+    let rejection = Rejection::new(2, 5, Arc::from("the reason"));
+    let mut batch = Batch::new(Vec::new(), Vec::new());
+    batch.rejected.push(rejection.clone());
+    for _ in 0..2 {
+        let written = second.write(taken.epoch, &batch).await;
+        claim(written.is_ok(), "a rejection can be written twice")?;
+    }
+    let kept = load(&mut second, 0).await?;
+    let is_set_aside =
+        kept.rejected == [(rejection, Arc::new(message(2)))] && kept.unconfirmed == stored(&[4]);
+    let is_left = kept.rejected.is_empty() && kept.unconfirmed == stored(&[2, 4]);
+    claim(is_set_aside || is_left, "a rejected message is kept")?;
+
+    write(&mut second, kept.epoch, Vec::new(), &[2, 4]).await?;
     let left = load(&mut second, 0).await?;
+    claim(
+        left.rejected.is_empty(),
+        "a rejected message can be deleted",
+    )?;
     claim(
         left.unconfirmed.is_empty() && left.next == 5,
         "a refused write changes nothing, and numbers are not used again",

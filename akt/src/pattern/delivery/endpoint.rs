@@ -141,6 +141,7 @@ where
         } else {
             Box::pin(pending())
         };
+        let asks = Asks::new(Arc::clone(&key.2));
         let endpoint = Self {
             hub: Arc::clone(hub),
             key,
@@ -148,7 +149,7 @@ where
             proto: Consumer::new(hub.next_number(), intake),
             inbox,
             sessions: BTreeMap::new(),
-            asks: Asks::new(),
+            asks,
             stopped,
             system_end: hub.end(),
             timer: Timer::default(),

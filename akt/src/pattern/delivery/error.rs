@@ -23,7 +23,8 @@ pub enum DeliveryFault {
         /// The epoch of the other instance.
         by: u64,
     },
-    /// The message exhausted its attempts and was passed to the `on_rejected` hook.
+    /// The message exhausted its attempts. The `on_rejected` hook has taken it, or else the durable
+    /// queue, if any, keeps it.
     #[error("message rejected after {attempts} attempts; last error: {reason}")]
     Rejected {
         /// The number of attempts made.
@@ -59,6 +60,18 @@ pub enum DeliveryFault {
     /// The sender is a durable actor whose earlier changes could not be committed.
     #[error("the message was not sent, because the state of its durable sender was not committed")]
     Uncommitted,
+    /// A flush has finished, but messages were rejected that no `on_rejected` hook has taken. The
+    /// delivery continues.
+    #[error(
+        "{rejected} of the messages were rejected; see the log, or `rejected()` if the queue is durable"
+    )]
+    Incomplete {
+        /// The number of such messages since the previous flush.
+        rejected: u64,
+    },
+    /// The durable queue has no rejected message with this ID.
+    #[error("no such rejected message; it may have been sent again or discarded")]
+    NoSuchMessage,
 }
 
 /// The error returned when a reliable send fails.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
@@ -13,7 +13,8 @@ use crate::base::panic::{Contained, contain};
 use crate::base::text::Sanitized;
 use crate::pattern::delivery::group_commit::Ledger;
 use crate::pattern::delivery::message::Retained;
-use crate::pattern::delivery::{Batch, DeliveryFault, DeliveryId, Rejected, SendError};
+use crate::pattern::delivery::queue::Kept;
+use crate::pattern::delivery::{Batch, DeliveryFault, DeliveryId, Rejected, Rejection, SendError};
 use crate::wire::EncodeError;
 
 /// A message submitted by a sender.
@@ -23,10 +24,25 @@ pub(super) struct Incoming<M> {
     pub(super) confirmed: oneshot::Sender<Result<(), DeliveryFault>>,
 }
 
+/// Receives the rejected messages. With a channel in its place, a handle would be `Send` only if `M`
+/// is `Sync`.
+type ListReply<M> = Box<dyn FnOnce(Vec<Contained<Rejected<M>>>) + Send>;
+
 /// A control request from a handle.
-pub(super) enum Control {
-    /// Replies once all messages accepted so far are confirmed or rejected.
-    Flush(oneshot::Sender<()>),
+pub(super) enum Control<M> {
+    /// Replies with [`Front::rejections`] once all messages accepted so far are confirmed or
+    /// rejected.
+    Flush(oneshot::Sender<u64>),
+    /// Replies with the rejected messages that the durable queue keeps.
+    ListRejected(ListReply<M>),
+    /// Accepts a rejected message as a new one.
+    Resend {
+        id: DeliveryId,
+        accepted: oneshot::Sender<Result<u64, SendError<M>>>,
+        confirmed: oneshot::Sender<Result<(), DeliveryFault>>,
+    },
+    /// Deletes a rejected message.
+    Discard(DeliveryId, oneshot::Sender<Result<(), DeliveryFault>>),
     /// Stops immediately and replies with the number of unconfirmed messages.
     Stop(oneshot::Sender<usize>),
 }
@@ -37,6 +53,8 @@ pub(super) struct Shared {
     pub(super) name: Arc<str>,
     pub(super) epoch: u64,
     pub(super) unconfirmed: AtomicUsize,
+    /// How many of the [`Front::rejections`] a flush on any handle has reported.
+    pub(super) reported: AtomicU64,
 }
 
 /// The chunks of a serialized message, or `None` if it is sent whole.
@@ -77,13 +95,14 @@ struct Pending<M> {
 /// Constructor arguments for `Front`.
 pub(super) struct FrontParts<M> {
     pub(super) incoming: mpsc::Receiver<Incoming<M>>,
-    pub(super) control: mpsc::Receiver<Control>,
+    pub(super) control: mpsc::Receiver<Control<M>>,
     pub(super) ledger: Option<Ledger<M>>,
     pub(super) window: usize,
     pub(super) log: u64,
     pub(super) next: u64,
     /// Sequence numbers of stored, unconfirmed messages.
     pub(super) open: Vec<u64>,
+    pub(super) kept: Kept<M>,
     pub(super) cut: Option<Cut<M>>,
     pub(super) hook: Option<Hook<M>>,
     pub(super) shared: Arc<Shared>,
@@ -98,18 +117,27 @@ pub(super) struct Front<M> {
     storing: BTreeMap<u64, Pending<M>>,
     /// Accepted, unconfirmed messages and the channels to their receipts.
     open: BTreeMap<u64, Option<oneshot::Sender<Result<(), DeliveryFault>>>>,
-    flushes: Vec<(u64, oneshot::Sender<()>)>,
+    /// The number of messages that this instance has rejected and no hook has taken.
+    rejections: u64,
+    flushes: Vec<(u64, oneshot::Sender<u64>)>,
     stops: Vec<oneshot::Sender<usize>>,
 }
 
 impl<M: Send + Sync + 'static> Front<M> {
     pub(super) fn new(parts: FrontParts<M>) -> Self {
+        if !parts.kept.is_empty() {
+            tracing::warn!(
+                producer = %parts.shared.name, count = parts.kept.len(),
+                "durable queue holds rejected messages; send them again or discard them"
+            );
+        }
         let open = parts.open.iter().map(|&seq| (seq, None)).collect();
         let front = Self {
             parts,
             deserted: false,
             storing: BTreeMap::new(),
             open,
+            rejections: 0,
             flushes: Vec::new(),
             stops: Vec::new(),
         };
@@ -127,17 +155,8 @@ impl<M: Send + Sync + 'static> Front<M> {
 
     /// Polls for the next event.
     pub(super) fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<FrontEvent<M>> {
-        match self.parts.control.poll_recv(cx) {
-            Poll::Ready(Some(Control::Stop(answer))) => {
-                self.stops.push(answer);
-                return Poll::Ready(FrontEvent::End(DeliveryFault::Stopped));
-            }
-            Poll::Ready(Some(Control::Flush(answer))) => {
-                self.flushes.push((self.parts.next, answer));
-                self.answer_flushes();
-                return Poll::Ready(FrontEvent::Changed);
-            }
-            Poll::Ready(None) | Poll::Pending => {}
+        if let Poll::Ready(Some(control)) = self.parts.control.poll_recv(cx) {
+            return Poll::Ready(self.handle_control(control));
         }
         let mut taken = Vec::new();
         let mut changed = false;
@@ -166,7 +185,78 @@ impl<M: Send + Sync + 'static> Front<M> {
         }
     }
 
-    /// Accepts a message immediately or, with a durable queue, schedules it to be stored first.
+    fn handle_control(&mut self, control: Control<M>) -> FrontEvent<M> {
+        match control {
+            Control::Stop(answer) => {
+                self.stops.push(answer);
+                return FrontEvent::End(DeliveryFault::Stopped);
+            }
+            Control::Flush(answer) => {
+                self.flushes.push((self.parts.next, answer));
+                self.answer_flushes();
+            }
+            Control::ListRejected(answer) => {
+                let kept = self.parts.kept.values();
+                let listed = kept.map(|(rejection, message)| self.describe(rejection, message));
+                answer(listed.collect());
+            }
+            Control::Resend {
+                id,
+                accepted,
+                confirmed,
+            } => match self.remove_kept(&id) {
+                // The deletion and the new copy are in the same atomic write. The message is already
+                // in memory, so it does not wait for the window.
+                Ok(message) => {
+                    // Chunking can fail if the size limit has changed. The message is then sent whole.
+                    let cut = self.parts.cut.as_ref();
+                    let parts = cut.and_then(|cut| cut(&message).ok().flatten());
+                    let seq = self.next_seq();
+                    let ready = self.enqueue(Pending {
+                        seq,
+                        message,
+                        accepted,
+                        confirmed,
+                        parts,
+                    });
+                    debug_assert!(ready.is_none(), "only a durable queue keeps messages");
+                }
+                Err(fault) => {
+                    let _ = accepted.send(Err(SendError::new(fault, None)));
+                }
+            },
+            Control::Discard(id, answer) => {
+                let _ = answer.send(self.remove_kept(&id).map(drop));
+            }
+        }
+        FrontEvent::Changed
+    }
+
+    /// Takes a rejected message, and schedules its deletion from the durable queue.
+    fn remove_kept(&mut self, id: &DeliveryId) -> Result<Retained<M>, DeliveryFault> {
+        if id.log == self.parts.log
+            && let Some((_, message)) = self.parts.kept.remove(&id.seq)
+        {
+            self.delete(id.seq);
+            return Ok(message);
+        }
+        Err(DeliveryFault::NoSuchMessage)
+    }
+
+    fn describe(&self, rejection: &Rejection, message: &Arc<M>) -> Contained<Rejected<M>> {
+        Contained::new(Rejected {
+            message: Arc::clone(message),
+            id: DeliveryId {
+                producer: Arc::clone(&self.parts.shared.name),
+                log: self.parts.log,
+                seq: rejection.seq,
+            },
+            attempts: rejection.attempts,
+            reason: Arc::clone(&rejection.reason),
+        })
+    }
+
+    /// Enqueues a sender's message, or returns it if it cannot be serialized.
     fn take(&mut self, incoming: Incoming<M>) -> Option<Accepted<M>> {
         let Incoming {
             message,
@@ -181,8 +271,7 @@ impl<M: Send + Sync + 'static> Front<M> {
                 return None;
             }
         };
-        let seq = self.parts.next;
-        self.parts.next += 1;
+        let seq = self.next_seq();
         let pending = Pending {
             seq,
             message: Contained::new(Arc::new(message.into_inner())),
@@ -190,6 +279,18 @@ impl<M: Send + Sync + 'static> Front<M> {
             confirmed,
             parts,
         };
+        self.enqueue(pending)
+    }
+
+    fn next_seq(&mut self) -> u64 {
+        let seq = self.parts.next;
+        self.parts.next += 1;
+        seq
+    }
+
+    /// Accepts a message immediately or, with a durable queue, schedules it to be stored first.
+    fn enqueue(&mut self, pending: Pending<M>) -> Option<Accepted<M>> {
+        let seq = pending.seq;
         let result = match &mut self.parts.ledger {
             Some(ledger) => {
                 ledger.store(seq, Arc::clone(&pending.message));
@@ -255,10 +356,12 @@ impl<M: Send + Sync + 'static> Front<M> {
 
     /// Marks a message as confirmed.
     pub(super) fn confirmed(&mut self, seq: u64) {
+        self.delete(seq);
         self.close(seq, Ok(()));
     }
 
-    /// Marks a message as rejected. The hook runs before the message is removed from the queue.
+    /// Marks a message as rejected. It is deleted from the durable queue only after the hook has
+    /// taken it.
     pub(super) fn rejected(
         &mut self,
         seq: u64,
@@ -266,34 +369,50 @@ impl<M: Send + Sync + 'static> Front<M> {
         reason: Arc<str>,
         message: Retained<M>,
     ) {
-        let name = &self.parts.shared.name;
-        let fault = DeliveryFault::Rejected {
-            attempts,
-            reason: Arc::clone(&reason),
-        };
-        if let Some(hook) = &mut self.parts.hook {
-            let producer = Arc::clone(name);
-            let log = self.parts.log;
-            let rejected = move || Rejected {
-                message: message.into_inner(),
-                id: DeliveryId { producer, log, seq },
-                attempts,
-                reason,
-            };
-            if !contain(|| hook(rejected())) {
-                tracing::error!(producer = %name, seq, "`on_rejected` hook panicked");
-            }
+        let rejection = Rejection::new(seq, attempts, Arc::clone(&reason));
+        let rejected = self.describe(&rejection, &message);
+        // Without a durable queue, the hook gets the last reference, so that it can unwrap the message.
+        let message = self.parts.ledger.is_some().then_some(message);
+        if self.offer_to_hook(rejected) {
+            self.delete(seq);
         } else {
-            tracing::warn!(producer = %name, seq, attempts, reason = %Sanitized(&reason), "message rejected");
+            tracing::warn!(
+                producer = %self.parts.shared.name, seq, attempts, reason = %Sanitized(&reason),
+                is_kept = self.parts.ledger.is_some(), "message rejected"
+            );
+            self.rejections += 1;
+            if let Some(ledger) = &mut self.parts.ledger
+                && let Some(message) = message
+            {
+                ledger.reject(rejection.clone());
+                self.parts.kept.insert(seq, (rejection, message));
+            }
         }
-        self.close(seq, Err(fault));
+        self.close(seq, Err(DeliveryFault::Rejected { attempts, reason }));
+    }
+
+    /// Runs the `on_rejected` hook. Returns `false` if there is none, or if it panicked.
+    fn offer_to_hook(&mut self, rejected: Contained<Rejected<M>>) -> bool {
+        let seq = rejected.id.seq;
+        let Some(hook) = &mut self.parts.hook else {
+            return false;
+        };
+        let is_taken = contain(|| hook(rejected.into_inner()));
+        if !is_taken {
+            let name = &self.parts.shared.name;
+            tracing::error!(producer = %name, seq, "`on_rejected` hook panicked");
+        }
+        is_taken
+    }
+
+    fn delete(&mut self, seq: u64) {
+        if let Some(ledger) = &mut self.parts.ledger {
+            ledger.confirm(seq);
+        }
     }
 
     fn close(&mut self, seq: u64, outcome: Result<(), DeliveryFault>) {
         let waiting = self.open.remove(&seq).flatten();
-        if let Some(ledger) = &mut self.parts.ledger {
-            ledger.confirm(seq);
-        }
         // Update the count before notifying the sender, as in `accept`.
         self.count();
         if let Some(waiting) = waiting {
@@ -313,7 +432,7 @@ impl<M: Send + Sync + 'static> Front<M> {
         let all = std::mem::take(&mut self.flushes);
         for (until, answer) in all {
             if first >= until {
-                let _ = answer.send(());
+                let _ = answer.send(self.rejections);
             } else if !answer.is_closed() {
                 self.flushes.push((until, answer));
             }

@@ -16,7 +16,7 @@ use crate::base::panic::Contained;
 use crate::base::time::{self, Instant};
 use crate::pattern::delivery::queue::{AnyQueue, Storable};
 use crate::pattern::delivery::timer::Timer;
-use crate::pattern::delivery::{Batch, Loaded, QueueError};
+use crate::pattern::delivery::{Batch, Loaded, QueueError, Rejection};
 use crate::wire::EncodeError;
 
 /// A durable queue and its pending writes.
@@ -27,6 +27,7 @@ pub(super) struct Ledger<M> {
     epoch: u64,
     stored: Vec<(u64, Arc<M>)>,
     confirmed: Vec<u64>,
+    rejected: Vec<Rejection>,
     /// When the confirmations are written even if nothing is stored.
     due: Option<Instant>,
     timer: Timer,
@@ -64,6 +65,7 @@ impl<M: Send + Sync + 'static> Ledger<M> {
             epoch: loaded.epoch,
             stored: Vec::new(),
             confirmed: Vec::new(),
+            rejected: Vec::new(),
             due: None,
             timer: Timer::default(),
             running: None,
@@ -87,6 +89,10 @@ impl<M: Send + Sync + 'static> Ledger<M> {
         }
     }
 
+    pub(super) fn reject(&mut self, rejection: Rejection) {
+        self.rejected.push(rejection);
+    }
+
     /// Makes pending confirmations due immediately.
     pub(super) fn hurry(&mut self) {
         if self.due.is_some() {
@@ -96,7 +102,10 @@ impl<M: Send + Sync + 'static> Ledger<M> {
 
     /// Polls until a write is due.
     fn poll_due(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        if !self.stored.is_empty() || self.confirmed.len() >= DELIVERY_CONFIRM_BATCH {
+        if !self.stored.is_empty()
+            || !self.rejected.is_empty()
+            || self.confirmed.len() >= DELIVERY_CONFIRM_BATCH
+        {
             return Poll::Ready(());
         }
         while let Some(due) = self.due.filter(|due| time::now() < *due) {
@@ -114,7 +123,10 @@ impl<M: Send + Sync + 'static> Ledger<M> {
 
     /// Whether everything is written.
     pub(super) fn is_idle(&self) -> bool {
-        self.running.is_none() && self.stored.is_empty() && self.confirmed.is_empty()
+        self.running.is_none()
+            && self.stored.is_empty()
+            && self.confirmed.is_empty()
+            && self.rejected.is_empty()
     }
 
     /// Polls for the next completed write. Returns `Pending` while idle.
@@ -124,7 +136,8 @@ impl<M: Send + Sync + 'static> Ledger<M> {
     ) -> Poll<(Batch<M>, Result<(), QueueError>)> {
         if self.running.is_none() {
             ready!(self.poll_due(cx));
-            let batch = Batch::new(mem::take(&mut self.stored), mem::take(&mut self.confirmed));
+            let mut batch = Batch::new(mem::take(&mut self.stored), mem::take(&mut self.confirmed));
+            batch.rejected = mem::take(&mut self.rejected);
             self.due = None;
             let Some(queue) = self.queue.take() else {
                 return Poll::Pending;

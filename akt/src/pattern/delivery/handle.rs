@@ -2,21 +2,24 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::actor::durable::ticket::Ticket;
 use crate::base::panic::Contained;
 use crate::pattern::delivery::front::{Control, Incoming, Shared};
-use crate::pattern::delivery::{DeliveryFault, SendError};
+use crate::pattern::delivery::{DeliveryFault, DeliveryId, Rejected, SendError};
 
 /// The sending side of a delivery.
 pub(super) struct Sender<M> {
     incoming: mpsc::Sender<Incoming<M>>,
-    control: mpsc::Sender<Control>,
+    control: mpsc::Sender<Control<M>>,
     shared: Arc<Shared>,
     ended: watch::Receiver<Option<DeliveryFault>>,
+    /// The number of rejections that need no report on this handle. Each handle has its own count,
+    /// so that one task's flush does not hide a rejection from another task.
+    reported: AtomicU64,
 }
 
 impl<M> Clone for Sender<M> {
@@ -26,6 +29,7 @@ impl<M> Clone for Sender<M> {
             control: self.control.clone(),
             shared: Arc::clone(&self.shared),
             ended: self.ended.clone(),
+            reported: AtomicU64::new(self.shared.reported.load(Ordering::Relaxed)),
         }
     }
 }
@@ -38,7 +42,7 @@ const CONTROLS: usize = 16;
 /// The task's ends of the handle channels.
 pub(super) struct Ends<M> {
     pub(super) incoming: mpsc::Receiver<Incoming<M>>,
-    pub(super) control: mpsc::Receiver<Control>,
+    pub(super) control: mpsc::Receiver<Control<M>>,
     pub(super) shared: Arc<Shared>,
     pub(super) ended: watch::Sender<Option<DeliveryFault>>,
 }
@@ -52,12 +56,14 @@ pub(super) fn pair<M>(name: &Arc<str>, epoch: u64) -> (Sender<M>, Ends<M>) {
         name: Arc::clone(name),
         epoch,
         unconfirmed: AtomicUsize::new(0),
+        reported: AtomicU64::new(0),
     });
     let sender = Sender {
         incoming: to_incoming,
         control: to_control,
         shared: Arc::clone(&shared),
         ended: has_ended,
+        reported: AtomicU64::new(0),
     };
     let ends = Ends {
         incoming,
@@ -112,13 +118,59 @@ impl<M: Send + Sync + 'static> Sender<M> {
         }
     }
 
-    pub(super) async fn flush(&self) -> Result<(), DeliveryFault> {
+    /// Sends a control request and waits for its reply.
+    async fn request<T>(
+        &self,
+        control: impl FnOnce(oneshot::Sender<T>) -> Control<M>,
+    ) -> Result<T, DeliveryFault> {
         let (answer, answered) = oneshot::channel();
-        let sent = self.control.send(Control::Flush(answer)).await.is_ok();
-        if sent && answered.await.is_ok() {
-            return Ok(());
+        let sent = self.control.send(control(answer)).await.is_ok();
+        if sent && let Ok(reply) = answered.await {
+            return Ok(reply);
         }
         Err(self.ended().await)
+    }
+
+    pub(super) async fn flush(&self) -> Result<(), DeliveryFault> {
+        // Read this first, so that concurrent flushes all report a rejection.
+        let reported = self.reported.load(Ordering::Relaxed);
+        let rejections = self.request(Control::Flush).await?;
+        self.reported.fetch_max(rejections, Ordering::Relaxed);
+        self.shared
+            .reported
+            .fetch_max(rejections, Ordering::Relaxed);
+        match rejections.saturating_sub(reported) {
+            0 => Ok(()),
+            rejected => Err(DeliveryFault::Incomplete { rejected }),
+        }
+    }
+
+    pub(super) async fn rejected(&self) -> Result<Vec<Rejected<M>>, DeliveryFault> {
+        let list = |answer: oneshot::Sender<Vec<Contained<Rejected<M>>>>| {
+            Control::ListRejected(Box::new(move |listed| drop(answer.send(listed))))
+        };
+        let listed = self.request(list).await?;
+        Ok(listed.into_iter().map(Contained::into_inner).collect())
+    }
+
+    pub(super) async fn resend_rejected(&self, id: &DeliveryId) -> Result<Receipt, DeliveryFault> {
+        let (confirmed, is_confirmed) = oneshot::channel();
+        let resend = |accepted| Control::Resend {
+            id: id.clone(),
+            accepted,
+            confirmed,
+        };
+        let accepted = self.request(resend).await?;
+        Ok(Receipt {
+            seq: accepted.map_err(|error| error.fault().clone())?,
+            confirmed: is_confirmed,
+            ended: self.ended.clone(),
+        })
+    }
+
+    pub(super) async fn discard_rejected(&self, id: &DeliveryId) -> Result<(), DeliveryFault> {
+        self.request(|answer| Control::Discard(id.clone(), answer))
+            .await?
     }
 
     pub(super) async fn stop(&self) -> usize {

@@ -95,7 +95,7 @@ impl<M> Delivery<M> {
     }
 
     /// Returns the attempt number, starting at 1. It resets when the consumer's node or the pool
-    /// restarts.
+    /// restarts. It includes attempts that [did not count](super#attempts), so it can exceed the limit.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.attempt
@@ -135,7 +135,8 @@ impl<M: fmt::Debug> fmt::Debug for Delivery<M> {
     }
 }
 
-/// A message that exhausted its attempts, as passed to the `on_rejected` hook.
+/// A message that exhausted its attempts, as passed to the `on_rejected` hook or listed by
+/// [`Producer::rejected`](super::Producer::rejected).
 pub struct Rejected<M> {
     /// The message.
     pub message: Arc<M>,

@@ -29,12 +29,29 @@
 //! - *Ordering*: messages are handled in acceptance order. With
 //!   [`in_flight`](ProducerBuilder::in_flight) above 1, a failed message is retried after those
 //!   already in the mailbox. Pools are unordered.
-//! - *Rejection*: a message that exhausts its [`attempts`](ProducerBuilder::attempts) goes to
-//!   [`on_rejected`](ProducerBuilder::on_rejected), its sender gets [`DeliveryFault::Rejected`],
-//!   and delivery continues. Attempts are counted in memory, so a crash resets them.
+//! - *Rejection*: when a message exhausts its [`attempts`](ProducerBuilder::attempts), its sender
+//!   gets [`DeliveryFault::Rejected`], and delivery continues. Unless
+//!   [`on_rejected`](ProducerBuilder::on_rejected) takes the message, [`Producer::flush`] reports it
+//!   and the durable queue, if any, [keeps it](Producer::rejected).
 //! - *Clocks*: a queue's epochs always increase. With a new queue or none, the epoch comes from the
 //!   wall clock. If the clock is set back across a restart, a consumer in another process may
 //!   reject the new producer.
+//!
+//! # Attempts
+//!
+//! Only a failure that the message may have caused counts against its attempts. After any other, the
+//! message is retried with backoff until the consumer recovers. Attempts are counted in memory, so a
+//! crash resets them.
+//!
+//! | Failure | Counts |
+//! |---|---|
+//! | The handler returns an error, panics, deadlocks or drops its reply, or the ask times out | Yes |
+//! | The message is too large or not authorized, or cannot be encoded, decoded or sent to this kind of consumer | Yes |
+//! | The store refuses the new state, because it is too large or a unique value is taken | Yes |
+//! | The store is down, or the consumer's state cannot be loaded | No |
+//! | The connection is lost, or the outcome of a write is unknown; the message may be handled twice | No |
+//! | The consumer is overloaded, moving, in another state, not hosted or of an incompatible version | No |
+//! | A worker of a [`WorkPool`] fails repeatedly, and another may succeed | No |
 //!
 //! # Across nodes
 //!
@@ -64,6 +81,7 @@
 //! round trips.
 
 mod asks;
+mod blame;
 mod conformance;
 mod endpoint;
 mod error;
@@ -90,4 +108,5 @@ pub use handle::Receipt;
 pub use message::{Delivery, DeliveryId, Rejected};
 pub use pool::{WorkPool, WorkPoolBuilder};
 pub use producer::{Producer, ProducerBuilder};
+pub use proto::Rejection;
 pub use queue::{Batch, DurableQueue, Loaded, MemoryQueue};

@@ -17,7 +17,8 @@ use crate::pattern::delivery::pool_task::{PoolTask, Staff};
 use crate::pattern::delivery::proto::WorkQueue;
 use crate::pattern::delivery::worker::hire;
 use crate::pattern::delivery::{
-    Delivery, DeliveryFault, DeliveryStartError, DurableQueue, Loaded, Receipt, Rejected, SendError,
+    Delivery, DeliveryFault, DeliveryId, DeliveryStartError, DurableQueue, Loaded, Receipt,
+    Rejected, SendError,
 };
 use crate::system::ActorSystem;
 
@@ -36,7 +37,8 @@ impl<M: Send + Sync + 'static> WorkPoolBuilder<M> {
         self
     }
 
-    /// Sets the maximum attempts per job across all workers (at least 1). Defaults to
+    /// Sets how often a job may fail through [its own fault](super#attempts), across all workers
+    /// (at least 1). Defaults to
     /// [`DELIVERY_ATTEMPTS`](crate::base::limits::DELIVERY_ATTEMPTS).
     pub fn attempts(mut self, attempts: u32) -> Self {
         self.options.attempts = attempts.max(1);
@@ -57,10 +59,11 @@ impl<M: Send + Sync + 'static> WorkPoolBuilder<M> {
         self
     }
 
-    /// Sets a hook for jobs that exhaust their attempts. By default they are logged.
+    /// Sets a hook that takes the jobs that exhaust their attempts. Without one, they are logged,
+    /// and the durable queue, if any, keeps them.
     ///
-    /// The hook runs at least once per job, before removal from the durable queue. It must not
-    /// block.
+    /// The hook runs at least once per job, and must not block. Unless it panics, the job is
+    /// then deleted from the durable queue.
     pub fn on_rejected(mut self, hook: impl FnMut(Rejected<M>) + Send + 'static) -> Self {
         self.options.hook = Some(Contained::new(Box::new(hook)));
         self
@@ -107,6 +110,7 @@ impl<M: Send + Sync + 'static> WorkPoolBuilder<M> {
             log: loaded.log,
             next: loaded.next,
             open,
+            kept: loaded.take_rejected(),
             cut: None,
             hook: self.options.hook,
             shared: ends.shared,
@@ -135,8 +139,9 @@ impl<M> fmt::Debug for WorkPoolBuilder<M> {
 ///
 /// After the last clone is dropped, the pool completes its accepted jobs and terminates.
 ///
-/// A job that is in flight to a node that becomes unreachable counts as a failed attempt, since it may have
-/// run.
+/// If a worker fails twice in a row while another one works, the pool pauses it between jobs, for
+/// 100 ms at first and up to 10 s, until it confirms one. Its repeated failures do not count against a
+/// job's attempts unless all workers are failing and have failed that job.
 ///
 /// ```
 /// # #[cfg(feature = "macros")] {
@@ -180,7 +185,7 @@ pub struct WorkPool<M> {
 impl<M: Send + Sync + 'static> WorkPool<M> {
     /// Returns a builder for a pool with the given name.
     ///
-    /// The name is part of each job's [`DeliveryId`](super::DeliveryId). It must be 1 to 256 bytes
+    /// The name is part of each job's [`DeliveryId`]. It must be 1 to 256 bytes
     /// without control characters.
     pub fn named(name: impl Into<String>) -> WorkPoolBuilder<M> {
         let mut options = Options::new();
@@ -287,13 +292,61 @@ impl<M: Send + Sync + 'static> WorkPool<M> {
     ///
     /// # Errors
     ///
-    /// Fails if the pool terminates first.
+    /// Returns [`DeliveryFault::Incomplete`] if jobs have been rejected since this handle's previous
+    /// flush, unless the `on_rejected` hook took them. Also fails if the pool terminates first.
     ///
     /// # Cancellation
     ///
     /// Dropping the future does not affect the pool.
     pub async fn flush(&self) -> Result<(), DeliveryFault> {
         self.sender.flush().await
+    }
+
+    /// Returns the rejected jobs that the durable queue keeps, in the order they were accepted.
+    /// They are also held in memory until they are sent again or discarded.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the pool has terminated.
+    pub async fn rejected(&self) -> Result<Vec<Rejected<M>>, DeliveryFault> {
+        self.sender.rejected().await
+    }
+
+    /// Sends a [rejected](Self::rejected) job again, with a new ID and all its attempts. One
+    /// write to the durable queue replaces the rejected job, even if the window is full.
+    ///
+    /// ```
+    /// # use akt::pattern::delivery::*;
+    /// # async fn example(pool: WorkPool<u64>) -> Result<(), DeliveryFault> {
+    /// for rejected in pool.rejected().await? {
+    ///     pool.resend_rejected(&rejected.id).await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DeliveryFault::NoSuchMessage`] or the reason the pool terminated.
+    ///
+    /// # Cancellation
+    ///
+    /// If the future is dropped, the job is either sent or still listed.
+    pub async fn resend_rejected(&self, id: &DeliveryId) -> Result<Receipt, DeliveryFault> {
+        self.sender.resend_rejected(id).await
+    }
+
+    /// Deletes a [rejected](Self::rejected) job. This does not wait for the write, so the job
+    /// may be listed again after a crash.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DeliveryFault::NoSuchMessage`] or the reason the pool terminated.
+    ///
+    /// # Cancellation
+    ///
+    /// The job may be deleted even if the future is dropped.
+    pub async fn discard_rejected(&self, id: &DeliveryId) -> Result<(), DeliveryFault> {
+        self.sender.discard_rejected(id).await
     }
 
     /// Stops the pool for all clones and returns the number of unconfirmed jobs.

@@ -160,7 +160,7 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
                 seq,
                 outcome,
             } => {
-                self.queue.handle_outcome(time::now(), worker, seq, outcome);
+                self.record(worker, seq, outcome);
                 self.forget_finished(worker);
             }
             FromWorker::Reachable(worker, is_reachable) => {
@@ -182,6 +182,24 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
                     payload,
                 } => self.front.rejected(seq, attempts, reason, payload),
             }
+        }
+    }
+
+    /// Records an outcome, and logs when a worker's pauses begin and end.
+    fn record(&mut self, id: WorkerId, seq: u64, outcome: Outcome) {
+        let was_throttled = self.queue.is_throttled(id);
+        self.queue
+            .handle_outcome(time::now(), id, seq, outcome.clone());
+        let Some(WorkerHandle { key: (_, uid), .. }) = self.workers.get(&id) else {
+            return;
+        };
+        if was_throttled && outcome == Outcome::Confirmed {
+            tracing::info!(pool = %self.name, uid, "worker has recovered");
+        } else if !was_throttled && self.queue.is_throttled(id) {
+            tracing::warn!(
+                pool = %self.name, uid, ?outcome,
+                "worker keeps failing; pausing it between jobs until it confirms one"
+            );
         }
     }
 

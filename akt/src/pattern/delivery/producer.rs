@@ -22,7 +22,8 @@ use crate::pattern::delivery::options::{Options, unnamed};
 use crate::pattern::delivery::producer_task::{ProducerTask, resume};
 use crate::pattern::delivery::proto::{Intake, Join, Producer as Proto, Session, SessionId, cut};
 use crate::pattern::delivery::{
-    Delivery, DeliveryFault, DeliveryStartError, DurableQueue, Loaded, Receipt, Rejected, SendError,
+    Delivery, DeliveryFault, DeliveryId, DeliveryStartError, DurableQueue, Loaded, Receipt,
+    Rejected, SendError,
 };
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, Wire};
@@ -87,7 +88,8 @@ where
         self
     }
 
-    /// Sets the maximum attempts per message (at least 1). Later messages wait during retries.
+    /// Sets how often a message may fail through [its own fault](super#attempts) (at least 1).
+    /// Later messages wait during retries.
     /// Defaults to [`DELIVERY_ATTEMPTS`](crate::base::limits::DELIVERY_ATTEMPTS).
     pub fn attempts(mut self, attempts: u32) -> Self {
         self.options.attempts = attempts.max(1);
@@ -115,10 +117,11 @@ where
         self
     }
 
-    /// Sets a hook for messages that exhaust their attempts. By default they are logged.
+    /// Sets a hook that takes the messages that exhaust their attempts. Without one, they are logged,
+    /// and the durable queue, if any, keeps them.
     ///
-    /// The hook runs at least once per message, before removal from the durable queue. It must not
-    /// block.
+    /// The hook runs at least once per message, and must not block. Unless it panics, the message is
+    /// then deleted from the durable queue.
     pub fn on_rejected(mut self, hook: impl FnMut(Rejected<M>) + Send + 'static) -> Self {
         self.options.hook = Some(Contained::new(Box::new(hook)));
         self
@@ -215,6 +218,7 @@ where
             in_flight: self.in_flight.min(window),
             attempts: self.options.attempts,
             retry: self.options.retry,
+            keeps_rejected: ledger.is_some() && self.options.hook.is_none(),
             message_bytes: limit,
             buffer_bytes: DELIVERY_BUFFER_BYTES,
             parts,
@@ -244,6 +248,7 @@ where
             log: loaded.log,
             next: loaded.next,
             open,
+            kept: loaded.take_rejected(),
             cut,
             hook: self.options.hook,
             shared: ends.shared,
@@ -318,13 +323,61 @@ impl<M: Send + Sync + 'static> Producer<M> {
     ///
     /// # Errors
     ///
-    /// Fails if the producer terminates first.
+    /// Returns [`DeliveryFault::Incomplete`] if messages have been rejected since this handle's previous
+    /// flush, unless the `on_rejected` hook took them. Also fails if the producer terminates first.
     ///
     /// # Cancellation
     ///
     /// Dropping the future does not affect delivery.
     pub async fn flush(&self) -> Result<(), DeliveryFault> {
         self.sender.flush().await
+    }
+
+    /// Returns the rejected messages that the durable queue keeps, in the order they were accepted.
+    /// They are also held in memory until they are sent again or discarded.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the producer has terminated.
+    pub async fn rejected(&self) -> Result<Vec<Rejected<M>>, DeliveryFault> {
+        self.sender.rejected().await
+    }
+
+    /// Sends a [rejected](Self::rejected) message again, with a new ID and all its attempts. One
+    /// write to the durable queue replaces the rejected message, even if the window is full.
+    ///
+    /// ```
+    /// # use akt::pattern::delivery::*;
+    /// # async fn example(producer: Producer<u64>) -> Result<(), DeliveryFault> {
+    /// for rejected in producer.rejected().await? {
+    ///     producer.resend_rejected(&rejected.id).await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DeliveryFault::NoSuchMessage`] or the reason the producer terminated.
+    ///
+    /// # Cancellation
+    ///
+    /// If the future is dropped, the message is either sent or still listed.
+    pub async fn resend_rejected(&self, id: &DeliveryId) -> Result<Receipt, DeliveryFault> {
+        self.sender.resend_rejected(id).await
+    }
+
+    /// Deletes a [rejected](Self::rejected) message. This does not wait for the write, so the message
+    /// may be listed again after a crash.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DeliveryFault::NoSuchMessage`] or the reason the producer terminated.
+    ///
+    /// # Cancellation
+    ///
+    /// The message may be deleted even if the future is dropped.
+    pub async fn discard_rejected(&self, id: &DeliveryId) -> Result<(), DeliveryFault> {
+        self.sender.discard_rejected(id).await
     }
 
     /// Stops the producer for all clones and returns the number of unconfirmed messages.

@@ -15,9 +15,12 @@ use parking_lot::Mutex;
 use crate::base::panic::Contained;
 use crate::base::rng::Rng;
 use crate::base::text::Sanitized;
-use crate::pattern::delivery::QueueError;
 use crate::pattern::delivery::message::Retained;
+use crate::pattern::delivery::{QueueError, Rejection};
 use crate::wire::EncodeError;
+
+/// The rejected messages of a durable queue, by sequence number.
+pub(super) type Kept<M> = BTreeMap<u64, (Rejection, Retained<M>)>;
 
 /// The contents of a durable queue at load time.
 #[non_exhaustive]
@@ -30,13 +33,15 @@ pub struct Loaded<M> {
     pub next: u64,
     /// Unconfirmed messages in ascending sequence order.
     pub unconfirmed: Vec<(u64, Arc<M>)>,
-    /// Unconfirmed messages that could not be deserialized, with the reasons. They are logged and
+    /// Messages that could not be deserialized, with the reasons. They are logged and
     /// skipped, and remain in the queue. Empty by default.
     pub unreadable: Vec<(u64, Arc<str>)>,
+    /// The messages that [`Batch::rejected`] has set aside. Empty by default.
+    pub rejected: Vec<(Rejection, Arc<M>)>,
 }
 
 impl<M> Loaded<M> {
-    /// Creates a load result with no unreadable messages.
+    /// Creates a load result with no unreadable or rejected messages.
     #[must_use]
     pub fn new(log: u64, epoch: u64, next: u64, unconfirmed: Vec<(u64, Arc<M>)>) -> Self {
         Self {
@@ -45,6 +50,7 @@ impl<M> Loaded<M> {
             next,
             unconfirmed,
             unreadable: Vec::new(),
+            rejected: Vec::new(),
         }
     }
 
@@ -53,6 +59,14 @@ impl<M> Loaded<M> {
         let messages = std::mem::take(&mut self.unconfirmed).into_iter();
         messages
             .map(|(seq, message)| (seq, Contained::new(message)))
+            .collect()
+    }
+
+    /// Takes the rejected messages out.
+    pub(super) fn take_rejected(&mut self) -> Kept<M> {
+        let rejected = std::mem::take(&mut self.rejected).into_iter();
+        rejected
+            .map(|(rejection, message)| (rejection.seq, (rejection, Contained::new(message))))
             .collect()
     }
 
@@ -75,6 +89,7 @@ impl<M> fmt::Debug for Loaded<M> {
             .field("next", &self.next)
             .field("unconfirmed", &self.unconfirmed.len())
             .field("unreadable", &self.unreadable)
+            .field("rejected", &self.rejected.len())
             .finish()
     }
 }
@@ -84,21 +99,27 @@ impl<M> fmt::Debug for Loaded<M> {
 pub struct Batch<M> {
     /// New messages in ascending sequence order.
     pub stored: Vec<(u64, Arc<M>)>,
-    /// Sequence numbers of confirmed or rejected messages to delete.
+    /// Sequence numbers of the messages to delete, whether they are unconfirmed or set aside.
     pub confirmed: Vec<u64>,
+    /// Stored messages to set aside as rejected. Empty by default.
+    pub rejected: Vec<Rejection>,
 }
 
 impl<M> Batch<M> {
     /// Creates a batch.
     #[must_use]
     pub fn new(stored: Vec<(u64, Arc<M>)>, confirmed: Vec<u64>) -> Self {
-        Self { stored, confirmed }
+        Self {
+            stored,
+            confirmed,
+            rejected: Vec::new(),
+        }
     }
 
     /// Returns `true` if there is nothing to write.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.stored.is_empty() && self.confirmed.is_empty()
+        self.stored.is_empty() && self.confirmed.is_empty() && self.rejected.is_empty()
     }
 }
 
@@ -107,6 +128,7 @@ impl<M> fmt::Debug for Batch<M> {
         f.debug_struct("Batch")
             .field("stored", &self.stored.len())
             .field("confirmed", &self.confirmed)
+            .field("rejected", &self.rejected)
             .finish()
     }
 }
@@ -123,6 +145,9 @@ impl<M> fmt::Debug for Batch<M> {
 /// - Storing a sequence number again has no effect, even after it was confirmed. This makes it safe
 ///   to retry a write whose outcome is unknown.
 /// - Confirmed messages are deleted.
+/// - A message in [`Batch::rejected`] stays stored until it is in [`Batch::confirmed`], and is loaded
+///   in [`Loaded::rejected`]. A queue that ignores both `rejected` fields loses nothing: it loads the
+///   message as unconfirmed, so each new producer sends it again.
 ///
 /// Methods may be slow but must not block the thread. Move blocking work to a separate thread.
 pub trait DurableQueue<M>: Send + 'static {
@@ -188,8 +213,8 @@ impl<M: Send + Sync + 'static, Q: DurableQueue<M>> AnyQueue<M> for Q {
 
 /// An in-memory queue that outlives its producer but not the process. Clones share the queue.
 ///
-/// Its contents survive when the producer stops, is fenced or panics. Its size is bounded by the
-/// producer's window.
+/// Its contents survive when the producer stops, is fenced or panics. It holds up to a window of
+/// unconfirmed messages, and rejected messages until they are sent again or discarded.
 ///
 /// ```
 /// use akt::pattern::delivery::MemoryQueue;
@@ -204,6 +229,7 @@ struct Memory<M> {
     epoch: u64,
     next: u64,
     messages: BTreeMap<u64, Retained<M>>,
+    rejected: Kept<M>,
 }
 
 impl<M> MemoryQueue<M> {
@@ -215,6 +241,7 @@ impl<M> MemoryQueue<M> {
             epoch: 0,
             next: 1,
             messages: BTreeMap::new(),
+            rejected: BTreeMap::new(),
         })))
     }
 
@@ -239,12 +266,13 @@ impl<M: Send + Sync + 'static> DurableQueue<M> for MemoryQueue<M> {
         let unconfirmed = messages
             .map(|(&seq, message)| (seq, Arc::clone(message)))
             .collect();
-        Ok(Loaded::new(
-            memory.log,
-            memory.epoch,
-            memory.next,
-            unconfirmed,
-        ))
+        let mut loaded = Loaded::new(memory.log, memory.epoch, memory.next, unconfirmed);
+        for (rejection, message) in memory.rejected.values() {
+            loaded
+                .rejected
+                .push((rejection.clone(), Arc::clone(message)));
+        }
+        Ok(loaded)
     }
 
     async fn write(&mut self, epoch: u64, batch: &Batch<M>) -> Result<(), QueueError> {
@@ -259,10 +287,18 @@ impl<M: Send + Sync + 'static> DurableQueue<M> for MemoryQueue<M> {
                 memory.messages.insert(*seq, message);
             }
         }
-        let confirmed = batch.confirmed.iter();
-        let gone: Vec<_> = confirmed
-            .filter_map(|seq| memory.messages.remove(seq))
-            .collect();
+        for rejection in &batch.rejected {
+            if let Some(message) = memory.messages.remove(&rejection.seq) {
+                memory
+                    .rejected
+                    .insert(rejection.seq, (rejection.clone(), message));
+            }
+        }
+        let mut gone = Vec::new();
+        for seq in &batch.confirmed {
+            gone.extend(memory.messages.remove(seq));
+            gone.extend(memory.rejected.remove(seq).map(|(_, message)| message));
+        }
         // Release the lock first, since a message's destructor may access the queue.
         drop(memory);
         drop(gone);

@@ -58,7 +58,7 @@ where
             actor,
             jobs,
             dismissed: false,
-            asks: Asks::new(),
+            asks: Asks::new(Arc::clone(&name)),
             stopped,
             is_stopped: false,
             pool,

@@ -204,6 +204,11 @@ impl Peer {
             }
             call.extras.get_or_insert_default().context = Some(context);
         }
+        // Only reliable delivery numbers its asks.
+        if body.sequence.is_some() {
+            let context = &mut call.extras.get_or_insert_default().context;
+            *context = Some(context.take().unwrap_or_default().for_delivery());
+        }
         body.set_origin(call, permissions);
         Ok(body)
     }

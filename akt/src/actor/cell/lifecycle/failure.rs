@@ -159,6 +159,11 @@ impl Turn {
         });
         match directive {
             Directive::Restart if !has_factory => Verdict::Stop,
+            // The producer limits and delays the attempts of this message. If they also used up the
+            // actor's restarts, a few bad messages would keep all later ones from being handled.
+            Directive::Restart if failure.is_of_delivery && !restart.is_never() => {
+                Verdict::Restart(Duration::ZERO)
+            }
             directive => self
                 .extras()
                 .budget

@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use crate::base::time::{Instant, later};
 use crate::pattern::delivery::proto::Intake;
+use crate::pattern::delivery::proto::attempts::Attempts;
 use crate::pattern::delivery::proto::entries::{Entries, Entry};
 use crate::pattern::delivery::proto::frame::{
     Answer, Body, Part, Rejection, Report, ToConsumer, ToProducer, What, fenced,
@@ -51,10 +52,12 @@ pub(crate) struct Handing<T> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Confirmed,
-    /// It counts as an attempt.
+    /// The handler failed, and the message may be the cause.
     Failed {
         reason: Arc<str>,
     },
+    /// The handler may have run, but the message did not cause the failure.
+    Interrupted,
     /// The message was not handled, so this does not count as an attempt.
     NotHandled,
 }
@@ -71,6 +74,9 @@ pub(crate) struct Consumer<T> {
     confirmed: u64,
     entries: Entries<T>,
     rejected: BTreeMap<u64, Rejection>,
+    /// Rejections that the producer has acknowledged, one for each message that it has kept. Its
+    /// next session clears them.
+    acknowledged: BTreeMap<u64, Rejection>,
     /// Messages in flight to the handler, including those of earlier logs.
     in_flight: usize,
     handings: u64,
@@ -99,6 +105,7 @@ impl<T: Clone> Consumer<T> {
             confirmed: 0,
             entries: Entries::new(1),
             rejected: BTreeMap::new(),
+            acknowledged: BTreeMap::new(),
             in_flight: 0,
             handings: 0,
             unreached: 0,
@@ -180,7 +187,11 @@ impl<T: Clone> Consumer<T> {
         }
         if base > self.base {
             self.base = base;
-            self.rejected = self.rejected.split_off(&base);
+            let unacknowledged = self.rejected.split_off(&base);
+            let acknowledged = std::mem::replace(&mut self.rejected, unacknowledged);
+            if self.intake.keeps_rejected {
+                self.acknowledged.extend(acknowledged);
+            }
             // An earlier incarnation of this consumer confirmed these messages.
             if base - 1 > self.confirmed {
                 self.confirmed = base - 1;
@@ -197,12 +208,16 @@ impl<T: Clone> Consumer<T> {
             // The new session may use different chunk boundaries.
             self.entries
                 .retain(|entry| !matches!(entry, Entry::Parts(_)));
+            // If the queue has not recorded a rejection, the new session sends the message again. It
+            // would take a report without the rejection for a confirmation, and delete the message.
+            self.rejected.extend(self.acknowledged.split_off(&base));
         } else {
             self.entries = Entries::new(base);
             self.rejected.clear();
             self.confirmed = base - 1;
             self.base = base;
         }
+        self.acknowledged.clear();
         self.intake = intake;
         self.producer = Some(producer);
         self.departed = false;
@@ -269,30 +284,32 @@ impl<T: Clone> Consumer<T> {
             return;
         }
         let Some(Entry::Handed {
-            payload, attempts, ..
+            payload,
+            mut attempts,
+            ..
         }) = self.entries.put(seq, Entry::Done)
         else {
             return;
         };
-        let (attempts, wait) = match outcome {
+        let wait = match outcome {
             Outcome::Confirmed => {
                 self.unreached = 0;
                 return self.settle();
             }
             Outcome::Failed { reason } => {
                 self.unreached = 0;
-                if attempts >= self.intake.attempts {
-                    return self.reject(seq, attempts, &reason);
+                attempts.charge();
+                if attempts.is_exhausted(self.intake.attempts) {
+                    return self.reject(seq, attempts.made, &reason);
                 }
-                (
-                    attempts,
-                    self.intake.retry.delay(attempts.saturating_sub(1), 0),
-                )
+                self.intake.retry.delay(attempts.backoff_step(), 0)
             }
+            Outcome::Interrupted => self.intake.retry.delay(attempts.backoff_step(), 0),
             Outcome::NotHandled => {
                 let wait = self.intake.retry.delay(self.unreached, 0);
                 self.unreached = self.unreached.saturating_add(1);
-                (attempts.saturating_sub(1), wait)
+                attempts.cancel();
+                wait
             }
         };
         if self.departed {
@@ -328,12 +345,13 @@ impl<T: Clone> Consumer<T> {
         };
         self.in_flight += 1;
         self.handings += 1;
-        let attempt = attempts.saturating_add(1);
+        let mut attempts = *attempts;
+        let attempt = attempts.begin();
         let handing = self.handings;
         let payload = payload.clone();
         let handed = Entry::Handed {
             payload: payload.clone(),
-            attempts: attempt,
+            attempts,
             handing,
         };
         self.entries.put(seq, handed);
@@ -416,7 +434,7 @@ impl<T: Clone> Consumer<T> {
 fn ready<T>(payload: T) -> Entry<T> {
     Entry::Ready {
         payload,
-        attempts: 0,
+        attempts: Attempts::default(),
         until: None,
     }
 }

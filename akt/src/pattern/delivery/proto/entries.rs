@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use crate::base::time::Instant;
+use crate::pattern::delivery::proto::attempts::Attempts;
 use crate::pattern::delivery::proto::frame::{Assembly, Part, Partial};
 use crate::pattern::delivery::proto::ranges::{RangeSet, Ranges};
 
@@ -17,12 +18,12 @@ pub(super) enum Entry<T> {
     Parts(Assembly),
     Ready {
         payload: T,
-        attempts: u32,
+        attempts: Attempts,
         until: Option<Instant>,
     },
     Handed {
         payload: T,
-        attempts: u32,
+        attempts: Attempts,
         handing: u64,
     },
     Done,

@@ -108,12 +108,28 @@ pub(crate) struct Partial {
     pub(crate) missing: Ranges,
 }
 
-/// A rejected message.
+/// The record of why a message was rejected, which a durable queue stores with the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Rejection {
-    pub(crate) seq: u64,
-    pub(crate) attempts: u32,
-    pub(crate) reason: Arc<str>,
+#[non_exhaustive]
+pub struct Rejection {
+    /// The message's sequence number.
+    pub seq: u64,
+    /// The number of attempts made.
+    pub attempts: u32,
+    /// The error from the last attempt.
+    pub reason: Arc<str>,
+}
+
+impl Rejection {
+    /// Creates a rejection.
+    #[must_use]
+    pub fn new(seq: u64, attempts: u32, reason: Arc<str>) -> Self {
+        Self {
+            seq,
+            attempts,
+            reason,
+        }
+    }
 }
 
 /// Cuts bytes into parts of at most `size` bytes, which share the memory of the whole.

@@ -15,6 +15,8 @@ pub(crate) struct Intake<T> {
     pub(crate) attempts: u32,
     /// How long to wait between attempts.
     pub(crate) retry: Backoff,
+    /// Whether the producer leaves rejected messages in a durable queue.
+    pub(crate) keeps_rejected: bool,
     /// The maximum size of a chunked message.
     pub(crate) message_bytes: usize,
     /// The maximum size of buffered chunks. The next message in sequence may exceed it by up to

@@ -12,6 +12,7 @@
 //! carries the consumer's full state (confirmed, held and credit). Either side can therefore start
 //! at any time, and a lost frame is superseded by the next of its kind.
 
+mod attempts;
 mod consumer;
 mod entries;
 mod frame;
@@ -23,6 +24,7 @@ mod tests;
 mod work;
 
 pub(crate) use consumer::{Consumer, Outcome, SessionId, Ticket};
+pub use frame::Rejection;
 pub(crate) use frame::{ToConsumer, ToProducer, cut, fenced, gone};
 pub(crate) use intake::{Intake, Join};
 pub(crate) use producer::{Event, Producer, Session};

@@ -9,12 +9,19 @@
 //!              │  at once, if the worker is gone           │ NotHandled, or the worker is lost
 //!              └───────────────────────────────────────────┘
 //! ```
+//!
+//! A handler's error does not say whether the job or the worker is at fault, so the queue compares
+//! workers. A worker is *failing* from a failure until its next confirmation. Its further failures
+//! cost a job nothing as long as another worker may succeed with that job. A failing worker is always
+//! free and would attract most jobs, so it is also paused, unless all workers are failing.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use crate::base::backoff::Backoff;
+use crate::base::limits::DELIVERY_WORKER_PAUSE;
 use crate::base::time::{Instant, later};
+use crate::pattern::delivery::proto::attempts::Attempts;
 use crate::pattern::delivery::proto::consumer::Outcome;
 
 /// A worker ID, unique within a queue.
@@ -48,7 +55,9 @@ pub(crate) enum Verdict<T> {
 #[derive(Debug)]
 struct Job<T> {
     payload: T,
-    attempts: u32,
+    attempts: Attempts,
+    /// The workers that have failed this job.
+    failed_on: Vec<WorkerId>,
     /// The assigned worker.
     with: Option<WorkerId>,
     /// The worker of the last failed attempt.
@@ -64,6 +73,18 @@ struct Worker {
     jobs: BTreeSet<u64>,
     /// The assignment counter at its last job. Ties go to the least recently used worker.
     turn: u64,
+    /// Its latest outcome was not a confirmation.
+    is_failing: bool,
+    /// The number of pauses since its last confirmation.
+    pauses: u32,
+    paused_until: Option<Instant>,
+}
+
+impl<T> Job<T> {
+    /// Returns `false` if the worker was removed, or if it is failing and has already failed this job.
+    fn may_succeed_on(&self, id: WorkerId, worker: &Worker) -> bool {
+        worker.demand > 0 && !(worker.is_failing && self.failed_on.contains(&id))
+    }
 }
 
 /// Jobs and workers.
@@ -78,6 +99,8 @@ pub(crate) struct WorkQueue<T> {
     workers: BTreeMap<WorkerId, Worker>,
     /// Workers with demand, the least loaded first.
     free: BTreeSet<(usize, u64, WorkerId)>,
+    /// The ends of the workers' pauses.
+    paused: BTreeSet<(Instant, WorkerId)>,
     turns: u64,
     verdicts: VecDeque<Verdict<T>>,
 }
@@ -94,6 +117,7 @@ impl<T: Clone> WorkQueue<T> {
             delayed: BTreeSet::new(),
             workers: BTreeMap::new(),
             free: BTreeSet::new(),
+            paused: BTreeSet::new(),
             turns: 0,
             verdicts: VecDeque::new(),
         }
@@ -110,6 +134,13 @@ impl<T: Clone> WorkQueue<T> {
         self.workers.contains_key(&id)
     }
 
+    /// Returns `true` if the worker has been paused since its last confirmation.
+    pub(crate) fn is_throttled(&self, id: WorkerId) -> bool {
+        self.workers
+            .get(&id)
+            .is_some_and(|worker| worker.pauses > 0)
+    }
+
     #[cfg(test)]
     pub(crate) fn jobs(&self) -> usize {
         self.jobs.len()
@@ -123,7 +154,8 @@ impl<T: Clone> WorkQueue<T> {
         self.next = seq.saturating_add(1);
         let job = Job {
             payload,
-            attempts: 0,
+            attempts: Attempts::default(),
+            failed_on: Vec::new(),
             with: None,
             last: None,
             until: None,
@@ -139,6 +171,9 @@ impl<T: Clone> WorkQueue<T> {
             demand,
             jobs: BTreeSet::new(),
             turn: 0,
+            is_failing: false,
+            pauses: 0,
+            paused_until: None,
         });
         self.free.remove(&(worker.jobs.len(), worker.turn, id));
         worker.demand = demand;
@@ -177,6 +212,13 @@ impl<T: Clone> WorkQueue<T> {
         seq: u64,
         outcome: Outcome,
     ) {
+        let was_failing = self.workers.get(&worker).is_some_and(|one| one.is_failing);
+        if outcome == Outcome::Confirmed {
+            self.note_success(worker);
+        } else {
+            self.note_failure(now, worker);
+        }
+        // This also updates `free` for a pause that has just begun or ended.
         self.relieve(worker, seq);
         let Some(job) = self.jobs.get_mut(&seq) else {
             return;
@@ -192,20 +234,25 @@ impl<T: Clone> WorkQueue<T> {
                 self.verdicts.push_back(Verdict::Confirmed { seq });
             }
             Outcome::Failed { reason } if current => {
-                job.with = None;
-                job.last = Some(worker);
-                if job.attempts >= self.attempts {
+                if !job.failed_on.contains(&worker) {
+                    job.failed_on.push(worker);
+                }
+                let mut workers = self.workers.iter();
+                let is_worker_suspect =
+                    was_failing && workers.any(|(&id, other)| job.may_succeed_on(id, other));
+                if !is_worker_suspect {
+                    job.attempts.charge();
+                }
+                if job.attempts.is_exhausted(self.attempts) {
                     self.reject(seq, reason);
                 } else {
-                    let wait = self.retry.delay(job.attempts.saturating_sub(1), 0);
-                    let until = later(now, wait);
-                    job.until = Some(until);
-                    self.delayed.insert((until, seq));
+                    self.retry_later(now, seq);
                 }
             }
+            Outcome::Interrupted if current => self.retry_later(now, seq),
             Outcome::NotHandled if current => {
-                job.with = None;
-                job.attempts = job.attempts.saturating_sub(1);
+                job.last = job.with.take();
+                job.attempts.cancel();
                 // Back off to avoid spinning on a temporarily unreachable worker.
                 if self.workers.get(&worker).is_some_and(|one| one.demand > 0) {
                     let until = later(now, self.retry.delay(0, 0));
@@ -215,7 +262,7 @@ impl<T: Clone> WorkQueue<T> {
                     self.ready.insert(seq);
                 }
             }
-            Outcome::Failed { .. } | Outcome::NotHandled => {}
+            Outcome::Failed { .. } | Outcome::Interrupted | Outcome::NotHandled => {}
         }
     }
 
@@ -229,11 +276,18 @@ impl<T: Clone> WorkQueue<T> {
             self.delayed.pop_first();
             self.ready.insert(seq);
         }
+        while let Some(&(until, id)) = self.paused.first()
+            && until <= now
+        {
+            self.paused.pop_first();
+            if let Some(worker) = self.workers.get_mut(&id) {
+                worker.paused_until.take_if(|end| *end == until);
+            }
+            self.list(id);
+        }
+
         let seq = *self.ready.first()?;
-        let last = self.jobs.get(&seq)?.last;
-        // Prefer a worker other than the one that last failed this job.
-        let other = |free: &&(usize, u64, WorkerId)| Some(free.2) != last;
-        let &(_, _, worker) = self.free.iter().find(other).or_else(|| self.free.first())?;
+        let worker = self.choose_worker(self.jobs.get(&seq)?)?;
         self.unlist(worker);
         self.ready.remove(&seq);
         self.turns += 1;
@@ -243,20 +297,22 @@ impl<T: Clone> WorkQueue<T> {
         }
         self.list(worker);
         let job = self.jobs.get_mut(&seq)?;
-        job.attempts = job.attempts.saturating_add(1);
+        let attempt = job.attempts.begin();
         job.until = None;
         job.with = Some(worker);
         Some(Assignment {
             worker,
             seq,
-            attempt: job.attempts,
+            attempt,
             payload: job.payload.clone(),
         })
     }
 
-    /// Returns when the next retry is due.
+    /// Returns when the next retry is due or the next pause ends.
     pub(crate) fn poll_timeout(&self) -> Option<Instant> {
-        self.delayed.first().map(|&(until, _)| until)
+        let retry = self.delayed.first().map(|&(until, _)| until);
+        let pause = self.paused.first().map(|&(until, _)| until);
+        retry.into_iter().chain(pause).min()
     }
 
     pub(crate) fn poll_verdict(&mut self) -> Option<Verdict<T>> {
@@ -265,11 +321,55 @@ impl<T: Clone> WorkQueue<T> {
 
     // ---- internals
 
+    /// Prefers a free worker that may succeed, and then any but the one that last failed the job.
+    fn choose_worker(&self, job: &Job<T>) -> Option<WorkerId> {
+        let mut free = self.free.iter().map(|&(_, _, id)| id);
+        let mut others = free.clone().filter(|id| Some(*id) != job.last);
+        let promising = others.clone().find(|id| {
+            let worker = self.workers.get(id);
+            worker.is_some_and(|worker| job.may_succeed_on(*id, worker))
+        });
+        promising.or_else(|| others.next()).or_else(|| free.next())
+    }
+
+    fn retry_later(&mut self, now: Instant, seq: u64) {
+        if let Some(job) = self.jobs.get_mut(&seq) {
+            let until = later(now, self.retry.delay(job.attempts.backoff_step(), 0));
+            job.last = job.with.take();
+            job.until = Some(until);
+            self.delayed.insert((until, seq));
+        }
+    }
+
+    fn note_success(&mut self, id: WorkerId) {
+        if let Some(worker) = self.workers.get_mut(&id) {
+            worker.is_failing = false;
+            worker.pauses = 0;
+            worker.paused_until = None;
+        }
+    }
+
+    /// Marks a worker as failing. If it already was, and another worker is not, it is paused.
+    fn note_failure(&mut self, now: Instant, id: WorkerId) {
+        let mut workers = self.workers.values();
+        let is_any_working = workers.any(|worker| worker.demand > 0 && !worker.is_failing);
+        let Some(worker) = self.workers.get_mut(&id) else {
+            return;
+        };
+        let was_failing = std::mem::replace(&mut worker.is_failing, true);
+        if was_failing && is_any_working && worker.demand > 0 && worker.paused_until.is_none() {
+            let until = later(now, DELIVERY_WORKER_PAUSE.delay(worker.pauses, 0));
+            worker.pauses = worker.pauses.saturating_add(1);
+            worker.paused_until = Some(until);
+            self.paused.insert((until, id));
+        }
+    }
+
     fn reject(&mut self, seq: u64, reason: Arc<str>) {
         if let Some(job) = self.jobs.remove(&seq) {
             self.verdicts.push_back(Verdict::Rejected {
                 seq,
-                attempts: job.attempts,
+                attempts: job.attempts.made,
                 reason,
                 payload: job.payload,
             });
@@ -291,12 +391,13 @@ impl<T: Clone> WorkQueue<T> {
         }
     }
 
-    /// Marks a worker as free if it has spare demand, or drops it if it is removed and idle.
+    /// Marks a worker as free if it has spare demand and is not paused, or drops it if it is removed
+    /// and idle.
     fn list(&mut self, id: WorkerId) {
         let Some(worker) = self.workers.get(&id) else {
             return;
         };
-        if worker.jobs.len() < worker.demand {
+        if worker.jobs.len() < worker.demand && worker.paused_until.is_none() {
             self.free.insert((worker.jobs.len(), worker.turn, id));
         } else if worker.demand == 0 && worker.jobs.is_empty() {
             self.workers.remove(&id);

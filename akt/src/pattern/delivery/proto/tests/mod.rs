@@ -31,6 +31,7 @@ pub(super) fn producer(next: u64) -> Producer<&'static str> {
 
 pub(super) fn intake(window: u64) -> Intake<&'static str> {
     Intake {
+        keeps_rejected: false,
         window,
         in_flight: 1,
         attempts: 2,

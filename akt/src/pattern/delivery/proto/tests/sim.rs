@@ -405,6 +405,7 @@ fn resend() -> Backoff {
 
 fn intake(window: u64, in_flight: usize, cut: Option<usize>) -> Intake<u64> {
     Intake {
+        keeps_rejected: false,
         window,
         in_flight,
         attempts: ATTEMPTS,
