@@ -322,6 +322,67 @@ async fn same_name_replaces_the_task() {
     assert_ne!(keys.first(), keys.last());
 }
 
+/// Returns the largest number of tasks whose futures existed at once.
+fn most_at_once(log: &Log) -> usize {
+    let mut running = 0;
+    let mut most = 0;
+    for entry in log.all() {
+        running += usize::from(entry.starts_with("attempt "));
+        running -= usize::from(entry == "ended");
+        most = most.max(running);
+    }
+    most
+}
+
+#[tokio::test(start_paused = true)]
+async fn replacement_begins_after_the_old_future_is_dropped() {
+    #[derive(Debug, Clone, Copy)]
+    enum Way {
+        Start,
+        CancelAndStart,
+        Transaction,
+    }
+
+    for way in [Way::Start, Way::CancelAndStart, Way::Transaction] {
+        for latency in [0, 10, 200].map(Duration::from_millis) {
+            let store = MemoryStore::new();
+            let host = Host::on(store.clone()).await;
+            let voter = host.node.grain::<Tally>("b".to_owned());
+            store.inject(Fault::Slow(latency));
+            let mut ticks = tokio::time::interval(Duration::from_millis(50));
+            for _ in 0..20 {
+                ticks.tick().await;
+                let begin = host.tally.begin("t".to_owned(), count(1, 3));
+                match way {
+                    Way::Start => begin.await.unwrap(),
+                    Way::CancelAndStart => {
+                        tokio::try_join!(biased; host.tally.cancel_after(0), begin).unwrap();
+                    }
+                    Way::Transaction => {
+                        let calls = (begin, voter.vote(true));
+                        host.node.transaction(calls).await.unwrap();
+                    }
+                }
+            }
+            pass(6).await;
+            assert_eq!(most_at_once(&host.log), 1, "{way:?}, {latency:?}");
+            assert_eq!(host.totals().await, [1], "{way:?}, {latency:?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn task_does_not_wait_for_another_name_or_grain() {
+    for (key, name) in [("a", "s"), ("a", "u"), ("b", "t")] {
+        let host = Host::on(MemoryStore::new()).await;
+        host.begin(count(1, 3)).await;
+        let other = host.node.grain::<Tally>(key.to_owned());
+        other.begin(name.to_owned(), count(1, 3)).await.unwrap();
+        pass(1).await;
+        assert_eq!(most_at_once(&host.log), 2, "{key}, {name}");
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn aborted_transaction_neither_starts_nor_replaces_a_task() {
     let host = Host::on(MemoryStore::new()).await;

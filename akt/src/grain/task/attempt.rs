@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use parking_lot::Mutex;
-use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
+use tokio::sync::{MutexGuard, Notify, OwnedSemaphorePermit, watch};
 
 use super::Outcome;
 use super::kind::Kind;
@@ -40,6 +40,10 @@ pub(super) const RETRY: Backoff =
 /// Limits how fast a queue is retried during an outage.
 const UNREAD_PAUSE: Duration = Duration::from_secs(1);
 
+/// Shared by a node's attempts with the same grain and task name. An attempt holds it for as long as
+/// the task's future exists.
+pub(super) type NameLock = Arc<tokio::sync::Mutex<()>>;
+
 pub(super) struct Attempt {
     pub(super) runner: Runner,
     pub(super) entry: Entry,
@@ -47,6 +51,7 @@ pub(super) struct Attempt {
     pub(super) kind: Arc<Kind>,
     pub(super) entity: EntityId,
     pub(super) id: AttemptId,
+    pub(super) name_lock: NameLock,
     /// Makes the attempt check at once whether it is still current.
     pub(super) recheck: Notify,
     /// Ends the attempt, because the grain has replied that it is outdated.
@@ -124,7 +129,7 @@ pub(super) async fn send_report(
 }
 
 impl Attempt {
-    pub(super) fn new(runner: Runner, kind: Arc<Kind>, entry: Entry) -> Self {
+    pub(super) fn new(runner: Runner, kind: Arc<Kind>, entry: Entry, name_lock: NameLock) -> Self {
         Self {
             entity: entry.job.location.entity(),
             id: entry.job.attempt_on(runner.addr().to_string()),
@@ -136,6 +141,7 @@ impl Attempt {
             runner,
             kind,
             entry,
+            name_lock,
         }
     }
 
@@ -299,7 +305,24 @@ impl Attempt {
         self.commit(action).await;
     }
 
+    /// Waits until this node has dropped the future of the attempt that this one replaces.
+    async fn lock_name(&self) -> MutexGuard<'_, ()> {
+        if let Ok(guard) = self.name_lock.try_lock() {
+            return guard;
+        }
+        tracing::debug!(
+            task = self.kind.spec.policy.name,
+            name = name_in(&self.id.name),
+            "waiting for a replaced task to end"
+        );
+        // If the grain is on another node, nothing has told the holder yet.
+        self.runner.registry.recheck_others(&self.entry.job);
+        self.name_lock.lock().await
+    }
+
     async fn work_with_timeout(self: &Arc<Self>, task: StoredTask) -> Outcome {
+        // Declared before the task's future, so that it is dropped after it, also on cancellation.
+        let _name = self.lock_name().await;
         let work = self.work(task).boxed();
         let Some(timeout) = self.kind.spec.timeout else {
             return work.await;

@@ -41,6 +41,20 @@ pub(super) struct Registry {
     pub(super) is_isolating: watch::Sender<bool>,
 }
 
+/// Returns the attempts of one grain's tasks with one name, whatever their types.
+pub(super) fn attempts_at<'a>(
+    jobs: &'a OrderedMap<Job, Spawned>,
+    location: &'a Location,
+) -> impl Iterator<Item = &'a Attempt> {
+    let first = Job {
+        location: location.clone(),
+        ..Job::default()
+    };
+    jobs.range(first..)
+        .take_while(move |(job, _)| job.location == *location)
+        .map(|(_, spawned)| &*spawned.attempt)
+}
+
 /// Returns the markers by which this node announces its task types.
 pub(in crate::grain) fn markers(system: &ActorSystem) -> Vec<KindId> {
     let mut markers = Vec::new();
@@ -129,16 +143,17 @@ impl Registry {
                 kind.changed.notify_one();
             }
         }
-        let first = Job {
-            location: location.clone(),
-            ..Job::default()
-        };
-        let jobs = self.jobs.lock();
-        for (_, spawned) in jobs
-            .range(first..)
-            .take_while(|(job, _)| job.location == *location)
-        {
-            spawned.attempt.recheck.notify_one();
+        for attempt in attempts_at(&self.jobs.lock(), location) {
+            attempt.recheck.notify_one();
+        }
+    }
+
+    /// Makes the other attempts with the grain and name of `job` check whether they are current.
+    pub(super) fn recheck_others(&self, job: &Job) {
+        for attempt in attempts_at(&self.jobs.lock(), &job.location) {
+            if attempt.entry.job != *job {
+                attempt.recheck.notify_one();
+            }
         }
     }
 

@@ -15,7 +15,7 @@ use super::protocol::{
     Command, Entry, Job, Listed, Location, NoReply, Reply, SchedulerRequest, Stage, TaskRequest,
     ask_member,
 };
-use super::registry::{Registry, Spawned};
+use super::registry::{Registry, Spawned, attempts_at};
 use super::{scan, scheduler};
 use crate::base::limits::{TASK_COMMIT_TIMEOUT, TASK_SCANNED_CHECK_INTERVAL, TASK_WATCH_TIME};
 use crate::base::ordered::CompactSort;
@@ -381,7 +381,6 @@ impl Runner {
         launch: Launch,
     ) -> Option<watch::Receiver<Stage>> {
         let job = entry.job.clone();
-        let attempt = Arc::new(Attempt::new(self.clone(), Arc::clone(kind), entry));
         // Locked first, so that a drain either sees the attempt or prevents it.
         let mut jobs = self.registry.jobs.lock();
         if jobs.contains_key(&job) {
@@ -393,6 +392,16 @@ impl Runner {
             }
             return None;
         }
+        let name_lock = attempts_at(&jobs, &job.location)
+            .next()
+            .map(|earlier| Arc::clone(&earlier.name_lock))
+            .unwrap_or_default();
+        let attempt = Arc::new(Attempt::new(
+            self.clone(),
+            Arc::clone(kind),
+            entry,
+            name_lock,
+        ));
         let stage = attempt.stage.subscribe();
         let work = run(Arc::clone(&attempt), launch);
         let spawned = Spawned {
