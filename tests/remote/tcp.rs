@@ -91,6 +91,38 @@ async fn reset_connections_lose_no_message() -> TestResult {
     Ok(())
 }
 
+/// A relay of one connection stands in for a firewall. `outage::crashes` uses real ones.
+#[tokio::test]
+async fn node_that_refuses_connections_calls_its_peer_back() -> TestResult {
+    for server_sees_reset in [false, true] {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let public = listener.local_addr()?;
+        let server = start(over(Transport::Tcp)).await?;
+        server.account().await?;
+        let caller = start(over(Transport::Tcp)).await?;
+
+        let mut server_side = TcpStream::connect(server.addr()).await?;
+        let relay = async {
+            let (mut caller_side, _) = listener.accept().await?;
+            drop(listener);
+            copy_bidirectional(&mut caller_side, &mut server_side).await
+        };
+        let account = tokio::select! {
+            found = soon(caller.remote.lookup::<Account>(public, "account")) => found?,
+            ended = relay => panic!("{ended:?}"),
+        };
+        if server_sees_reset {
+            drop(server_side);
+        }
+
+        for number in 0..100 {
+            account.note(number).tell()?;
+        }
+        assert_eq!(soon(account.log()).await?, Vec::from_iter(0..100));
+    }
+    Ok(())
+}
+
 #[tokio::test]
 async fn only_authenticated_connections_stay_open() -> TestResult {
     let server = start(over(Transport::Tcp).max_handshakes(1)).await?;

@@ -5,6 +5,7 @@
 
 pub(crate) mod abandoned;
 mod accept;
+mod callback;
 pub(crate) mod closed_ports;
 pub(crate) mod connection;
 pub(super) mod dial;

@@ -9,11 +9,14 @@
 //!
 //! If an incoming link breaks, its packets go to the peer's advertised address instead. A peer that
 //! has restarted answers them with a stateless reset, as it would over UDP.
+//! A peer that cannot reconnect adopts that stream as a [callback](super::callback).
 //!
 //! TCP authenticates nothing. An incoming link counts as a handshake until an admitted QUIC
 //! connection [uses](Tcp::keep_open) it, and is closed if none has for the timeout.
 
 use std::collections::HashMap;
+use std::convert::Infallible;
+use std::future::pending;
 use std::io::{self, IoSliceMut};
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -32,6 +35,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc};
 use crate::base::{limits, time};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::remote::node_id::is_client;
+use crate::remote::quic::callback::{ADOPTED, Callback, CallbackSlot, ConnectionId, StallDetector};
 use crate::remote::quic::closed_ports::ClosedPorts;
 use crate::remote::quic::socket::MAX_UDP_PAYLOAD;
 
@@ -131,6 +135,7 @@ impl TcpSocket {
     fn start<F: Future<Output = ()> + Send + 'static>(
         self: &Arc<Self>,
         peer: SocketAddr,
+        callbacks: Option<Arc<CallbackSlot>>,
         work: impl FnOnce(Arc<Link>) -> F,
     ) -> Running {
         let link = Arc::new(Link {
@@ -140,6 +145,8 @@ impl TcpSocket {
             queued: Notify::new(),
             confirmed: Notify::new(),
             advertised: OnceLock::new(),
+            stall: StallDetector::default(),
+            callbacks,
             inbound: self.inbound.clone(),
             closed: Arc::clone(&self.closed),
         });
@@ -176,9 +183,9 @@ impl Tcp {
             peer.set_ip(v4.ip().to_ipv6_mapped().into());
         }
         let mut links = socket.links.lock();
-        links
-            .entry(peer)
-            .or_insert_with(|| socket.start(peer, |link| link.run_outgoing(peer)));
+        links.entry(peer).or_insert_with(|| {
+            socket.start(peer, Some(Arc::default()), |link| link.run_outgoing(peer))
+        });
     }
 
     /// Keeps open the link that `connection` uses, following it to a new one. Never completes.
@@ -187,6 +194,7 @@ impl Tcp {
             let peer = connection.remote_address();
             if let Some(link) = self.0.upgrade().and_then(|socket| socket.link(peer)) {
                 link.confirmed.notify_one();
+                link.stall.set_round_trip(connection.rtt());
                 if !is_client(advertised) {
                     link.advertised.get_or_init(|| advertised);
                 }
@@ -218,10 +226,21 @@ impl Tcp {
         }
     }
 
+    /// Returns the slot of the outgoing link whose connection `packet` belongs to.
+    fn callback_slot(&self, packet: &[u8]) -> Option<Arc<CallbackSlot>> {
+        let id = ConnectionId::of(packet)?;
+        let socket = self.0.upgrade()?;
+        let links = socket.links.lock();
+        let mut slots = links.values().filter_map(|it| it.link.callbacks.as_ref());
+        slots.find(|slot| slot.is_for(id)).cloned()
+    }
+
     fn add_incoming(&self, stream: TcpStream, peer: SocketAddr, permit: OwnedSemaphorePermit) {
         if let Some(socket) = self.0.upgrade() {
             let mut links = socket.links.lock();
-            let running = socket.start(peer, |link| link.run_incoming(stream, permit));
+            let running = socket.start(peer, None, |link| {
+                link.run_incoming(self.clone(), stream, permit)
+            });
             links.insert(peer, running);
         }
     }
@@ -237,6 +256,9 @@ struct Link {
     confirmed: Notify,
     /// Where the authenticated peer of an incoming link listens, unless it is a client.
     advertised: OnceLock<SocketAddr>,
+    stall: StallDetector,
+    /// `None` for an incoming link, whose peer migrates to a new link instead.
+    callbacks: Option<Arc<CallbackSlot>>,
     closed: Arc<ClosedPorts>,
     inbound: mpsc::Sender<Packet>,
 }
@@ -246,11 +268,9 @@ impl Link {
         let mut queue = self.queue.lock();
         let size = transmit.segment_size.unwrap_or(usize::MAX).max(1);
         for packet in transmit.contents.chunks(size) {
-            if let Ok(length) = u16::try_from(packet.len())
-                && queue.len() + packet.len() <= limits::REMOTE_TCP_SEND_BYTES
-            {
-                queue.extend_from_slice(&length.to_be_bytes());
-                queue.extend_from_slice(packet);
+            self.stall.note_sent(packet);
+            if queue.len() + packet.len() <= limits::REMOTE_TCP_SEND_BYTES {
+                push_packet(&mut queue, packet);
             }
         }
         drop(queue);
@@ -264,26 +284,82 @@ impl Link {
     }
 
     /// Connects whenever there is a packet to send, until there has been none for the timeout.
-    async fn run_outgoing(self: Arc<Self>, mut addr: SocketAddr) {
-        addr.set_ip(addr.ip().to_canonical());
-        while time::within(self.limits.timeout, self.has_packets())
-            .await
-            .is_some()
-        {
-            let connected = async {
-                let mut stream =
-                    in_time(self.limits.connect_timeout, TcpStream::connect(addr)).await?;
-                stream.set_nodelay(true)?;
-                stream.write_all(&PREAMBLE).await?;
-                self.exchange(stream).await
+    async fn run_outgoing(self: Arc<Self>, addr: SocketAddr) {
+        loop {
+            let dial = async {
+                time::within(self.limits.timeout, self.has_packets()).await?;
+                Some(self.connect(addr).await)
             };
-            self.log_end(connected.await);
-            // Each attempt needs a new packet, so QUIC's backoff also paces the attempts.
-            self.queue.lock().clear();
+            let callback = async { Some(self.callbacks.as_ref()?.receive().await) };
+            let ended = tokio::select! {
+                biased;
+                Some(callback) = callback => self.adopt(callback).await,
+                dialed = dial => match dialed {
+                    None => return,
+                    Some(Ok(stream)) => self.exchange(stream, pending::<Infallible>).await.map(drop),
+                    Some(Err(error)) => Err(error),
+                },
+            };
+            if ended.is_err() {
+                // Each attempt needs a new packet, so QUIC's backoff also paces the attempts.
+                self.queue.lock().clear();
+            }
+            self.log_end(ended);
         }
     }
 
-    async fn run_incoming(self: Arc<Self>, mut stream: TcpStream, permit: OwnedSemaphorePermit) {
+    async fn connect(&self, mut addr: SocketAddr) -> io::Result<TcpStream> {
+        addr.set_ip(addr.ip().to_canonical());
+        let mut stream = in_time(self.limits.connect_timeout, TcpStream::connect(addr)).await?;
+        stream.set_nodelay(true)?;
+        stream.write_all(&PREAMBLE).await?;
+        Ok(stream)
+    }
+
+    /// Uses a callback until it stalls, which can mean that a firewall now blocks this node's port.
+    async fn adopt(&self, Callback { mut stream, packet }: Callback) -> io::Result<()> {
+        tracing::debug!(peer = %self.peer, "the peer has replaced a broken TCP connection");
+        stream.write_all(&ADOPTED).await?;
+        self.deliver(packet).await?;
+        let unanswered = self.exchange(stream, || self.stall.stalled()).await?;
+        // With a packet to send, the link connects at once.
+        push_packet(&mut self.queue.lock(), &unanswered);
+        Ok(())
+    }
+
+    /// Calls the peer back whenever the link stalls, and returns the stream on which it replies.
+    async fn call_back(&self) -> TcpStream {
+        loop {
+            let packet = self.stall.stalled().await;
+            let Some(advertised) = self.advertised.get() else {
+                continue;
+            };
+            match self.try_call_back(*advertised, &packet).await {
+                Ok(stream) => return stream,
+                // A refusal is no evidence of a crash while the link's own stream is open.
+                Err(error) => tracing::debug!(peer = %advertised, %error, "a TCP callback failed"),
+            }
+        }
+    }
+
+    async fn try_call_back(&self, addr: SocketAddr, packet: &[u8]) -> io::Result<TcpStream> {
+        let mut stream = self.connect(addr).await?;
+        let mut bytes = Vec::new();
+        push_packet(&mut bytes, packet);
+        stream.write_all(&bytes).await?;
+        if stream.peek(&mut [0]).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        tracing::info!(peer = %addr, "replaced a stalled TCP connection; a firewall may block this node's port");
+        Ok(stream)
+    }
+
+    async fn run_incoming(
+        self: Arc<Self>,
+        tcp: Tcp,
+        mut stream: TcpStream,
+        permit: OwnedSemaphorePermit,
+    ) {
         let unused = async {
             let mut permit = Some(permit);
             while time::within(self.limits.timeout, self.confirmed.notified())
@@ -300,7 +376,16 @@ impl Link {
                 return Err(invalid("the peer is not an akt node"));
             }
             stream.set_nodelay(true)?;
-            self.exchange(stream).await
+
+            let packet = read_packet(&mut stream).await?;
+            if let Some(slot) = tcp.callback_slot(&packet) {
+                slot.offer(Callback { stream, packet });
+                return Ok(());
+            }
+            self.deliver(packet).await?;
+            loop {
+                stream = self.exchange(stream, || self.call_back()).await?;
+            }
         };
         self.log_end(tokio::select! {
             ended = connected => ended,
@@ -321,32 +406,60 @@ impl Link {
         }
     }
 
-    async fn exchange(&self, mut stream: TcpStream) -> io::Result<()> {
+    /// Runs until the stream fails or a future of `on_silence` completes. Each received packet
+    /// replaces that future with a new one.
+    async fn exchange<F: Future>(
+        &self,
+        mut stream: TcpStream,
+        on_silence: impl Fn() -> F,
+    ) -> io::Result<F::Output> {
         let (reader, writer) = stream.split();
         tokio::select! {
-            ended = self.read(reader) => ended,
-            ended = self.write(writer) => ended,
+            ended = self.read(reader, on_silence) => ended,
+            Err(error) = self.write(writer) => Err(error),
         }
     }
 
-    async fn read(&self, reader: impl AsyncRead + Unpin) -> io::Result<()> {
+    async fn read<F: Future>(
+        &self,
+        reader: impl AsyncRead + Unpin,
+        on_silence: impl Fn() -> F,
+    ) -> io::Result<F::Output> {
         let mut reader = BufReader::with_capacity(READ_BUFFER, reader);
         loop {
-            // After a partition, TCP's own retransmission could wait for minutes.
-            let bytes = in_time(self.limits.timeout, read_packet(&mut reader)).await?;
-            let from = self.peer;
-            if self.inbound.send(Packet { from, bytes }).await.is_err() {
-                return Ok(());
-            }
+            let packet = tokio::select! {
+                biased;
+                // After a partition, TCP's own retransmission could wait for minutes.
+                packet = in_time(self.limits.timeout, read_packet(&mut reader)) => packet?,
+                output = on_silence() => return Ok(output),
+            };
+            self.deliver(packet).await?;
         }
     }
 
-    async fn write(&self, mut writer: impl AsyncWrite + Unpin) -> io::Result<()> {
+    /// Passes a packet to quinn. Fails if the socket has been dropped.
+    async fn deliver(&self, bytes: Vec<u8>) -> io::Result<()> {
+        if let Some(callbacks) = &self.callbacks {
+            callbacks.note_received(&bytes);
+        }
+        let from = self.peer;
+        let sent = self.inbound.send(Packet { from, bytes }).await;
+        sent.map_err(|_| io::ErrorKind::BrokenPipe.into())
+    }
+
+    async fn write(&self, mut writer: impl AsyncWrite + Unpin) -> io::Result<Infallible> {
         loop {
             self.has_packets().await;
             let batch = std::mem::take(&mut *self.queue.lock());
             writer.write_all(&batch).await?;
         }
+    }
+}
+
+fn push_packet(buffer: &mut Vec<u8>, packet: &[u8]) {
+    if let Ok(length) = u16::try_from(packet.len()) {
+        buffer.extend_from_slice(&length.to_be_bytes());
+        buffer.extend_from_slice(packet);
     }
 }
 
