@@ -13,11 +13,11 @@ const CRASHED: &str = "refuses the packets of all members";
 
 fn start(cluster: &mut Cluster, transport: &'static str) {
     cluster.harness.bypass_relay(ALL.len());
-    cluster.harness.env = vec![
-        ("AKT_STORE", url(0).leak()),
+    cluster.harness.env.extend([
+        ("AKT_STORE", &*url(0).leak()),
         ("AKT_TRANSPORT", transport),
         (HAS_STRICT, "1"),
-    ];
+    ]);
     ALL.into_iter().for_each(|node| cluster.harness.start(node));
     cluster.wait_for_all();
 }
@@ -68,12 +68,13 @@ fn killed_process_fails_over_without_a_timeout_over_tcp() {
     isolated(|cluster| kill_in_turn(cluster, "tcp"));
 }
 
-/// Applies each rule for two seconds. `A` and `B` stand for the ports of two nodes.
+/// Applies each rule for two seconds. `A`, `B` and `C` stand for the nodes' ports.
 fn reject(mut cluster: Cluster, transport: &'static str, rules: &[&str]) {
     start(&mut cluster, transport);
     for rule in rules {
         let port = |node| cluster.harness.addr(node).port().to_string();
         let rule = rule.replace('A', &port(1)).replace('B', &port(2));
+        let rule = rule.replace('C', &port(0));
         let chain = format!("chain input {{ type filter hook input priority 0; {rule}; }}");
         shell(&format!("nft 'table ip firewall {{ {chain}; }}'"));
         wait(Duration::from_secs(2));
@@ -90,6 +91,34 @@ fn reject(mut cluster: Cluster, transport: &'static str, rules: &[&str]) {
 
 #[test]
 #[ignore = "slow; run by .ci/full"]
+fn firewall_in_both_directions_is_no_crash_without_fast_detection() {
+    isolated(|mut cluster| {
+        cluster.harness.env = vec![("AKT_FAST_CRASH_DETECTION", "false")];
+        reject(cluster, "udp", &["udp sport A drop; udp dport A reject"]);
+    });
+}
+
+/// The peers of a paused node call it back, and it must decline, because its streams are intact.
+#[test]
+#[ignore = "slow; run by .ci/full"]
+fn pause_is_no_crash_over_tcp() {
+    isolated(|mut cluster| {
+        start(&mut cluster, "tcp");
+        for node in ALL {
+            cluster.harness.pause(node);
+            wait(Duration::from_secs(2));
+            cluster.harness.resume(node);
+            cluster.wait_for_all();
+        }
+        for node in ALL {
+            assert_eq!(cluster.harness.history.count(node, CRASHED), 0);
+        }
+        cluster.verify();
+    });
+}
+
+#[test]
+#[ignore = "slow; run by .ci/full"]
 fn firewall_is_no_crash_over_udp() {
     const RULES: [&str; 3] = [
         "udp sport { A, B } udp dport { A, B } reject",
@@ -102,5 +131,13 @@ fn firewall_is_no_crash_over_udp() {
 #[test]
 #[ignore = "slow; run by .ci/full"]
 fn firewall_is_no_crash_over_tcp() {
-    isolated(|cluster| reject(cluster, "tcp", &["tcp dport A reject with tcp reset"]));
+    // The hard case is a node that has accepted all its connections. Each rule makes its node dial
+    // out, so the third and fourth rules meet that case however the cluster has formed.
+    const RULES: [&str; 4] = [
+        "tcp dport C reject with tcp reset",
+        "tcp dport A reject with tcp reset",
+        "tcp dport B reject with tcp reset",
+        "tcp dport C reject with tcp reset",
+    ];
+    isolated(|cluster| reject(cluster, "tcp", &RULES));
 }

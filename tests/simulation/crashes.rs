@@ -115,6 +115,27 @@ fn node_that_a_firewall_isolates_keeps_its_lease_and_returns() {
 }
 
 #[test]
+fn one_member_turns_fast_detection_off_for_all() {
+    // The suspect, and a witness.
+    for opted_out in [2, 0] {
+        let mut sim = Simulation::new(seed(), 3, move |index, node| {
+            node.cluster(|cluster| cluster.fast_crash_detection(index != opted_out))
+        });
+        sim.start_all();
+        sim.run_for(2 * SECOND);
+        reject(&mut sim, &[2], &[0, 1]);
+        sim.run_for(3 * SECOND);
+        assert_eq!(Vec::from_iter(sizes(&sim, 3)), [3; 3], "{opted_out}");
+
+        sim.heal();
+        sim.run_for(7 * SECOND);
+        sim.kill(2);
+        sim.run_for(10 * SECOND);
+        assert_eq!(Vec::from_iter(sizes(&sim, 3)), [2; 2], "{opted_out}");
+    }
+}
+
+#[test]
 fn restarted_node_joins_at_its_first_start_whatever_its_clock() {
     let stops = [Simulation::kill, Simulation::crash, Simulation::shutdown];
     // Node 3 is no seed, so the others do not keep dialing it.

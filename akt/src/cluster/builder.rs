@@ -231,13 +231,29 @@ impl ClusterBuilder {
     /// The value is at least [`suspect_after`](Self::suspect_after). Any extra time that a slow
     /// member gets before it is suspected is added here too.
     ///
-    /// A member is marked down sooner if its host refuses the packets of all other members, at least two,
-    /// and none hears from it for a fifteenth of this time, at least 400 ms and two gossip intervals.
-    /// A refusal is an ICMP "port unreachable" from the member's address, which only Linux reports, or a
-    /// refused TCP reconnection. A firewall that does this to every member, and also blocks all that
-    /// the node sends, cannot be told from a crash.
+    /// A killed process can be [marked down sooner](Self::fast_crash_detection).
     pub fn down_after(mut self, silence: Duration) -> Self {
         self.settings.down_after = silence;
+        self
+    }
+
+    /// Sets whether a member whose port is closed is marked down before
+    /// [`down_after`](Self::down_after). Defaults to `true`.
+    ///
+    /// That happens if its host refuses the packets of all other members, at least two, and none hears
+    /// from it for a fifteenth of `down_after`, at least 400 ms and two gossip intervals. A refusal is
+    /// an ICMP "port unreachable" from the member's address, which akt reads only on Linux, or a refused
+    /// TCP reconnection.
+    ///
+    /// A firewall that refuses every member, and also keeps the node from reaching them, cannot be told
+    /// from a crash. Pass `false` on such a network. While one member has it off, it is off for the
+    /// whole cluster.
+    ///
+    /// ```
+    /// let node = akt::Node::builder("shop").cluster(|cluster| cluster.fast_crash_detection(false));
+    /// ```
+    pub fn fast_crash_detection(mut self, is_enabled: bool) -> Self {
+        self.settings.fast_crash_detection = is_enabled;
         self
     }
 

@@ -62,6 +62,8 @@ pub(super) struct Driver {
     pub(super) view: View,
     pub(super) monitor: Monitor,
     pub(super) crashes: Crashes,
+    /// Fast crash detection is turned off on this node.
+    pub(super) ignores_refusals: bool,
     pub(super) lag: LagMeter,
     pub(super) membership: Arc<Membership>,
     pub(super) commands: mpsc::Receiver<Command>,
@@ -189,11 +191,22 @@ impl Driver {
     }
 
     fn check_crashes(&mut self, now: Duration) {
+        if self.ignores_refusals {
+            return;
+        }
         let members = self.view.neighbors(now);
         let mut reported = self.crashes.refused();
         reported.extend(members.iter().flat_map(|member| member.refused()));
+        // These are not even reported, so that a member of 0.1.4 finds no unanimity either.
+        let exempt: Vec<_> = members
+            .iter()
+            .filter(|member| member.health.is_some_and(|health| health.ignores_refusals))
+            .map(|member| member.node)
+            .collect();
         for node in self.view.peers() {
-            if let Some(evidence) = self.wire.carrier.take_evidence(node) {
+            if !exempt.contains(&node)
+                && let Some(evidence) = self.wire.carrier.take_evidence(node)
+            {
                 self.crashes.handle_evidence(now, node, evidence);
             }
             // The ping is either refused too, or its reply refutes the report.
@@ -251,6 +264,7 @@ impl Driver {
     async fn announce_health(&mut self) {
         let health = Health {
             refused: self.crashes.refused(),
+            ignores_refusals: self.ignores_refusals,
             origins: self.view.origins().clone(),
             is_at_least_0_1_3: true,
             ..self.monitor.health().clone()

@@ -43,6 +43,7 @@ pub(super) struct Settings {
     pub(super) gossip_interval: Duration,
     pub(super) suspect_after: Duration,
     pub(super) down_after: Duration,
+    pub(super) fast_crash_detection: bool,
     pub(super) join_deadline: Duration,
     /// The port is fixed, so a running cluster may have this address as its seed.
     pub(super) may_be_seed: bool,
@@ -62,6 +63,7 @@ impl Default for Settings {
             gossip_interval: limits::GOSSIP_INTERVAL,
             suspect_after: limits::SUSPECT_AFTER,
             down_after: limits::DOWN_AFTER,
+            fast_crash_detection: true,
             join_deadline: limits::JOIN_DEADLINE,
             may_be_seed: false,
             discovery: None,
@@ -186,6 +188,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         view,
         monitor: Monitor::new(me, &detection),
         crashes: Crashes::new(detection),
+        ignores_refusals: !settings.fast_crash_detection,
         lag: LagMeter::start(),
         membership: Arc::clone(&membership),
         commands: commanded,

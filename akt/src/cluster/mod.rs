@@ -17,7 +17,7 @@
 //! |---|---|--:|
 //! | A node joins | `Up` | a few gossip rounds, under 1 s |
 //! | A node leaves | `Left` | when its [`Cluster::leave`] returns |
-//! | A process is killed, and its host [refuses packets](ClusterBuilder::down_after) | `Down` | about 1 s |
+//! | A process is killed, and its host [refuses packets](ClusterBuilder::fast_crash_detection) | `Down` | about 1 s |
 //! | A host fails or is cut off | `Suspected`, then `Down` | 3 s, then 6 s; at most 9 s |
 //! | A process stalls for 2 s | nothing | |
 //! | A process restarts | `Up` for the new incarnation, `Down` for the old | immediately |

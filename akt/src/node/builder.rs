@@ -44,6 +44,7 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_DEV_SECRET` | [`Identity::development`] |
 /// | `AKT_JOIN_TIMEOUT` | [`join_timeout`](Self::join_timeout), such as `30s` |
 /// | `AKT_DOWN_AFTER` | [`ClusterBuilder::down_after`]; members are suspected after half of it |
+/// | `AKT_FAST_CRASH_DETECTION` | [`ClusterBuilder::fast_crash_detection`]: `true` or `false` |
 /// | `AKT_GOSSIP_INTERVAL` | [`ClusterBuilder::gossip_interval`] |
 /// | `AKT_LEASE` | [`lease`](Self::lease) |
 /// | `AKT_SHUTDOWN_TIMEOUT` | [`ActorSystemBuilder::shutdown_timeout`] |
@@ -444,6 +445,9 @@ fn configure_cluster(mut cluster: ClusterBuilder, settings: &Settings) -> Cluste
     }
     if let Some(silence) = settings.down_after {
         cluster = cluster.suspect_after(silence / 2).down_after(silence);
+    }
+    if let Some(is_enabled) = settings.fast_crash_detection {
+        cluster = cluster.fast_crash_detection(is_enabled);
     }
     if let Some(interval) = settings.gossip_interval {
         cluster = cluster.gossip_interval(interval);

@@ -34,6 +34,7 @@ pub(super) const NETWORK_VARIABLES: &[&str] = &[
     "AKT_DEV_SECRET",
     "AKT_JOIN_TIMEOUT",
     "AKT_DOWN_AFTER",
+    "AKT_FAST_CRASH_DETECTION",
     "AKT_GOSSIP_INTERVAL",
 ];
 

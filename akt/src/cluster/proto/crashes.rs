@@ -6,7 +6,7 @@
 //!   suspect must report it, and there must be two. A side of a partition thus concludes nothing
 //!   about two or more nodes.
 //! - A member that receives a packet after a refusal retracts its report, and ignores refusals
-//!   until they have ceased for `down_after`.
+//!   until they have ceased for `down_after`. Over TCP, the suspect dials out to deliver that packet.
 //! - The reports must stand for a while, in which the witnesses' heartbeats advance and the
 //!   suspect's does not.
 //!

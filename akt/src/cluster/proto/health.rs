@@ -47,6 +47,8 @@ pub(crate) struct Health {
     pub(crate) unreachable: Vec<SocketAddr>,
     /// The members whose hosts refuse its packets.
     pub(crate) refused: Vec<NodeId>,
+    /// It has fast crash detection turned off, so it neither reports refusals nor may be reported.
+    pub(crate) ignores_refusals: bool,
     /// The number of grain and actor kinds that it hosts.
     pub(crate) kinds: usize,
     /// No other node hosts one of them.
@@ -67,6 +69,9 @@ impl fmt::Display for Health {
         }
         for node in &self.refused {
             write!(f, " refused={node}")?;
+        }
+        if self.ignores_refusals {
+            f.write_str(" ignores_refusals")?;
         }
         if self.is_at_least_0_1_3 {
             f.write_str(" 0.1.3")?;
@@ -104,6 +109,7 @@ impl Health {
                 ("kinds", count) => health.kinds = count.parse().unwrap_or(0),
                 ("unreachable", addr) => health.unreachable.extend(addr.parse::<SocketAddr>()),
                 ("refused", node) => health.refused.extend(parse_node(node)),
+                ("ignores_refusals", _) => health.ignores_refusals = true,
                 ("0.1.3", _) => health.is_at_least_0_1_3 = true,
                 ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
