@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use akt::base::limits::THROTTLE_TIMER_SLACK;
 use akt::pattern::throttle::{Throttle, ThrottleConfigError, ThrottleError};
 use akt_tests::support::{Log, in_virtual_time, pass, settle, task};
 use tokio::time::Instant;
@@ -120,8 +121,9 @@ fn a_stall_is_not_followed_by_a_burst() {
         tokio::time::advance(10 * SECOND).await;
         settle().await;
         let passed = log.count("passed");
-        // Expect the token that was due, plus two milliseconds' worth.
-        assert!((2..=4).contains(&passed), "{passed}");
+        // Expect the token that was due, plus those that accrue in the slack.
+        let slack = THROTTLE_TIMER_SLACK.as_millis() as usize;
+        assert!((2..=2 + slack).contains(&passed), "{passed}");
     });
 }
 

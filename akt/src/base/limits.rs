@@ -698,9 +698,16 @@ pub const RETRY_WITHIN: Duration = Duration::from_secs(60);
 /// Together with the rate, this bounds the waiting time.
 pub const THROTTLE_WAITING: usize = 1024;
 
-/// Maximum timer lateness that a throttle compensates for. Timers have millisecond resolution;
-/// compensating for a longer stall would cause a burst.
-pub const THROTTLE_TIMER_SLACK: Duration = Duration::from_millis(2);
+/// Maximum timer lateness that a throttle compensates for. It is two timer ticks, which is 2 ms, or
+/// 32 ms on Windows. Compensating for a longer stall would cause a burst.
+pub const THROTTLE_TIMER_SLACK: Duration = if cfg!(windows) {
+    THROTTLE_TIMER_SLACK_ON_WINDOWS
+} else {
+    Duration::from_millis(2)
+};
+
+/// By default, the timers of Windows fire every 15.6 ms.
+pub(crate) const THROTTLE_TIMER_SLACK_ON_WINDOWS: Duration = Duration::from_millis(32);
 
 /// How long an aggregate collects replies. Set by `Aggregate::within`.
 pub const AGGREGATE_WITHIN: Duration = Duration::from_secs(30);

@@ -123,6 +123,8 @@ struct Inner {
     /// A FIFO semaphore with one permit, held by the first waiter.
     line: Semaphore,
     origin: Instant,
+    /// How late a timer may fire without lowering the rate.
+    slack: Duration,
 }
 
 #[derive(Debug)]
@@ -138,8 +140,8 @@ impl Throttle {
     /// The bucket starts full. Callers wait for a token unless they use
     /// [`enforcing`](Self::enforcing).
     ///
-    /// Timers have millisecond resolution. To sustain higher rates, the throttle may exceed the
-    /// burst by the tokens that accrue in [`THROTTLE_TIMER_SLACK`].
+    /// Timers have a resolution of 1 ms, or 15.6 ms on Windows. To sustain its rate, the throttle
+    /// may exceed the burst by the tokens that accrue in [`THROTTLE_TIMER_SLACK`].
     ///
     /// # Errors
     ///
@@ -163,6 +165,7 @@ impl Throttle {
                 state: Mutex::new(state),
                 line: Semaphore::new(1),
                 origin: now(),
+                slack: THROTTLE_TIMER_SLACK,
             }),
             enforcing: false,
             max_waiting: THROTTLE_WAITING,
@@ -332,7 +335,7 @@ impl Inner {
     fn line_up(&self, max_waiting: usize) -> Result<Option<Waiting<'_>>, Rejected> {
         let now = self.time();
         let mut state = self.state.lock();
-        let since = state.bucket.arrival(now, THROTTLE_TIMER_SLACK);
+        let since = state.bucket.arrival(now, self.slack);
         let due = state.bucket.due(since);
         if due <= now && state.waiting == 0 {
             state.bucket.take(due);
@@ -367,7 +370,7 @@ impl Waiting<'_> {
         let now = self.inner.time();
         let mut state = self.inner.state.lock();
         // Backdate the request to compensate for a late timer.
-        let since = self.since.max(now.saturating_sub(THROTTLE_TIMER_SLACK));
+        let since = self.since.max(now.saturating_sub(self.inner.slack));
         let due = state.bucket.due(since);
         if due > now {
             return Some(due - now);
@@ -381,5 +384,46 @@ impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         let mut state = self.inner.state.lock();
         state.waiting = state.waiting.saturating_sub(1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use futures_util::FutureExt;
+
+    use super::*;
+    use crate::base::limits::THROTTLE_TIMER_SLACK_ON_WINDOWS;
+
+    /// Counts the tokens that one caller gets in a second, if timers fire 64 times in that second.
+    async fn tokens_with_coarse_timers(rate: u32, slack: Duration) -> u32 {
+        let second = Duration::from_secs(1);
+        let mut throttle = Throttle::new(rate, second, 1).unwrap();
+        Arc::get_mut(&mut throttle.inner).unwrap().slack = slack;
+        throttle.try_acquire().unwrap();
+
+        let mut tokens = 0;
+        let mut next = pin!(throttle.acquire());
+        for _ in 0..=64 {
+            while let Some(result) = next.as_mut().now_or_never() {
+                result.unwrap();
+                tokens += 1;
+                next.set(throttle.acquire());
+            }
+            tokio::time::advance(second / 64).await;
+        }
+        tokens
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn rate_is_kept_with_the_timer_tick_of_windows() {
+        for rate in [50, 100, 1000] {
+            let tokens = tokens_with_coarse_timers(rate, THROTTLE_TIMER_SLACK_ON_WINDOWS).await;
+            assert!((rate - 1..=rate).contains(&tokens), "{tokens} of {rate}");
+            // The slack of the other systems is not enough.
+            let tokens = tokens_with_coarse_timers(rate, Duration::from_millis(2)).await;
+            assert!(tokens < rate * 2 / 3, "{tokens} of {rate}");
+        }
     }
 }
