@@ -49,7 +49,7 @@ pub(super) struct IdleTimeout(pub(super) Duration);
 /// [9 seconds](HTTP_DRAIN) for the requests in progress, before it hands off any grain. This also covers
 /// your own routes, which can extract `ConnectInfo<SocketAddr>`.
 ///
-/// On Linux, this raises the process's soft limit on open files. A connection that would leave too few
+/// On Unix, this raises the process's soft limit on open files. A connection that would leave too few
 /// for the rest of the node, or exceed [`HTTP_CONNECTIONS`], replaces an idle one or gets 503.
 ///
 /// The body of a refused request is read and discarded, so that a proxy gets the response. That ends after 5

@@ -26,13 +26,17 @@ pub(crate) fn reserved_connections() -> usize {
     (reserve() / 4).max(1)
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(unix)]
 fn raise_limit() -> usize {
     use rustix::process::{Resource, getrlimit, setrlimit};
 
     // The hard limit can be a billion. Child processes inherit the soft one, and some close every
-    // descriptor below it.
-    const WANTED: u64 = 65_536;
+    // descriptor below it. macOS can refuse more than its `OPEN_MAX`, whatever the hard limit is.
+    const WANTED: u64 = if cfg!(target_os = "macos") {
+        10_240
+    } else {
+        65_536
+    };
 
     let mut limit = getrlimit(Resource::Nofile);
     let wanted = limit.maximum.map_or(WANTED, |hard| hard.min(WANTED));
@@ -47,7 +51,21 @@ fn raise_limit() -> usize {
         .map_or(UNLIMITED, |soft| soft.min(UNLIMITED))
 }
 
-#[cfg(not(target_os = "linux"))]
+/// Windows has no such limit for sockets.
+#[cfg(not(unix))]
 fn raise_limit() -> usize {
     UNLIMITED
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use rustix::process::{Resource, getrlimit};
+
+    #[test]
+    fn limit_is_within_that_of_the_system() {
+        let assumed = *super::LIMIT as u64;
+        let actual = getrlimit(Resource::Nofile).current;
+        assert!(actual.is_none_or(|actual| assumed <= actual));
+    }
 }
