@@ -430,6 +430,8 @@ async fn desks(
 struct IgnoreCtrlC {
     #[cfg(unix)]
     _interrupts: tokio::signal::unix::Signal,
+    #[cfg(windows)]
+    _interrupts: tokio::signal::windows::CtrlC,
 }
 
 impl IgnoreCtrlC {
@@ -441,8 +443,10 @@ impl IgnoreCtrlC {
         })
     }
 
-    #[cfg(not(unix))]
+    #[cfg(windows)]
     fn install() -> io::Result<Self> {
-        Ok(Self {})
+        Ok(Self {
+            _interrupts: tokio::signal::windows::ctrl_c()?,
+        })
     }
 }

@@ -172,8 +172,8 @@ impl ActorSystem {
 
     /// Shuts the system down when the process receives a termination signal.
     ///
-    /// The signals are SIGTERM and SIGINT on Unix, and Ctrl-C, console close and system shutdown on
-    /// Windows. A second signal [forces](Self::shutdown_now) the shutdown.
+    /// The signals are SIGTERM and SIGINT on Unix, and Ctrl-C, Ctrl-Break, console close and system
+    /// shutdown on Windows. A second signal [forces](Self::shutdown_now) the shutdown.
     ///
     /// The handlers are installed before this returns and stay installed even if the future is
     /// dropped. The signals then no longer terminate the process; return from `main` to exit. The

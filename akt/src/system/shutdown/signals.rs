@@ -112,6 +112,7 @@ impl Signals {
 #[cfg(windows)]
 struct Signals {
     interrupt: tokio::signal::windows::CtrlC,
+    ctrl_break: tokio::signal::windows::CtrlBreak,
     close: tokio::signal::windows::CtrlClose,
     shutdown: tokio::signal::windows::CtrlShutdown,
 }
@@ -119,9 +120,10 @@ struct Signals {
 #[cfg(windows)]
 impl Signals {
     fn listen() -> io::Result<Self> {
-        use tokio::signal::windows::{ctrl_c, ctrl_close, ctrl_shutdown};
+        use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown};
         Ok(Self {
             interrupt: ctrl_c()?,
+            ctrl_break: ctrl_break()?,
             close: ctrl_close()?,
             shutdown: ctrl_shutdown()?,
         })
@@ -132,6 +134,9 @@ impl Signals {
         std::future::poll_fn(|cx| {
             if self.interrupt.poll_recv(cx).is_ready() {
                 return Poll::Ready("Ctrl-C");
+            }
+            if self.ctrl_break.poll_recv(cx).is_ready() {
+                return Poll::Ready("Ctrl-Break");
             }
             if self.close.poll_recv(cx).is_ready() {
                 return Poll::Ready("console close");
