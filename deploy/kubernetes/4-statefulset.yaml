@@ -97,9 +97,13 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/akt }
             - { name: tls, mountPath: /var/run/akt/tls, readOnly: true }
+            - { name: database-ca, mountPath: /var/run/akt/database, readOnly: true }
       volumes:
         - name: tls
           secret: { secretName: bank-tls, defaultMode: 0440 }
+        # Needed only if a private CA has signed PostgreSQL's certificate.
+        - name: database-ca
+          secret: { secretName: bank-database-ca, optional: true }
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -43,6 +43,7 @@ services:
 
   postgres:
     image: postgres:17
+    restart: unless-stopped
     environment:
       POSTGRES_PASSWORD: development
     healthcheck:
