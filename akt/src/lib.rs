@@ -88,6 +88,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | 13 | `testkit` | The test kit and the cluster simulator |
 //! | 14 | `prelude`, `__private`, `docs` | Re-exports for users and for generated code; the list of macro errors |
 
+// Labels each item in the API reference with the features that it needs.
+#![cfg_attr(docsrs, feature(doc_cfg))]
+
 #[cfg(feature = "macros")]
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};
 
