@@ -5,6 +5,7 @@ mod datacenter;
 mod deploy;
 mod discovery;
 mod http;
+#[cfg(unix)]
 mod rooms;
 mod telemetry;
 

@@ -22,31 +22,28 @@ fn probes(address: SocketAddr) -> Option<String> {
 
 #[test]
 fn probes_follow_joining_draining_and_shutdown() {
-    // The addresses must be known in advance, so each process uses loopback addresses of its own.
-    let [_, _, high, low] = std::process::id().to_be_bytes();
-    let address = |host, port| SocketAddr::from(([127, high, low, host], port));
-    let first = address(21, 7900);
-    let second = address(22, 7900);
+    let [first, second, first_seed, second_seed] = akt_tests::support::free_addresses();
     let runtime = threads(2);
-    let start = |host| {
+    let start = |seed: SocketAddr, admin: SocketAddr| {
         let node = Node::builder("shop")
             .read_env(false)
             .handle_signals(false)
-            .listen(address(host, 7100))
-            .seeds([address(21, 7100), address(22, 7100)])
+            .listen(seed)
+            .seeds([first_seed, second_seed])
             .identity(Identity::development("phrase").unwrap())
-            .admin(Admin::builder().listen(address(host, 7900)).token(TOKEN));
+            .admin(Admin::builder().listen(admin).token(TOKEN));
         runtime.spawn(node.start())
     };
     let expect = |address, expected| {
         eventually(|| probes(address), |seen| seen.as_deref() == Some(expected))
     };
 
-    let joining = start(21);
+    let joining = start(first_seed, first);
     expect(first, "200 live, 503 starting, 503 starting");
     assert_eq!(Api(first).try_get("tables/members").status, 503);
     assert_eq!(send(first, "GET /metrics", &[], "").unwrap().status, 200);
-    let [one, two] = [joining, start(22)].map(|node| runtime.wait(node).unwrap().unwrap());
+    let [one, two] =
+        [joining, start(second_seed, second)].map(|node| runtime.wait(node).unwrap().unwrap());
     expect(first, "200 live, 200 started, 200 ready");
     assert_eq!(one.admin().unwrap().local_addr(), Some(first));
 

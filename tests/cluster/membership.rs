@@ -199,9 +199,8 @@ async fn a_solo_cluster_has_one_member() {
 
 #[tokio::test]
 async fn seedless_node_with_the_highest_address_founds_the_cluster() {
-    // The addresses must be known in advance, so each process uses loopback addresses of its own.
-    let [_, _, high, low] = std::process::id().to_be_bytes();
-    let address = |host| SocketAddr::from(([127, high, low, host], 7100));
+    let addresses = akt_tests::support::free_addresses::<6>();
+    let address = |host: usize| addresses[host];
     let identity = || Identity::development("a phrase that the tests share").unwrap();
     let with_cluster_builder = async |host, seed: Option<SocketAddr>| {
         let system = ActorSystem::new("seeds").unwrap();
@@ -222,12 +221,12 @@ async fn seedless_node_with_the_highest_address_founds_the_cluster() {
         node.start().await.unwrap()
     };
     let (a, b, c, d, e, f) = tokio::join!(
-        with_cluster_builder(33, None),
-        with_cluster_builder(32, Some(address(33))),
-        with_cluster_builder(31, Some(address(33))),
-        with_node_builder(43, None),
-        with_node_builder(42, Some(address(43))),
-        with_node_builder(41, Some(address(43))),
+        with_cluster_builder(2, None),
+        with_cluster_builder(1, Some(address(2))),
+        with_cluster_builder(0, Some(address(2))),
+        with_node_builder(5, None),
+        with_node_builder(4, Some(address(5))),
+        with_node_builder(3, Some(address(5))),
     );
     for cluster in [&a, &b, &c, d.cluster(), e.cluster(), f.cluster()] {
         cluster.wait_for_members(3, PATIENCE).await.unwrap();

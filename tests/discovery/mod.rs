@@ -10,6 +10,7 @@ mod dns;
 mod etcd;
 mod fake_http;
 mod kubernetes;
+#[cfg(target_os = "linux")]
 mod manifests;
 mod mdns;
 mod nats;

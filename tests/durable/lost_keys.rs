@@ -4,15 +4,13 @@ use std::time::UNIX_EPOCH;
 
 use akt::node::NodeBuilder;
 use akt::persistence::encryption::{
-    Encryption, KeyStore, MasterKey, MemoryKeyStore, PostgresKeyStore, SqliteKeyStore,
+    Encryption, KeyStore, MasterKey, MemoryKeyStore, SqliteKeyStore,
 };
 use akt::persistence::store::EntityId;
-use akt_tests::support::{Warnings, eventually};
+use akt_tests::support::Warnings;
 
 use crate::durable::aborts::pair;
 use crate::durable::fixtures::*;
-use crate::durable::postgres::connect;
-use crate::durable::postgres_server::Server;
 
 fn encrypted(store: &MemoryStore, keys: &MemoryKeyStore) -> NodeBuilder {
     let encryption = Encryption::new(MasterKey::new([1; 32]), keys.clone());
@@ -25,11 +23,12 @@ async fn copy_keys(from: &MemoryKeyStore, to: &MemoryKeyStore) {
 }
 
 /// Credits twelve accounts, in transactions that another one coordinates.
+#[cfg(unix)]
 async fn transfer(node: &Node, amount: u64) {
     for key in 10..22 {
         let [from, to] = [0, key].map(|key| node.grain::<Account>(key.to_string()));
         let change = || vec![Change::Deposited(amount)];
-        eventually("the transfer is committed", async || {
+        akt_tests::support::eventually("the transfer is committed", async || {
             let transaction = node.transaction((from.emit(change()), to.emit(change())));
             transaction
                 .idempotency_key(format!("{key} {amount}"))
@@ -41,8 +40,14 @@ async fn transfer(node: &Node, amount: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg(unix)]
 #[ignore = "needs PostgreSQL"]
 async fn transfers_after_a_failover_that_lost_keys_can_be_read() {
+    use akt::persistence::encryption::PostgresKeyStore;
+
+    use crate::durable::postgres::connect;
+    use crate::durable::postgres_server::Server;
+
     let primary = Server::start();
     let standby = primary.start_standby();
     let url = format!(

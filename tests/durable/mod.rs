@@ -48,7 +48,6 @@ mod postgres_pooler;
 mod postgres_server;
 #[cfg(unix)]
 mod postgres_urls;
-#[cfg(unix)]
 mod processes;
 mod rebuilds;
 mod records;

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use akt_tests::harness::Harness;
@@ -115,6 +114,7 @@ fn kill_each(harness: &mut Harness) {
     }
 }
 
+#[cfg(all(unix, feature = "full"))]
 fn keep_going(harness: &mut Harness, seconds: u64) {
     let began = Instant::now();
     harness.until("the end of the fault", |_| began.elapsed() >= secs(seconds));
@@ -172,6 +172,7 @@ fn sqlite_loses_nothing_to_kills() {
 }
 
 #[test]
+#[cfg(all(unix, feature = "full"))]
 #[ignore = "needs PostgreSQL"]
 fn postgres_loses_nothing_to_kills_pauses_partitions_and_a_restart() {
     let mut harness = Harness::new(serve);
@@ -193,7 +194,7 @@ fn postgres_loses_nothing_to_kills_pauses_partitions_and_a_restart() {
 
     let restart = std::env::var("AKT_TEST_POSTGRES_RESTART").unwrap();
     assert!(
-        Command::new("sh")
+        std::process::Command::new("sh")
             .args(["-c", &restart])
             .status()
             .unwrap()

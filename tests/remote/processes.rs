@@ -112,10 +112,13 @@ fn faults_cause_no_duplicates_no_reordering_and_no_false_errors() {
         harness.set_loss(deaf, 0);
         progress(&mut harness);
     }
-    harness.pause(0);
-    harness.expect(1, "undelivered");
-    harness.resume(0);
-    progress(&mut harness);
+    #[cfg(unix)]
+    {
+        harness.pause(0);
+        harness.expect(1, "undelivered");
+        harness.resume(0);
+        progress(&mut harness);
+    }
     harness.kill(0);
     harness.spawn(0);
     harness.expect(1, "consumer stopped");

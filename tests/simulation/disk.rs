@@ -1,15 +1,10 @@
 //! Voters whose disks are full.
 
-use std::path::{Path, PathBuf};
-use std::time::Duration;
-
 use akt::cluster::{JoinError, Quorum};
 use akt::testkit::sim::Simulation;
 
 use crate::simulation::control::{Counter, add, key_on, read};
 use crate::simulation::{SECOND, seed, voters};
-
-const SMALL_DISK: &str = "AKT_TEST_SMALL_DISK";
 
 fn cluster(nodes: usize) -> Simulation {
     let mut sim = Simulation::new(seed(), nodes, |_, node| {
@@ -184,86 +179,97 @@ fn full_disk_fails_start_and_keeps_data() {
     read(&mut sim, nodes[2], 0);
 }
 
-/// Takes all free space of a file system until it is dropped.
-struct Filler(PathBuf);
+#[cfg(target_os = "linux")]
+mod real {
+    use std::path::{Path, PathBuf};
+    use std::time::Duration;
 
-impl Filler {
-    fn new(folder: &Path) -> Self {
-        let path = folder.join("filler");
-        let error = std::fs::write(&path, vec![1; 64 << 20]).expect_err("it is smaller than this");
-        assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
-        Self(path)
-    }
-}
+    use super::*;
 
-impl Drop for Filler {
-    fn drop(&mut self) {
-        std::fs::remove_file(&self.0).unwrap();
-    }
-}
+    const SMALL_DISK: &str = "AKT_TEST_SMALL_DISK";
 
-/// Runs the test again in a mount namespace, where `SMALL_DISK` names an 8 MiB file system.
-fn rerun_on_a_small_disk() {
-    let folder = tempfile::tempdir().unwrap();
-    let script = r#"mount -t tmpfs -o size=8m none "$0" && exec "$@""#;
-    let status = std::process::Command::new("unshare")
-        .args(["--map-root-user", "--mount", "sh", "-c", script])
-        .arg(folder.path())
-        .arg(std::env::current_exe().unwrap())
-        .args([
-            "--ignored",
-            "--exact",
-            std::thread::current().name().unwrap(),
-        ])
-        .env(SMALL_DISK, folder.path())
-        .status();
-    assert!(status.unwrap().success());
-}
+    /// Takes all free space of a file system until it is dropped.
+    struct Filler(PathBuf);
 
-#[tokio::test]
-#[ignore = "needs .ci/services"]
-async fn node_recovers_on_a_real_file_system() {
-    let Some(folder) = std::env::var_os(SMALL_DISK).map(PathBuf::from) else {
-        return rerun_on_a_small_disk();
-    };
-    let start = || {
-        let node = akt::Node::builder("alone").handle_signals(false);
-        node.store("memory:")
-            .data_dir(&folder)
-            .grain::<Counter>()
-            .start()
-    };
-    let filler = Filler::new(&folder);
-    assert!(start().await.is_err());
-    drop(filler);
-
-    let node = start().await.unwrap();
-    let add = async |key: u64| node.grain::<Counter>(key).add().timeout(SECOND).await;
-    assert_eq!(add(0).await, Ok(1));
-    let filler = Filler::new(&folder);
-    // The file has some unused pages at first.
-    let mut key = 1;
-    while add(key).await.is_ok() {
-        key += 1;
-        assert!(key < 10_000, "the disk never failed");
-    }
-    // Each call waits for its timeout, so these outlast several attempts to reopen the file.
-    for _ in 0..3 {
-        assert!(add(key).await.is_err());
-    }
-    drop(filler);
-    let recovery = async {
-        let mut ticks = tokio::time::interval(SECOND / 10);
-        while add(key).await.is_err() {
-            ticks.tick().await;
+    impl Filler {
+        fn new(folder: &Path) -> Self {
+            let path = folder.join("filler");
+            let error =
+                std::fs::write(&path, vec![1; 64 << 20]).expect_err("it is smaller than this");
+            assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
+            Self(path)
         }
-    };
-    tokio::time::timeout(Duration::from_secs(30), recovery)
-        .await
-        .unwrap();
-    node.shutdown().await;
+    }
 
-    let node = start().await.unwrap();
-    assert_eq!(node.cluster().quorum().await.unwrap().unwrap().missing, 0);
-    node.shutdown().await;
+    impl Drop for Filler {
+        fn drop(&mut self) {
+            std::fs::remove_file(&self.0).unwrap();
+        }
+    }
+
+    /// Runs the test again in a mount namespace, where `SMALL_DISK` names an 8 MiB file system.
+    fn rerun_on_a_small_disk() {
+        let folder = tempfile::tempdir().unwrap();
+        let script = r#"mount -t tmpfs -o size=8m none "$0" && exec "$@""#;
+        let status = std::process::Command::new("unshare")
+            .args(["--map-root-user", "--mount", "sh", "-c", script])
+            .arg(folder.path())
+            .arg(std::env::current_exe().unwrap())
+            .args([
+                "--ignored",
+                "--exact",
+                std::thread::current().name().unwrap(),
+            ])
+            .env(SMALL_DISK, folder.path())
+            .status();
+        assert!(status.unwrap().success());
+    }
+
+    #[tokio::test]
+    #[ignore = "needs .ci/services"]
+    async fn node_recovers_on_a_real_file_system() {
+        let Some(folder) = std::env::var_os(SMALL_DISK).map(PathBuf::from) else {
+            return rerun_on_a_small_disk();
+        };
+        let start = || {
+            let node = akt::Node::builder("alone").handle_signals(false);
+            node.store("memory:")
+                .data_dir(&folder)
+                .grain::<Counter>()
+                .start()
+        };
+        let filler = Filler::new(&folder);
+        assert!(start().await.is_err());
+        drop(filler);
+
+        let node = start().await.unwrap();
+        let add = async |key: u64| node.grain::<Counter>(key).add().timeout(SECOND).await;
+        assert_eq!(add(0).await, Ok(1));
+        let filler = Filler::new(&folder);
+        // The file has some unused pages at first.
+        let mut key = 1;
+        while add(key).await.is_ok() {
+            key += 1;
+            assert!(key < 10_000, "the disk never failed");
+        }
+        // Each call waits for its timeout, so these outlast several attempts to reopen the file.
+        for _ in 0..3 {
+            assert!(add(key).await.is_err());
+        }
+        drop(filler);
+        let recovery = async {
+            let mut ticks = tokio::time::interval(SECOND / 10);
+            while add(key).await.is_err() {
+                ticks.tick().await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(30), recovery)
+            .await
+            .unwrap();
+        node.shutdown().await;
+
+        let node = start().await.unwrap();
+        assert_eq!(node.cluster().quorum().await.unwrap().unwrap().missing, 0);
+        node.shutdown().await;
+    }
 }

@@ -22,6 +22,7 @@ mod partial_faults;
 mod pending_work;
 mod placement;
 mod private_handlers;
+#[cfg(unix)]
 mod processes;
 mod references;
 mod register;

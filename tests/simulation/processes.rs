@@ -4,7 +4,9 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use akt::Node;
+#[cfg(target_os = "linux")]
 use akt::crdt::Replicator;
+#[cfg(target_os = "linux")]
 use akt::pubsub::PubSub;
 use akt_tests::harness::{Harness, History};
 use futures_core::future::BoxFuture;
@@ -180,6 +182,7 @@ fn twenty_processes_converge() {
 
 /// Returns this process's CPU time in hundredths of a second, and its resident anonymous and
 /// file-backed memory in MiB.
+#[cfg(target_os = "linux")]
 fn usage() -> [f64; 3] {
     let field = |text: &str, index| -> f64 {
         let mut fields = text.split_whitespace();

@@ -14,7 +14,9 @@ use akt::persistence::store::{
 use akt::persistence::{Fault, MemoryStore, Store, StoreSource};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
+#[cfg(unix)]
 use akt_tests::harness::{Harness, History};
+#[cfg(unix)]
 use akt_tests::support::Wait;
 use porcupine_rs::{Model, Operation};
 use serde::{Deserialize, Serialize};
@@ -451,6 +453,7 @@ fn check_fails_if_grains_commit_separately() {
     }
 }
 
+#[cfg(unix)]
 fn ops(history: &History, from: usize, nodes: &[usize]) -> Vec<Op> {
     let lines = history.lines[from..].iter();
     let lines = lines.filter(|(node, _)| nodes.contains(node));
@@ -462,6 +465,7 @@ fn ops(history: &History, from: usize, nodes: &[usize]) -> Vec<Op> {
 }
 
 #[test]
+#[cfg(unix)]
 #[ignore = "needs PostgreSQL"]
 fn processes_are_linearizable_under_kills_pauses_partitions_and_restarts() {
     #[tokio::main(flavor = "current_thread")]

@@ -1,7 +1,9 @@
 //! Utilities for local tests: timeouts, runtimes, latches, gates, logs and intentional panics.
 
 use std::future::{Future, IntoFuture};
+use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::process::Command;
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
@@ -28,6 +30,23 @@ pub fn rerun_test() -> Command {
     command.args(["--exact", thread.name().expect("a test's thread")]);
     command.env(IS_RERUN, "1");
     command
+}
+
+/// Returns unused addresses in ascending order, for a test that must know them before it binds them.
+/// They differ only in their ports, because macOS has no other loopback address than 127.0.0.1.
+pub fn free_addresses<const N: usize>() -> [SocketAddr; N] {
+    static TRIED: AtomicU16 = AtomicU16::new(0);
+    // The ports are below those of the harness, and below those that the system assigns.
+    let first = 10_000 + (std::process::id() % 500) as u16 * 20;
+    std::array::from_fn(|_| {
+        loop {
+            let port = first + TRIED.fetch_add(1, Ordering::Relaxed);
+            let address = SocketAddr::from(([127, 0, 0, 1], port));
+            if TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok() {
+                break address;
+            }
+        }
+    })
 }
 
 /// A runtime with one thread.

@@ -128,20 +128,23 @@ impl Harness {
     }
 
     /// Sends SIGTERM, and waits for a successful exit.
+    #[cfg(unix)]
     pub fn terminate(&mut self, node: usize) {
         self.signal(node, "-TERM");
         assert!(self.wait_for_exit(node));
     }
 
     pub fn kill(&mut self, node: usize) {
-        self.signal(node, "-KILL");
+        self.processes.get_mut(&node).unwrap().kill().unwrap();
         self.wait_for_exit(node);
     }
 
+    #[cfg(unix)]
     pub fn pause(&self, node: usize) {
         self.signal(node, "-STOP");
     }
 
+    #[cfg(unix)]
     pub fn resume(&self, node: usize) {
         self.signal(node, "-CONT");
     }
@@ -228,6 +231,7 @@ impl Harness {
         }
     }
 
+    #[cfg(unix)]
     fn signal(&self, node: usize, signal: &str) {
         let command = format!("kill {signal} {}", self.processes[&node].id());
         assert!(
