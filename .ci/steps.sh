@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# The step runner of `.ci/run`, `.ci/full` and `benches/all`. A step is a function named `step_NAME`.
+# The step runner of the scripts in `.ci` and of `benches/all`. A step is a function named `step_NAME`.
 #
 # A script lists its steps in STEPS. `A,B+C,D` runs A and then B, and beside them C and then D at
 # the lowest priority. A background step must not build in the main target directory, because it
 # would hold the lock that the other steps need.
 #
 # BUDGETS has a line `NAME WALL CPU` for each step and for `total`, in minutes or `-` for no budget.
-# The name `A,B` stands for the sum of two steps. Exceeding a budget is reported, but is no failure.
+# Exceeding a budget is reported, but is no failure.
 
 source .ci/tools.sh
 
@@ -116,11 +116,10 @@ print_times() {
       printf FORMAT, name, clock(wall), budget(wall_budget[name]), clock(cpu), budget(cpu_budget[name]), note
     }
     BEGIN {
-      FORMAT = "%-16s %8s %8s %8s %8s%s\n"
+      FORMAT = "%-17s %8s %8s %8s %8s%s\n"
       lines = split(ENVIRON["BUDGETS"], line, "\n")
       for (i = 1; i <= lines; i++) {
         split(line[i], field, " ")
-        names[i] = field[1]
         wall_budget[field[1]] = field[2] + 0
         cpu_budget[field[1]] = field[3] + 0
       }
@@ -128,16 +127,9 @@ print_times() {
     }
     {
       row($1, $3, $4, $2 ? "  FAILED" : "")
-      walls[$1] += $3
-      cpus[$1] += $4
       total += $4
     }
     END {
-      for (i = 1; i <= lines; i++) {
-        if (split(names[i], part, ",") == 2 && (part[1] in walls) && (part[2] in walls)) {
-          row(names[i], walls[part[1]] + walls[part[2]], cpus[part[1]] + cpus[part[2]], "")
-        }
-      }
       row("total", elapsed, total, "")
     }' "$RECORDS/times"
 }

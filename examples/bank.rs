@@ -1,7 +1,7 @@
 //! An HTTP service over durable grains. Balances survive `kill -9`.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin bank --features bank
+//! cargo run --bin bank --features bank
 //! curl -X POST localhost:3000/a/deposit/100 -H 'Idempotency-Key: 1'
 //! curl -X POST localhost:3000/a/transfer/b/30 -H 'Idempotency-Key: 2'
 //! curl localhost:3000/b

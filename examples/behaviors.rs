@@ -2,7 +2,7 @@
 //! to its message in other states.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin behaviors
+//! cargo run --bin behaviors
 //! ```
 //!
 //! It prints:

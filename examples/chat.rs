@@ -1,7 +1,7 @@
 //! Chat rooms on three nodes, with topics and a wildcard subscription.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin chat --features pubsub
+//! cargo run --bin chat --features pubsub
 //! ```
 //!
 //! It prints:

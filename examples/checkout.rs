@@ -2,7 +2,7 @@
 //! If any of that fails, it undoes the rest.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin checkout --features saga
+//! cargo run --bin checkout --features saga
 //! ```
 //!
 //! ```text

@@ -1,7 +1,7 @@
 //! Two datacenters. Each account has a home in one of them, and a counter is shared by both.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin datacenters --features datacenter
+//! cargo run --bin datacenters --features datacenter
 //! ```
 //!
 //! ```text

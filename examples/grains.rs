@@ -2,7 +2,7 @@
 //! a node leaves, its seats move to the others.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin grains
+//! cargo run --bin grains
 //! ```
 //!
 //! The counts vary between runs, because placement depends on the ports that the nodes get.

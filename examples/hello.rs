@@ -1,7 +1,7 @@
 //! A minimal program: an actor with state, a tell, and asks with typed errors.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin hello
+//! cargo run --bin hello
 //! ```
 //!
 //! It prints:

@@ -1,7 +1,7 @@
 //! Parent and child actors. An office spawns and watches desks, which stop when it stops.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin hierarchy
+//! cargo run --bin hierarchy
 //! ```
 //!
 //! It prints:

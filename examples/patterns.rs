@@ -1,7 +1,7 @@
 //! Calling an unreliable actor with retry, a circuit breaker, throttling and aggregation.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin patterns
+//! cargo run --bin patterns
 //! ```
 //!
 //! It prints:

@@ -2,7 +2,7 @@
 //! handling messages until the result arrives.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin pipe_and_breaker
+//! cargo run --bin pipe_and_breaker
 //! ```
 //!
 //! It prints:

@@ -2,7 +2,7 @@
 //! the protocol's methods.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin protocols
+//! cargo run --bin protocols
 //! ```
 //!
 //! It prints:

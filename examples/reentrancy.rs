@@ -1,7 +1,7 @@
 //! Asks between actors: reentrant and exclusive requests, deferred replies and deadlock detection.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin reentrancy
+//! cargo run --bin reentrancy
 //! ```
 //!
 //! It prints:

@@ -2,7 +2,7 @@
 //! restart of the sender.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin reliable_delivery
+//! cargo run --bin reliable_delivery
 //! ```
 //!
 //! It prints:

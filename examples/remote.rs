@@ -2,7 +2,7 @@
 //! like a local actor.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin remote
+//! cargo run --bin remote
 //! ```
 //!
 //! It starts the second process itself, and prints:

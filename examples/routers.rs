@@ -2,7 +2,7 @@
 //! replacement of stopped routees.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin routers
+//! cargo run --bin routers
 //! ```
 //!
 //! It prints:

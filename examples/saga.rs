@@ -2,7 +2,7 @@
 //! node restarts while the transfers are in progress.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin saga --features saga
+//! cargo run --bin saga --features saga
 //! ```
 //!
 //! ```text

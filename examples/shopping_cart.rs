@@ -1,7 +1,7 @@
 //! A shopping cart that is replicated on three nodes and can be edited on any of them.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin shopping_cart --features crdt
+//! cargo run --bin shopping_cart --features crdt
 //! ```
 //!
 //! It prints:

@@ -1,7 +1,7 @@
 //! A strict, durable grain during a network partition, in a simulated three-node cluster.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin simulation --features testkit
+//! cargo run --bin simulation --features testkit
 //! ```
 //!
 //! ```text

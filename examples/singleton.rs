@@ -1,7 +1,7 @@
 //! A singleton in a cluster of three identical nodes. When its node leaves, another takes over.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin singleton
+//! cargo run --bin singleton
 //! ```
 //!
 //! ```text

@@ -2,7 +2,7 @@
 //! before any newer ones.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin stash
+//! cargo run --bin stash
 //! ```
 //!
 //! It prints:

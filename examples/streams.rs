@@ -2,7 +2,7 @@
 //! stream, and checks the result against a plain loop.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin streams --features stream
+//! cargo run --bin streams --features stream
 //! ```
 //!
 //! It prints:

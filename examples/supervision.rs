@@ -2,7 +2,7 @@
 //! type.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin supervision
+//! cargo run --bin supervision
 //! ```
 //!
 //! It prints:

@@ -2,7 +2,7 @@
 //! runs each scenario; in your own crate they would be `#[test]` functions.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin testing --features testkit
+//! cargo run --bin testing --features testkit
 //! ```
 //!
 //! It prints:

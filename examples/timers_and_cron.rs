@@ -1,7 +1,7 @@
 //! Actor timers, the system scheduler, and cron expressions with time zones.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin timers_and_cron --features cron
+//! cargo run --bin timers_and_cron --features cron
 //! ```
 //!
 //! It prints:

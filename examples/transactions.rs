@@ -1,7 +1,7 @@
 //! Transfers as transactions: both accounts change, or neither does.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin transactions
+//! cargo run --bin transactions
 //! ```
 //!
 //! ```text

@@ -27,9 +27,11 @@ jobs:
       matrix:
         include:
           - name: lint
-            command: .ci/run fmt clippy features
+            command: .ci/run fmt clippy
+          - name: readme
+            command: .ci/run readme
           - name: tests
-            command: .ci/run build test+marketplace flights
+            command: .ci/run build test
           - name: services
             command: .ci/run tools services
           - name: mongodb
@@ -44,6 +46,26 @@ jobs:
           key: ${{ matrix.name }}
       - run: ${{ matrix.command }}
 
+  # The README's two commands on the other systems. The remaining tests are only compiled there.
+  native:
+    name: ${{ matrix.os }}
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-15, windows-2025, ubuntu-24.04-arm]
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install --no-self-update
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo run --locked -- --verify --no-progress
+      - run: cargo test --locked --no-fail-fast
+      - run: cargo test --locked --all-features --no-run
+
   # Weekly, or on request. The steps of one job share a build.
   full:
     name: full (${{ matrix.name }})
@@ -55,7 +77,9 @@ jobs:
       matrix:
         include:
           - name: lint
-            command: .ci/full doc peers cross ide
+            command: .ci/full doc peers ide
+          - name: other platforms
+            command: .ci/full cross
           - name: features
             command: .ci/full features
           - name: compatibility
@@ -63,7 +87,7 @@ jobs:
           - name: storage faults
             command: .ci/full faults outage sagas types copy kafka recipes
           - name: cluster faults
-            command: .ci/full seeds replication deploy network rooms datacenter
+            command: .ci/full seeds marketplace_debug replication deploy network rooms datacenter
           - name: release builds
             command: .ci/full release liveness transactions connections http flights
           # A range of fewer than 2,000 seeds would not check coverage, so there are only two.

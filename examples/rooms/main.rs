@@ -1,7 +1,7 @@
 //! Chat rooms with presence, credits and an assistant, on three nodes.
 //!
 //! ```sh
-//! cargo run -p akt-examples --bin rooms --features rooms
+//! cargo run --bin rooms --features rooms
 //! ```
 //!
 //! The application is in `grains`, `assistant` and `server`. See `examples/README.md` for its settings.

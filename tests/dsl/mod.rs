@@ -21,6 +21,7 @@ mod contracts;
 mod dump;
 mod evolution;
 mod fingerprints;
+#[cfg(feature = "full")]
 mod foreign_types;
 mod generics;
 mod hooks;
@@ -29,6 +30,7 @@ mod limits;
 mod meanings;
 mod messages;
 mod options;
+#[cfg(feature = "full")]
 mod ordered_keys;
 mod protocols;
 mod references;
@@ -81,6 +83,7 @@ impl Node {
 }
 
 /// Reads a file in `tests/compat`. With `AKT_GOLDEN=write`, a missing one is created from `current`.
+#[cfg(feature = "full")]
 fn golden(name: &str, current: &[u8]) -> Vec<u8> {
     let path = format!("{}/compat/{name}", env!("CARGO_MANIFEST_DIR"));
     let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");

@@ -12,6 +12,7 @@ mod function;
 mod retry;
 mod throttle;
 mod topic;
+#[cfg(feature = "full")]
 mod transient;
 
 const MS: Duration = Duration::from_millis(1);

@@ -9,6 +9,7 @@ use akt::remote::{Identity, Remote, RemoteBuilder};
 mod addresses;
 mod blocking;
 mod calls;
+#[cfg(feature = "full")]
 mod certificates;
 mod client;
 mod context;
@@ -18,6 +19,7 @@ mod narrowed;
 mod operations;
 mod priority;
 mod processes;
+#[cfg(feature = "full")]
 mod protobuf;
 mod room;
 mod security;

@@ -3,13 +3,13 @@
 pub mod collisions;
 mod erased;
 pub mod harness;
-#[cfg(feature = "full")]
+#[cfg(feature = "basic")]
 pub mod ledger;
-#[cfg(doctest)]
+#[cfg(all(doctest, feature = "full"))]
 mod macro_docs;
-#[cfg(doctest)]
+#[cfg(all(doctest, feature = "full"))]
 mod manual;
-#[cfg(feature = "full")]
+#[cfg(feature = "basic")]
 pub mod nodes;
 pub mod support;
 

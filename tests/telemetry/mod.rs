@@ -1,7 +1,5 @@
 //! Metrics, traces and their export.
 
-#![cfg(feature = "full")]
-
 mod cardinality;
 mod fixtures;
 mod handler_errors;

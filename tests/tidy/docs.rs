@@ -17,10 +17,7 @@ const PAPERS: [&str; 9] = [
 ];
 
 /// Commands that must work on a fresh machine with only Rust installed.
-const COMMANDS: [&str; 2] = [
-    "cargo run -p akt-examples --bin flights",
-    "cargo test --all-features",
-];
+const COMMANDS: [&str; 2] = ["cargo run", "cargo test"];
 
 /// The file that turns the chapters of the manual into doctests.
 const CHAPTERS: &str = "tests/src/manual.rs";

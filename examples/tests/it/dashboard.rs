@@ -43,20 +43,21 @@ fn flights_serves_the_printed_link_until_it_is_interrupted() {
             .contains(r#""path":"/grain/flights.Airport/JFK""#)
     );
 
-    let interrupt = format!("kill -INT {}", flights.0.id());
-    assert!(
-        Command::new("sh")
-            .args(["-c", &interrupt])
-            .status()
-            .unwrap()
-            .success()
-    );
-    assert_eq!(flights.0.wait().unwrap().code(), Some(130));
-    assert!(TcpStream::connect(address).is_err());
+    if cfg!(unix) {
+        let interrupt = format!("kill -INT {}", flights.0.id());
+        assert!(
+            Command::new("sh")
+                .args(["-c", &interrupt])
+                .status()
+                .unwrap()
+                .success()
+        );
+        assert_eq!(flights.0.wait().unwrap().code(), Some(130));
+        assert!(TcpStream::connect(address).is_err());
+    }
 }
 
 #[test]
-#[cfg_attr(not(feature = "bank"), ignore = "needs the feature `bank`")]
 fn bank_names_an_invalid_admin_variable() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("token"), "hunter2\n").unwrap();
@@ -64,7 +65,7 @@ fn bank_names_an_invalid_admin_variable() {
         ("AKT_ADMIN_LISTEN", "7900", "cannot listen"),
         ("AKT_ADMIN_TOKEN", "hunter2", "16 to 512"),
         ("AKT_ADMIN_TOKEN_FILE", "token", "16 to 512"),
-        ("AKT_ADMIN_TOKEN_FILE", "missing", "No such file"),
+        ("AKT_ADMIN_TOKEN_FILE", "missing", "os error 2"),
     ] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_bank"));
         command.arg("127.0.0.1:0").current_dir(folder.path());

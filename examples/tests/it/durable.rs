@@ -45,7 +45,6 @@ impl Drop for Bank {
 }
 
 #[test]
-#[cfg_attr(not(feature = "bank"), ignore = "needs the feature `bank`")]
 #[allow(clippy::disallowed_methods, reason = "a deadline in real time")]
 fn bank_survives_a_kill() {
     let folder = tempfile::tempdir().unwrap();

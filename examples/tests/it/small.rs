@@ -63,7 +63,6 @@ mod examples {
     }
 
     #[test]
-    #[cfg_attr(not(feature = "stream"), ignore = "needs the feature `stream`")]
     fn streams_prints_expected_output() {
         assert_eq!(
             printed(env!("CARGO_BIN_EXE_streams")),
@@ -86,14 +85,12 @@ mod examples {
     }
 
     #[test]
-    #[cfg_attr(not(feature = "pubsub"), ignore = "needs the feature `pubsub`")]
     fn chat_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_chat"));
         assert_eq!(printed, promised("chat.rs"));
     }
 
     #[test]
-    #[cfg_attr(not(feature = "crdt"), ignore = "needs the feature `crdt`")]
     fn shopping_cart_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_shopping_cart"));
         assert_eq!(printed, promised("shopping_cart.rs"));
@@ -106,7 +103,6 @@ mod examples {
     }
 
     #[test]
-    #[cfg_attr(not(feature = "datacenter"), ignore = "needs the feature `datacenter`")]
     fn datacenters_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_datacenters"));
         assert_eq!(printed, promised("datacenters.rs"));
@@ -119,20 +115,17 @@ mod examples {
     }
 
     #[test]
-    #[cfg_attr(not(feature = "saga"), ignore = "needs the feature `saga`")]
     fn saga_prints_expected_output() {
         assert_eq!(printed(env!("CARGO_BIN_EXE_saga")), promised("saga.rs"));
     }
 
     #[test]
-    #[cfg_attr(not(feature = "saga"), ignore = "needs the feature `saga`")]
     fn checkout_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_checkout"));
         assert_eq!(printed, promised("checkout.rs"));
     }
 
     #[test]
-    #[cfg_attr(not(feature = "testkit"), ignore = "needs the feature `testkit`")]
     fn simulation_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_simulation"));
         assert_eq!(printed, promised("simulation.rs"));
@@ -151,7 +144,6 @@ mod examples {
     }
 
     #[test]
-    #[cfg_attr(not(feature = "testkit"), ignore = "needs the feature `testkit`")]
     fn testing_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_testing"));
         assert_eq!(printed, promised("testing.rs"));
@@ -205,7 +197,6 @@ mod examples {
     }
 
     #[test]
-    #[cfg_attr(not(feature = "cron"), ignore = "needs the feature `cron`")]
     fn timers_and_cron_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_timers_and_cron"));
         assert_eq!(printed, promised("timers_and_cron.rs"));

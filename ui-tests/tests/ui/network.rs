@@ -10,7 +10,6 @@ use std::{env, fs};
 use serde_json::Value;
 
 #[test]
-#[cfg_attr(not(feature = "network"), ignore = "needs `--all-features`")]
 fn diagnostics_match_snapshots() {
     let overwrites = env::var("TRYBUILD").is_ok_and(|mode| mode == "overwrite");
     for entry in fs::read_dir("fail/network").unwrap() {
