@@ -73,7 +73,8 @@ pub struct View<T> {
     chunks: Bytes,
     /// The length without padding.
     length: usize,
-    value: PhantomData<fn() -> T>,
+    /// Invariant, because a supertype can have another archived type than the one that was validated.
+    value: PhantomData<fn(T) -> T>,
 }
 
 impl<T: Schema> View<T> {

@@ -67,7 +67,8 @@ pub struct Ctx<A = AnyActor> {
     /// Whether a stop or a failure is pending.
     request: bool,
     closed: bool,
-    actor: PhantomData<fn() -> A>,
+    /// Invariant, because [`Ctx::this`] casts the cell to one of exactly this type.
+    actor: PhantomData<fn(A) -> A>,
 }
 
 /// Lazily allocated context fields.

@@ -72,7 +72,8 @@ fn restriction() -> Option<Restriction> {
 /// Dropping the last reference does not stop the actor. Use [`Owned`](crate::actor::Owned) for that.
 pub struct ActorRef<P> {
     target: Target<P>,
-    protocol: std::marker::PhantomData<fn(P)>,
+    /// Invariant, because a send casts the cell to one of exactly this protocol.
+    protocol: std::marker::PhantomData<fn(P) -> P>,
 }
 
 #[allow(unsafe_code)]

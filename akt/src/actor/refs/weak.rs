@@ -16,7 +16,8 @@ use crate::actor::traits::Protocol;
 /// terminates.
 pub struct WeakActorRef<P> {
     place: Arc<WeakPlace>,
-    protocol: PhantomData<fn(P)>,
+    /// Invariant, like the reference to which it upgrades.
+    protocol: PhantomData<fn(P) -> P>,
 }
 
 impl<P: Protocol> WeakActorRef<P> {

@@ -143,7 +143,8 @@ pub struct Reply<T, E = Infallible> {
     /// A tagged pointer: null for a tell, even for a `ReplyCell`, and odd for a
     /// `Box<BoxedPort>` plus one.
     target: *mut (),
-    types: PhantomData<fn(T, E)>,
+    /// Invariant, because `target` is cast to a cell or port of exactly these types.
+    types: PhantomData<fn(&mut T, &mut E)>,
 }
 
 // SAFETY: the cell is shared between two threads by the protocol above; values move through it.
