@@ -137,6 +137,28 @@ async fn postgres_encrypted_0_1_3() {
     check_postgres(Release::V0_1_3, Mode::Encrypted).await;
 }
 
+#[tokio::test]
+async fn sqlite_plain_0_1_4() {
+    check_sqlite(Release::V0_1_4, Mode::Plain).await;
+}
+
+#[tokio::test]
+async fn sqlite_encrypted_0_1_4() {
+    check_sqlite(Release::V0_1_4, Mode::Encrypted).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_plain_0_1_4() {
+    check_postgres(Release::V0_1_4, Mode::Plain).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_encrypted_0_1_4() {
+    check_postgres(Release::V0_1_4, Mode::Encrypted).await;
+}
+
 /// The projection's own table, which only an export in format 2 includes.
 const TOTALS: &str = "CREATE TABLE totals (id BIGINT PRIMARY KEY, amount BIGINT, events BIGINT);
     INSERT INTO totals VALUES (0, 6, 3), (1, 6, 3)";
@@ -227,6 +249,28 @@ async fn postgres_imports_plain_0_1_3() {
 #[ignore = "needs PostgreSQL"]
 async fn postgres_imports_encrypted_0_1_3() {
     check_postgres_import(Release::V0_1_3, Mode::Encrypted).await;
+}
+
+#[tokio::test]
+async fn sqlite_imports_plain_0_1_4() {
+    check_sqlite_import(Release::V0_1_4, Mode::Plain).await;
+}
+
+#[tokio::test]
+async fn sqlite_imports_encrypted_0_1_4() {
+    check_sqlite_import(Release::V0_1_4, Mode::Encrypted).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_imports_plain_0_1_4() {
+    check_postgres_import(Release::V0_1_4, Mode::Plain).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_imports_encrypted_0_1_4() {
+    check_postgres_import(Release::V0_1_4, Mode::Encrypted).await;
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@
 
 mod delivery_queue;
 mod in_flight;
+mod mailers;
 mod orders;
 mod queue_contents;
 mod samples;

@@ -9,6 +9,7 @@
 //! |---|---|
 //! | 0.1.2 | The keys of each round's transactions, and two started [orders](super::orders) |
 //! | 0.1.3 | The collections and indexes of the [shelves](super::shelves), and two tasks with a checkpoint |
+//! | 0.1.4 | Two [mailings](super::mailers), whose tasks wait for a place, a rate or a delay |
 
 use std::fs::{self, File};
 use std::time::{Duration, UNIX_EPOCH};
@@ -17,6 +18,7 @@ use akt::Node;
 use akt::node::NodeBuilder;
 use akt::persistence::store::{Store, StoredIndex};
 
+use super::mailers;
 use super::orders::{self, Orders};
 use super::shelves::{self, Shelves};
 use super::workload::{self, Workload};
@@ -51,6 +53,7 @@ pub enum Release {
     V0_1_1,
     V0_1_2,
     V0_1_3,
+    V0_1_4,
 }
 
 impl Release {
@@ -59,6 +62,7 @@ impl Release {
             Self::V0_1_1 => "1c411a0f",
             Self::V0_1_2 => "95e08ac9",
             Self::V0_1_3 => "70ca9164",
+            Self::V0_1_4 => "248cefbc",
         }
     }
 
@@ -68,6 +72,10 @@ impl Release {
 
     pub fn has_shelves(self) -> bool {
         self >= Self::V0_1_3
+    }
+
+    fn has_mailers(self) -> bool {
+        self >= Self::V0_1_4
     }
 
     /// Returns whether the projection names its table, which gives an export format 2.
@@ -96,6 +104,9 @@ impl Release {
         if self.has_shelves() {
             node = shelves::with_shelves(node);
         }
+        if self.has_mailers() {
+            node = mailers::with_mailers(node);
+        }
         node
     }
 
@@ -114,6 +125,9 @@ impl Release {
         }
         if self.has_shelves() {
             complete_shelves(node).await;
+        }
+        if self.has_mailers() {
+            tokio::join!(mailers::finish(node, 10), mailers::finish(node, 11));
         }
     }
 }

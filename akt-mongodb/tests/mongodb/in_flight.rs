@@ -5,6 +5,8 @@
     reason = "the tests of the SQL stores use the rest of the shared modules"
 )]
 
+#[path = "../../../tests/compat/mailers.rs"]
+mod mailers;
 #[path = "../../../tests/compat/orders.rs"]
 mod orders;
 #[path = "../../../tests/compat/samples.rs"]
@@ -59,4 +61,10 @@ async fn check_completes(release: Release) {
 #[ignore = "needs .ci/services"]
 async fn completes_0_1_3() {
     check_completes(Release::V0_1_3).await;
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn completes_0_1_4() {
+    check_completes(Release::V0_1_4).await;
 }
