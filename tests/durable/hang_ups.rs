@@ -1,22 +1,29 @@
 //! HTTP clients that give up. Requests go straight to the router, on virtual time, and a client
 //! hangs up by dropping its future, as a server does when the connection closes.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use akt::http::Api;
 use akt::testkit::sim::Simulation;
+use akt_tests::support::Warnings;
 use axum::body::Body;
 use axum::http::Request;
 use axum::{Router, ServiceExt};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
+use crate::durable::fakes::Throttled;
 use crate::durable::fixtures::*;
 
 const SECOND: Duration = Duration::from_secs(1);
 const WORK: Duration = Duration::from_millis(20);
 /// Of one grain, in calls per second.
 const CAPACITY: u32 = 50;
+
+/// These grains have a slow start hook.
+const SLOW_KEYS: Range<u64> = 1..2000;
+const START: Duration = Duration::from_millis(500);
 
 async fn pause(duration: Duration) {
     let _ = timeout(duration, std::future::pending::<()>()).await;
@@ -30,6 +37,18 @@ macro_rules! counter {
 
         #[handlers]
         impl $name {
+            #[on(start)]
+            async fn start(&mut self, ctx: &mut Ctx<Self>) {
+                if SLOW_KEYS.contains(ctx.key()) {
+                    pause(START).await;
+                }
+            }
+
+            #[handler]
+            pub async fn stall(&mut self, duration: Duration) {
+                pause(duration).await;
+            }
+
             #[handler(http)]
             pub async fn add(&mut self) -> u32 {
                 pause(WORK).await;
@@ -77,12 +96,14 @@ struct Client {
     address: &'static str,
     patience: Duration,
     header: Option<&'static str>,
+    key: u64,
 }
 
 const CLIENT: Client = Client {
     address: "192.0.2.1",
     patience: SECOND,
     header: None,
+    key: 0,
 };
 const PATIENT: Client = Client {
     patience: Duration::from_secs(60),
@@ -127,10 +148,11 @@ impl Service {
     }
 
     fn post(&mut self, client: Client) -> impl Future<Output = Option<u16>> + use<> {
+        let key = client.key;
         let mut request = Request::post(match self.route {
-            Route::Durable | Route::Keyed => "/Stored/0/add",
-            Route::NotDurable => "/Volatile/0/add",
-            Route::Deferred => "/Stored/0/add_later",
+            Route::Durable | Route::Keyed => format!("/Stored/{key}/add"),
+            Route::NotDurable => format!("/Volatile/{key}/add"),
+            Route::Deferred => format!("/Stored/{key}/add_later"),
         });
         request = request.header("x-forwarded-for", client.address);
         self.requests += 1;
@@ -205,6 +227,52 @@ async fn overload_keeps_its_goodput_and_ends_with_the_load() {
     }
 }
 
+/// Offers twice the capacity of a fake store that takes 8 ms per entity. No mailbox has a backlog.
+async fn check_overloaded_store(route: Route, are_grains_new: bool) {
+    // A new grain needs a load as well as a write.
+    let capacity = if are_grains_new { 62 } else { 125 };
+    let store = Throttled::new(MemoryStore::new(), Duration::from_millis(8));
+    let node = builder(store).grain::<Stored>().grain::<Volatile>();
+    let mut service = Service::on(node.start().await.unwrap(), route);
+    let mut clients = (SLOW_KEYS.end..).map(|key| Client { key, ..CLIENT });
+    let mut phase: Vec<_> = clients.by_ref().take(1250).collect();
+    if !are_grains_new {
+        service.offer(&phase, 50, 25).await.join_all().await;
+    }
+
+    let onset = service.offer(&phase, 2 * capacity, 10).await;
+    if are_grains_new {
+        phase = clients.take(2000).collect();
+    }
+    let steady = service.offer(&phase, 2 * capacity, 16).await;
+    let _recovery = service.offer(&phase, capacity / 2, 2).await;
+    let slow_start = Client {
+        key: SLOW_KEYS.start,
+        ..PATIENT
+    };
+    assert_eq!(count(service.burst(slow_start, 50), 200).await, 50);
+
+    let onset = count(onset, 200).await;
+    let steady = count(steady, 200).await;
+    println!("{route:?} at a capacity of {capacity}: {onset} in 10 s, then {steady} in 16 s");
+    assert!(steady >= capacity * 16 * 85 / 100);
+}
+
+#[tokio::test(start_paused = true)]
+async fn overloaded_store_keeps_its_goodput_for_new_grains() {
+    check_overloaded_store(Route::Durable, true).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn overloaded_store_keeps_its_goodput_for_async_handlers() {
+    check_overloaded_store(Route::Durable, false).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn overloaded_store_keeps_its_goodput_for_sync_handlers() {
+    check_overloaded_store(Route::Deferred, false).await;
+}
+
 #[test]
 fn hang_ups_reach_a_grain_on_another_node() {
     let mut sim = Simulation::new(1, 2, |index, node| match index {
@@ -222,8 +290,7 @@ fn hang_ups_reach_a_grain_on_another_node() {
             assert_eq!(service.post(HASTY).await, None);
             assert_eq!(count(ahead, 200).await, CAPACITY);
             assert_eq!(service.handled().await - before, CAPACITY, "{route:?}");
-            // The calls that were sent before the first hang-ups keep their long timeout.
-            service.survives_overload(&[CLIENT], 75).await;
+            service.survives_overload(&[CLIENT], 85).await;
         });
     }
 }
@@ -303,4 +370,99 @@ async fn header_can_only_shorten_the_timeout() {
         assert_eq!(sent.elapsed().as_secs(), expected);
     }
     assert_eq!(service.handled().await, 20 * CAPACITY);
+}
+
+/// A reason for visitors to hang up.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Trouble {
+    /// Eight requests are abandoned just before their grain has started.
+    SlowStart,
+    /// That happens to one grain after another.
+    ManySlowStarts,
+    /// A grain with steady traffic stalls once.
+    Stall,
+    /// A grain gets twice its capacity.
+    Overload,
+}
+
+impl Trouble {
+    async fn cause(self, service: &mut Service) {
+        let visitors = |key, patience| {
+            ["192.0.2.8", "192.0.2.9"].map(|address| Client {
+                address,
+                patience,
+                key,
+                ..CLIENT
+            })
+        };
+        let almost = START * 9 / 10;
+        let calls = match self {
+            Self::SlowStart => {
+                let visits = visitors(SLOW_KEYS.start, almost).repeat(4).into_iter();
+                visits.map(|visitor| service.post(visitor)).collect()
+            }
+            Self::ManySlowStarts => {
+                let visits: Vec<_> = (1000..1100).flat_map(|key| visitors(key, almost)).collect();
+                service.offer(&visits, 40, 5).await
+            }
+            Self::Stall => {
+                service
+                    .node
+                    .grain::<Stored>(0)
+                    .stall(3 * SECOND)
+                    .tell()
+                    .unwrap();
+                service
+                    .node
+                    .grain::<Volatile>(0)
+                    .stall(3 * SECOND)
+                    .tell()
+                    .unwrap();
+                service.offer(&visitors(0, SECOND), CAPACITY / 3, 5).await
+            }
+            Self::Overload => {
+                let [one, other] = visitors(0, almost);
+                service.offer(&[one, one, other], 2 * CAPACITY, 5).await
+            }
+        };
+        calls.join_all().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_is_shed_only_if_its_own_queue_is_overloaded() {
+    use Trouble::*;
+    for route in ROUTES {
+        for trouble in [SlowStart, ManySlowStarts, Stall, Overload] {
+            let log = Warnings::capture_from(tracing::Level::INFO);
+            let mut troubled = Service::start(route).await;
+            let mut bystanders = Service {
+                node: troubled.node.clone(),
+                router: troubled.router.clone(),
+                route,
+                requests: 1 << 32,
+            };
+
+            // Each waits for a start hook, except that half share the grain that stalls.
+            let visitors = (SLOW_KEYS.start..=140).map(|key| match trouble {
+                Stall if key % 2 == 0 => PATIENT,
+                _ => Client { key, ..PATIENT },
+            });
+            let visitors: Vec<_> = visitors.collect();
+            let visits = bystanders.offer(&visitors, 10, 14);
+            let ((), visits) = tokio::join!(trouble.cause(&mut troubled), visits);
+            assert_eq!(count(visits, 200).await, 140, "{route:?}, {trouble:?}");
+
+            pause(30 * SECOND).await;
+            let log = log.take();
+            for line in ["started to refuse calls", "stopped refusing calls"] {
+                let expected = usize::from(trouble == Overload);
+                assert_eq!(
+                    log.matches(line).count(),
+                    expected,
+                    "{route:?}, {trouble:?}: {log}"
+                );
+            }
+        }
+    }
 }

@@ -3,6 +3,7 @@
 mod aborts;
 mod backup;
 mod busy_nodes;
+mod callers;
 mod claims;
 mod clocks;
 mod cluster;

@@ -1328,7 +1328,6 @@ pub const HTTP_IDEMPOTENCY_KEY_BYTES: usize = 255;
 pub const HTTP_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long a call must have waited before it is skipped because its HTTP or WebSocket client has left.
-#[cfg(feature = "remote")]
 pub(crate) const HTTP_MIN_PATIENCE: Duration = Duration::from_millis(100);
 
 /// How often an idle event stream sends a comment, so that proxies keep it open.

@@ -226,6 +226,12 @@ impl fmt::Debug for Dispatcher {
 }
 
 impl Handle {
+    /// Returns `true` if any actor is ready to run, and waits for a worker.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn has_waiting_actors(&self) -> bool {
+        self.0.has_work()
+    }
+
     /// Responds to a mailbox backlog. If the sending task never yields, the worker woken for the
     /// actor may be stuck in that thread's tokio LIFO slot, which cannot be stolen from. Waking
     /// another worker displaces it to a queue that can.

@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use crate::actor::admission::overload::{has_waited_too_long, would_wait_too_long};
 use crate::actor::admission::{Admission, Lane, Permit, Remaining, Request, Waiter};
 use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::requester::{Requester, Verdict};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::meter::Measure;
@@ -94,11 +95,11 @@ impl Parcel {
         }
     }
 
-    fn is_unwanted(&mut self) -> bool {
+    fn requester(&mut self) -> Option<Arc<dyn Requester>> {
         match self {
-            Self::Message(message) => message.is_unwanted(),
-            Self::Call(call) => call.is_unwanted(),
-            Self::Activate => false,
+            Self::Message(message) => message.requester(),
+            Self::Call(call) => call.requester(),
+            Self::Activate => None,
         }
     }
 
@@ -132,7 +133,7 @@ impl Host {
         let refuses = self.admission().zip(TimeBudget::current());
         let refuses =
             refuses.is_some_and(|(admission, budget)| admission.refuses_activation(budget));
-        self.count_refused(usize::from(refuses));
+        self.count_refused(None, usize::from(refuses));
         refuses
     }
 
@@ -215,7 +216,7 @@ impl Host {
             Entrance::Ask(request) => match admission.enter(request, waiter) {
                 Ok(permit) => permit.ok_or(Fault::Queued)?,
                 Err(fault) => {
-                    self.count_refused(usize::from(fault == SendFault::Overloaded));
+                    self.count_refused(Some(entry), usize::from(fault == SendFault::Overloaded));
                     self.forget(entry);
                     return Err(Fault::Send(fault));
                 }
@@ -234,7 +235,7 @@ impl Host {
         let by_node =
             |admission: &Arc<Admission>| admission.refuses(budget, may_write) && entry.is_running();
         let refuses = is_backlogged || self.admission().is_some_and(by_node);
-        self.count_refused(usize::from(refuses));
+        self.count_refused(Some(entry), usize::from(refuses));
         refuses
     }
 
@@ -275,7 +276,10 @@ impl Host {
         let mut remaining = Remaining::None;
         let keep = |mut parcel: Parcel| {
             let budget = parcel.budget();
-            if budget.is_some_and(|budget| is_late(budget, now) || parcel.is_unwanted()) {
+            let is_unwanted = parcel
+                .requester()
+                .is_some_and(|requester| self.judge_before_activation(&*requester) != Verdict::Run);
+            if budget.is_some_and(|budget| is_late(budget, now) || is_unwanted) {
                 late.push(parcel);
                 return None;
             }
@@ -290,13 +294,14 @@ impl Host {
         if entry.is_removed() {
             self.changed(entry.hash).notify_waiters();
         }
-        self.count_refused(late.len());
+        self.count_refused(Some(entry), late.len());
         late.into_iter().for_each(Parcel::refuse_overloaded);
         remaining
     }
 
-    pub(super) fn count_refused(&self, calls: usize) {
+    pub(super) fn count_refused(&self, entry: Option<&Entry>, calls: usize) {
         if calls > 0 {
+            self.log_refused(entry, calls);
             let system = self.router.system();
             system.count(Measure::CALL_REFUSED, self.name.text, calls);
         }

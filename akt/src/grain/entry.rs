@@ -10,6 +10,8 @@ use futures_util::future::BoxFuture;
 use once_cell::race::OnceBox;
 use parking_lot::Mutex;
 
+use crate::actor::call::requester::{Requester, Verdict};
+use crate::actor::cell::Base;
 use crate::actor::cell::services::{AnyFactory, Handoff, Owner};
 use crate::actor::cell::subscribers::{Permits, Subscribers};
 use crate::actor::refs::target::Activations;
@@ -170,6 +172,24 @@ impl Owner for Entry {
 
     fn open_replies(&self) -> &AtomicU32 {
         &self.open_replies
+    }
+
+    fn judge(&self, requester: &dyn Requester, activation: &Base) -> Verdict {
+        match self.host.upgrade() {
+            Some(host) => host.judge_before_handler(requester, activation),
+            None => Verdict::Run,
+        }
+    }
+
+    #[cfg(feature = "persistence")]
+    fn expected_hang_up(&self, requester: &dyn Requester) -> Option<crate::base::time::Instant> {
+        self.host.upgrade()?.expected_hang_up(requester)
+    }
+
+    fn note_shed(&self) {
+        if let Some(host) = self.host.upgrade() {
+            host.log_refused(Some(self), 1);
+        }
     }
 
     #[cfg(feature = "persistence")]

@@ -34,6 +34,7 @@ use crate::grain::kind::Registration;
 use crate::grain::live::Registry;
 use crate::grain::refusal::Writers;
 use crate::grain::router::Router;
+use crate::grain::shedding::Refusals;
 use crate::grain::slot::{Activation, Aftermath};
 use crate::grain::subscription::Subscriptions;
 use crate::grain::vtable::{BoxedKey, KindVTable};
@@ -57,6 +58,7 @@ pub(super) struct Host {
     /// Set for a durable kind that this node hosts.
     pub(super) admission: Option<Arc<Admission>>,
     pub(super) writers: Writers,
+    pub(super) refusals: Refusals,
     entries: DashMap<KeyBytes, Arc<Entry>, KeyHashing>,
     insertions: AtomicU64,
     pub(super) subscriptions: Subscriptions,
@@ -130,6 +132,7 @@ impl Host {
             .collect();
         let is_durable = kind.is_some() && vtable.is_durable;
         Self {
+            refusals: Refusals::default(),
             admission: is_durable.then(|| router.system().admission()),
             writers: Writers::new(vtable),
             router,

@@ -58,6 +58,7 @@ mod route_cache;
 mod router;
 mod schedule;
 mod service;
+mod shedding;
 mod slot;
 mod spec;
 mod subscription;

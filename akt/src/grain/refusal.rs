@@ -82,7 +82,7 @@ impl Host {
             .is_some_and(|admission| admission.refuses_activation(budget))
             && router.owner(self.kind_id(), key.as_slice()) == Some(router.coordinator.me)
             && router.foreign_home(self.kind_id(), key).is_none();
-        self.count_refused(usize::from(refuses));
+        self.count_refused(None, usize::from(refuses));
         refuses
     }
 }

@@ -155,14 +155,15 @@ impl Api {
     ///
     /// A call that has waited for 100 ms is skipped if its HTTP or WebSocket client has left.
     ///
-    /// Each route also learns how long its clients wait. That takes eight hang-ups of calls that were waiting at the
-    /// same time, and more hang-ups than calls that waited longer. The route then refuses calls as if their timeout
-    /// were 7/8 of that wait, or half of it for a grain that is not durable.
+    /// A grain's mailbox, or a node's queue for its workers, is overloaded if clients keep leaving just before
+    /// their turn: about eight times, and for longer than they wait. That queue then refuses a call that has
+    /// waited half as long as those clients did. This ends when the queue drains, and at the latest after ten such
+    /// waits or a minute. If the same happens while the store is saturated, admission control takes their wait as
+    /// the timeout of calls, for at most a minute and only while the store stays saturated.
     ///
-    /// If most of the hang-ups come from one client, only its calls are affected. A client is a user, or else the
-    /// last address in `X-Forwarded-For`, or else the peer's address. Requests with `Akt-Timeout` are counted separately,
-    /// and are exempt if it exceeds twice the wait.
-    /// The route forgets the wait after a minute, or once no call has failed for 2 seconds and for that wait.
+    /// If all those hang-ups come from one client, only its calls are refused. A client is a user, or else the
+    /// last address in `X-Forwarded-For`, or else the peer's address. A request is also exempt if its `Akt-Timeout`
+    /// exceeds twice the wait.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self

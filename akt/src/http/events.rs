@@ -55,7 +55,7 @@ pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
         keys: KeyUse::Ignored,
         timeout: None,
         early_refusal: None,
-        waiting: None,
+        is_skippable: false,
         invoke: Box::new(|invocation| open::<G>(&invocation)),
     }
 }

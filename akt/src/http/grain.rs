@@ -11,7 +11,6 @@ use super::method::{HttpMethod, ReadReply};
 use super::operation::{
     Answer, Input, Invocation, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs,
 };
-use super::overload::Waiting;
 use super::problem::Problem;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::remoting::loopback::Loopback;
@@ -49,7 +48,7 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
         timeout: timeout.map(|(_, millis)| Duration::from_millis((*millis).into())),
         early_refusal: (is_durable && !handler.is_stream)
             .then(|| EarlyRefusal::new::<G>(method.id)),
-        waiting: (!handler.is_stream).then(|| Waiting::new(is_durable)),
+        is_skippable: !handler.is_stream,
         invoke: Box::new(move |invocation| {
             let timeout = invocation.timeout;
             wait(send::<G>(method, read, &invocation), timeout).boxed()
@@ -126,6 +125,7 @@ pub(super) fn authorize_events<G: Grain>(invocation: &Invocation) -> BoxFuture<'
 fn deliver<G: Grain>(message: G::Protocol, invocation: &Invocation) -> Result<(), Problem> {
     let grain = invocation.system.grain::<G>(invocation.key()?);
     let budget = TimeBudget::until(time::later(time::now(), invocation.timeout));
+    let budget = budget.in_context(Some(&invocation.context));
     let deliver = || grain.as_actor_ref().deliver(message);
     let context = invocation.context.clone();
     let sent = context.enter(|| TimeBudget::scope(Some(budget), deliver));

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::overload::{Client, Waiting};
+use super::overload::Client;
 use super::problem::{Class, Problem};
 use super::socket::{Broadcast, Locate, View};
 use super::versions::Versions;
@@ -118,8 +118,9 @@ pub(super) struct Operation {
     pub(super) timeout: Option<Duration>,
     /// Set for a durable grain's handler, unless it returns a stream.
     pub(super) early_refusal: Option<EarlyRefusal>,
-    /// Not set for a stream or a long poll, whose clients leave whenever they like.
-    pub(super) waiting: Option<Arc<Waiting>>,
+    /// Whether a queued call is skipped once its client has left. It is `false` for a stream or a long
+    /// poll, whose clients leave whenever they like.
+    pub(super) is_skippable: bool,
     pub(super) invoke: Invoke,
 }
 

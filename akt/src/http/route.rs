@@ -199,16 +199,14 @@ impl Service {
     /// Fails if admission control refuses the call, whatever its arguments are.
     fn check_load(&self, target: &Target<'_>, parts: &Parts) -> Result<(), Problem> {
         let operation = target.operation;
-        let (Some(refusal), Some(waiting)) = (&operation.early_refusal, &operation.waiting) else {
+        let Some(refusal) = &operation.early_refusal else {
             return Ok(());
         };
         let client = Client::of(parts, &target.caller)?;
         let timeout = client.shorten(operation.timeout.unwrap_or(self.api.timeout));
-        let timeout = timeout.min(waiting.limit(client).unwrap_or(timeout));
         let is_keyed =
             parts.method == Method::POST && parts.headers.contains_key("idempotency-key");
         if refusal.applies(&self.api.system, &target.key, timeout, is_keyed) {
-            waiting.note_failure(client);
             return Err(Class::OVERLOADED.into());
         }
         Ok(())

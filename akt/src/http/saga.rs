@@ -9,7 +9,6 @@ use futures_util::future::{Either, select};
 
 use super::Api;
 use super::operation::{Answer, Input, Invocation, KeyUse, Operation, Output, Verbs, encode};
-use super::overload::Waiting;
 use super::problem::{Class, Problem};
 use super::response::HandlerError;
 use crate::actor::AskError;
@@ -72,7 +71,7 @@ impl Api {
             keys: KeyUse::Ignored,
             timeout: None,
             early_refusal: None,
-            waiting: Some(Waiting::new(true)),
+            is_skippable: true,
             invoke: Box::new(|invocation| start::<S>(invocation).boxed()),
         };
         let status = Operation {
@@ -84,7 +83,7 @@ impl Api {
             keys: KeyUse::Ignored,
             timeout: None,
             early_refusal: None,
-            waiting: Some(Waiting::new(true)),
+            is_skippable: true,
             invoke: Box::new(|invocation| status::<S>(invocation).boxed()),
         };
         let lookup = self.saga_lookup.clone();
@@ -97,7 +96,7 @@ impl Api {
             keys: KeyUse::Ignored,
             timeout: None,
             early_refusal: None,
-            waiting: None,
+            is_skippable: false,
             invoke: Box::new(move |invocation| {
                 result::<S>(lookup.saga(&invocation), invocation).boxed()
             }),
@@ -121,7 +120,7 @@ impl Api {
             keys: KeyUse::Stored,
             timeout: None,
             early_refusal: None,
-            waiting: Some(Waiting::new(true)),
+            is_skippable: true,
             invoke: Box::new(move |invocation| {
                 signal::<S, T>(lookup.saga(&invocation), invocation).boxed()
             }),

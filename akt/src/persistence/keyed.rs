@@ -84,6 +84,9 @@ impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, 
     }
 
     /// Sends the call and waits at most `limit` for the reply.
+    ///
+    /// Unlike [`Call::timeout`], this sends at once. To give the call a caller, make it inside
+    /// [`scope(async { … })`](crate::actor::MessageContext::scope).
     pub fn timeout(self, limit: Duration) -> TimedAsk<T, E> {
         Call::new(&self.target.into_ref(), self.message, self.reply)
             .timeout(limit)

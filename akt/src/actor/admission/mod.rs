@@ -400,7 +400,7 @@ impl Drop for Permit {
                     operation,
                     duration: now.saturating_duration_since(self.since),
                     concurrency: self.concurrency,
-                    budget: self.budget,
+                    budget: self.budget.map(TimeBudget::for_concurrency),
                     is_overloaded: state.is_overloaded(now),
                 };
                 state.limit.update(&sample, now);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use crate::actor::call::caller_scope::{CallerTag, keep_caller, report_ask_sent_outside};
 use crate::actor::call::deadline::Deadline;
 use crate::actor::call::deferred_send::DeferredSend;
 use crate::actor::call::message_context::is_gated;
@@ -34,6 +35,8 @@ pub(super) struct AskState {
     pub(super) extras: Option<Box<AskExtras>>,
     /// The callee was idle, runs next on this worker, and has a handler that cannot wait.
     runs_next: bool,
+    /// The caller in whose scope the ask was made, or last polled.
+    caller: Option<CallerTag>,
 }
 
 impl AskState {
@@ -145,15 +148,40 @@ impl AskState {
             .extras
             .as_ref()
             .and_then(|extras| extras.limit.as_ref());
-        let inherited = MessageContext::current().and_then(|context| context.deadline());
+        let context = MessageContext::current();
+        let inherited = context.as_ref().and_then(MessageContext::deadline);
         let deadlines = [own_deadline, limit.map(Deadline::at), inherited];
         if let Some(deadline) = deadlines.into_iter().flatten().min() {
-            self.extras().budget = Some(TimeBudget::until(deadline));
+            self.extras().budget = Some(TimeBudget::until(deadline).in_context(context.as_ref()));
+        }
+    }
+
+    /// Logs an error if the ask is polled for another caller than the one for whom it was sent.
+    #[inline]
+    pub(super) fn check_scope(&mut self) {
+        if let Some(polled_for) = CallerTag::current() {
+            self.check_caller(polled_for);
         }
     }
 
     #[cold]
-    fn inherit_deadline(&mut self) {
+    fn check_caller(&mut self, polled_for: CallerTag) {
+        let is_unsent = self.extras.as_ref().is_some_and(|extras| {
+            matches!(extras.sending, Sending::Waiting(_) | Sending::Gated(_))
+        });
+        let is_for_caller = match self.caller.replace(polled_for) {
+            Some(made_for) => made_for == polled_for,
+            // The polls in this scope send it.
+            None => is_unsent,
+        };
+        if !is_for_caller {
+            report_ask_sent_outside();
+        }
+    }
+
+    #[cold]
+    fn inherit_context(&mut self) {
+        self.caller = CallerTag::current();
         if let Some(deadline) = MessageContext::current().and_then(|context| context.deadline()) {
             self.ends_after(deadline.saturating_duration_since(time::now()));
         }
@@ -163,7 +191,7 @@ impl AskState {
     /// the handler pipes it, it is not polled until the running step is committed too.
     #[cold]
     fn gate(&mut self, send: DeferredSend, reentrant: bool) {
-        self.inherit_deadline();
+        self.inherit_context();
         let extras = self.extras();
         extras.sending = Sending::Gated(deliver_after(Ticket::previous(), send));
         extras.reentrant = reentrant;
@@ -172,7 +200,7 @@ impl AskState {
     /// The ask was made in a handler, or in the scope of a context.
     fn made_inside<P: Protocol>(&mut self, target: &ActorRef<P>, reentrant: bool) {
         if is_set() {
-            self.inherit_deadline();
+            self.inherit_context();
         }
         // Only actors can wait for each other.
         if current::uid() != 0 {
@@ -279,13 +307,13 @@ type Delivery = Pin<Box<dyn Future<Output = Result<Option<Callee>, AskFault>> + 
 
 fn deliver_after(step: Option<Ticket>, send: DeferredSend) -> Delivery {
     let barrier = step.map(Ticket::barrier);
-    Box::pin(async move {
+    keep_caller(Box::pin(async move {
         Ticket::check_wait()?;
         if let Some(barrier) = barrier {
             barrier.await?;
         }
         Ok(ungated(send.sending).await?)
-    })
+    }))
 }
 
 impl Sending {

@@ -7,6 +7,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use crate::actor::call::ask::Call;
+use crate::actor::call::caller_scope::context_with_caller;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::error::{AskError, TellError};
 use crate::actor::traits::Protocol;
@@ -92,8 +93,14 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
 
     /// The time counts from here. The message is sent when the future is polled.
     fn into_future(self) -> Self::IntoFuture {
-        let context = self.context();
-        Box::pin(context.scope(async move { self.call.await }))
+        let mut context = self.context();
+        Box::pin(async move {
+            // The future may have been created first, and then passed to a scope.
+            if let Some(scope) = context_with_caller() {
+                context = context.with_caller(scope.caller().clone());
+            }
+            context.scope(self.call).await
+        })
     }
 }
 

@@ -7,12 +7,13 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt;
-use std::future::{Future, poll_fn};
+use std::future::{Future, IntoFuture, poll_fn};
 use std::pin::pin;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use crate::actor::call::caller::Caller;
+use crate::actor::call::caller_scope::{CallerScope, report_if_unsent};
 use crate::actor::call::requester::Requester;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::trace;
@@ -278,7 +279,7 @@ impl MessageContext {
 
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn budget(&self) -> Option<TimeBudget> {
-        Some(self.inner.budget?.ending_by(self.requester_deadline()))
+        self.inner.budget
     }
 
     pub(crate) fn requester(&self) -> Option<&Arc<dyn Requester>> {
@@ -288,22 +289,6 @@ impl MessageContext {
     pub(crate) fn with_requester(mut self, requester: Arc<dyn Requester>) -> Self {
         Arc::make_mut(&mut self.inner).requester = Some(requester);
         self
-    }
-
-    fn requester_deadline(&self) -> Option<Instant> {
-        self.requester()?.deadline()
-    }
-
-    /// Returns the deadline of the requester for whom this thread is sending a call.
-    pub(super) fn current_requester_deadline() -> Option<Instant> {
-        let deadline = CONTEXT.try_with(|current| current.borrow().as_ref()?.requester_deadline());
-        deadline.ok().flatten()
-    }
-
-    /// Returns `true` if the message's requester is gone.
-    pub(crate) fn is_unwanted(&self) -> bool {
-        self.requester()
-            .is_some_and(|requester| requester.is_gone())
     }
 
     /// Reverses [`with_budget`](Self::with_budget), and removes the requester.
@@ -412,24 +397,39 @@ impl MessageContext {
             .map(|(key, value)| (&**key, &**value))
     }
 
-    /// Runs `future` in this context.
+    /// Runs a call or any other future in this context.
     ///
-    /// An existing ask has already been sent, so create it inside the future:
-    /// `async { account.deposit(5).await }`.
+    /// ```
+    /// # use akt::actor::{AskError, Call, Caller, MessageContext, Protocol};
+    /// # async fn example<P: Protocol + Send>(call: Call<'_, P, u64>) -> Result<u64, AskError> {
+    /// // `call` is what `account.balance()` returns.
+    /// MessageContext::new().with_caller(Caller::new("ada")).scope(call).await
+    /// # }
+    /// ```
+    ///
+    /// An [`Ask`](crate::actor::Ask) has already been sent, so the context does not apply to it. If
+    /// the context has a caller, awaiting such an ask in the scope logs an error. A task that
+    /// `future` spawns is outside the scope.
     ///
     /// # Cancellation
     /// This is cancel safe if `future` is.
-    pub async fn scope<F: Future>(self, future: F) -> F::Output {
-        let mut future = pin!(future);
-        poll_fn(|cx| {
-            let _entered = Scope::enter(Some(self.clone()));
-            future.as_mut().poll(cx)
-        })
-        .await
+    pub async fn scope<F: IntoFuture>(self, future: F) -> F::Output {
+        // Converting a call sends it.
+        let mut future = pin!(self.clone().run(|| future.into_future()));
+        poll_fn(|cx| self.clone().run(|| future.as_mut().poll(cx))).await
     }
 
-    /// Calls `run` in this context.
+    /// Calls `run` in this context, which applies to the messages that are sent before it returns.
+    /// For a call or a future that is awaited later, use [`scope`](Self::scope).
     pub fn enter<R>(self, run: impl FnOnce() -> R) -> R {
+        if !self.caller.is_internal() {
+            report_if_unsent::<R>();
+        }
+        self.run(run)
+    }
+
+    fn run<R>(self, run: impl FnOnce() -> R) -> R {
+        let _caller = CallerScope::enter(&self.caller);
         let _entered = Scope::enter(Some(self));
         run()
     }

@@ -3,6 +3,7 @@
 pub(super) mod ask;
 mod ask_state;
 pub(crate) mod caller;
+pub(crate) mod caller_scope;
 mod deadline;
 pub(crate) mod deferred_send;
 pub(super) mod expiry;

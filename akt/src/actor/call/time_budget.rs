@@ -11,6 +11,9 @@ use std::time::Duration;
 use crate::actor::MessageContext;
 use crate::base::time::{self, Instant};
 
+/// How long a client that may hang up is assumed to wait, when the store's concurrency is chosen.
+const ASSUMED_PATIENCE: Duration = Duration::from_millis(500);
+
 thread_local! {
     static CURRENT: Cell<Option<TimeBudget>> = const { Cell::new(None) };
 }
@@ -20,6 +23,8 @@ thread_local! {
 pub(crate) struct TimeBudget {
     sent: Instant,
     deadline: Instant,
+    /// The caller may leave long before the deadline.
+    may_hang_up: bool,
 }
 
 impl TimeBudget {
@@ -28,12 +33,32 @@ impl TimeBudget {
         Self {
             sent: time::now(),
             deadline,
+            may_hang_up: false,
         }
     }
 
+    /// Notes whether a call with this context has a client that may hang up.
+    pub(crate) fn in_context(mut self, context: Option<&MessageContext>) -> Self {
+        self.may_hang_up |= context.is_some_and(|context| context.requester().is_some());
+        self
+    }
+
+    /// Returns the budget to which the store's concurrency is adapted. It refuses no call, but keeps
+    /// a backlog in front of the store, where calls can still be skipped once their clients have left.
+    pub(crate) fn for_concurrency(self) -> Self {
+        if self.may_hang_up() {
+            return self.ending_by(self.sent + ASSUMED_PATIENCE);
+        }
+        self
+    }
+
+    pub(crate) fn may_hang_up(self) -> bool {
+        self.may_hang_up
+    }
+
     /// Shortens the budget, if `deadline` is earlier than its own.
-    pub(super) fn ending_by(self, deadline: Option<Instant>) -> Self {
-        let deadline = self.deadline.min(deadline.unwrap_or(self.deadline));
+    pub(crate) fn ending_by(self, deadline: Instant) -> Self {
+        let deadline = self.deadline.min(deadline);
         Self { deadline, ..self }
     }
 
@@ -59,8 +84,7 @@ impl TimeBudget {
 
     /// Returns the budget of the ask that this thread is delivering.
     pub(crate) fn current() -> Option<Self> {
-        let budget = CURRENT.get()?;
-        Some(budget.ending_by(MessageContext::current_requester_deadline()))
+        CURRENT.get()
     }
 
     /// Calls `deliver` with `budget` as the [current](Self::current) one.

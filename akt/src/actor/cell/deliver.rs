@@ -19,6 +19,7 @@ use super::message::AnyMessage;
 use super::turn::Turn;
 use super::waker::waker;
 use crate::actor::call::message_context::{MessageContext, Scope};
+use crate::actor::call::requester::{Requester, Verdict};
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
@@ -116,7 +117,9 @@ impl Turn {
             None => message.take_context().map(|context| *context),
         };
         let requester = context.as_ref().and_then(|it| it.requester().cloned());
-        if requester.as_ref().is_some_and(|it| it.is_gone()) {
+        if let Some(requester) = &requester
+            && self.judge(&**requester) != Verdict::Run
+        {
             return self.refuse_overloaded(message, &origin);
         }
         if let Some(context) = context.and_then(MessageContext::without_budget) {
@@ -157,6 +160,17 @@ impl Turn {
                 self.shed();
             }
         }
+    }
+
+    fn judge(&self, requester: &dyn Requester) -> Verdict {
+        let Some(owner) = self.base().owner() else {
+            return Verdict::Run;
+        };
+        let verdict = owner.judge(requester, self.base());
+        if verdict == Verdict::Shed {
+            owner.note_shed();
+        }
+        verdict
     }
 
     /// Returns the handler's options. That requires decoding a remote call, which may fail.
@@ -205,6 +219,8 @@ impl Turn {
         #[cfg(feature = "persistence")]
         self.base()
             .count(crate::actor::meter::Measure::CALL_REFUSED);
+        #[cfg(feature = "persistence")]
+        self.return_unused_turn();
         drop(message.take_context());
         let fault = SendFault::Overloaded.into();
         match message.take_inbound() {

@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
+use crate::actor::call::requester::{Requester, Verdict};
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Observation, SystemMessage};
 use crate::actor::dead_letter::DeadLetter;
@@ -98,6 +99,16 @@ pub(crate) trait Owner: Activations {
     /// Returns the flag that is set while a deleted grain is active only for its subscribers.
     #[cfg(all(feature = "cluster", feature = "persistence"))]
     fn stays_deleted(&self) -> &AtomicBool;
+
+    /// Decides whether the next call of `activation` is still worth running for its client.
+    fn judge(&self, requester: &dyn Requester, activation: &super::Base) -> Verdict;
+
+    /// Returns when the client is expected to leave, if the store is overloaded for it.
+    #[cfg(feature = "persistence")]
+    fn expected_hang_up(&self, requester: &dyn Requester) -> Option<Instant>;
+
+    /// Records that a call was refused although its caller still waits.
+    fn note_shed(&self);
 
     /// Takes the permit with which the activation was admitted.
     #[cfg(feature = "persistence")]

@@ -168,6 +168,8 @@ pub(crate) enum Fact {
     UnstoredStash,
     /// The actor no longer waits for admission, and gives up the permit if it has arrived.
     LeftQueue,
+    /// The last queued call was refused, so any turn that the actor got for it is unused.
+    RefusedLastCall,
     /// A view's read has emitted an event or deleted the state, which makes the view read again.
     #[cfg(feature = "cluster")]
     ChangingView,

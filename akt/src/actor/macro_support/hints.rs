@@ -45,7 +45,7 @@ impl<A> HasFactory for Factory<A> {}
 #[diagnostic::on_unimplemented(
     message = "a call is not a future until it is sent",
     label = "add `.into_future()` to the call",
-    note = "or await it in an `async move` block; if you do not need the reply, use `.tell()`"
+    note = "that sends it at once, from the current `MessageContext`; if you do not need the reply, use `.tell()`"
 )]
 pub trait UseIntoFuture {}
 

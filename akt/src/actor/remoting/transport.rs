@@ -276,8 +276,9 @@ impl InboundCall {
     #[cfg(feature = "cluster")]
     pub(crate) fn start_budget(&mut self) -> Option<TimeBudget> {
         let deadline = self.deadline?;
-        let budget = &mut self.extras.get_or_insert_default().budget;
-        Some(*budget.get_or_insert_with(|| TimeBudget::until(deadline)))
+        let extras = &mut **self.extras.get_or_insert_default();
+        let new = || TimeBudget::until(deadline).in_context(extras.context.as_ref());
+        Some(*extras.budget.get_or_insert_with(new))
     }
 }
 

@@ -13,7 +13,7 @@ use crate::wire::{DecodeError, Wire};
 /// Tuples and lists can contain each other.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a set of calls for a transaction",
-    note = "pass a tuple of up to four calls to durable grains, or a `Vec` of calls, and do not \
+    note = "pass a tuple of two to four calls to durable grains, or a `Vec` of calls, and do not \
             await them or give them an idempotency key or a timeout"
 )]
 pub trait Calls {

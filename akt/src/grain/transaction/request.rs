@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 
 use super::plan::EncodedTransaction;
 use super::{Calls, TransactionError};
+use crate::actor::call::caller_scope::keep_caller;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current;
 use crate::actor::{AskFault, Ticket};
@@ -154,7 +155,7 @@ impl<T: Send + 'static, E: Send + 'static> IntoFuture for Transaction<T, E> {
     type IntoFuture = BoxFuture<'static, Self::Output>;
 
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.run())
+        keep_caller(Box::pin(self.run()))
     }
 }
 

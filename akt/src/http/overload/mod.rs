@@ -1,12 +1,14 @@
 //! Keeps requests that cannot succeed from displacing those that can.
 //!
 //! [Admission control](crate::actor::admission) refuses calls by their timeouts, but an HTTP client
-//! usually reveals its timeout only by hanging up. So each route learns its clients' [`patience`].
+//! usually reveals its timeout only by hanging up. So each call has a [record](waiting) of when its
+//! client left, by which the grain's node recognizes an overloaded queue.
+//!
 //! Refusals are not free either, and the server [paces](pacer) them.
 
 mod pacer;
-mod patience;
 mod waiting;
 
 pub(super) use self::pacer::Pacer;
-pub(super) use self::waiting::{Client, ClientGuard, PendingCall, Waiting};
+pub(super) use self::waiting::{ClientGuard, PendingCall};
+pub(super) use crate::actor::call::requester::Client;

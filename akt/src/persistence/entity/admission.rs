@@ -51,7 +51,8 @@ impl Turn {
         self.progress = Progress::Running;
     }
 
-    pub(super) fn written(&mut self) {
+    /// Makes the next write need a new turn.
+    pub(super) fn end(&mut self) {
         if matches!(self.progress, Progress::Running) {
             self.progress = Progress::Needed;
         }

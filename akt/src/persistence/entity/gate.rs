@@ -202,6 +202,7 @@ impl OutputGate for Entity {
             Fact::FailedHandler(method) => self.core().note_failed_handler(method),
             Fact::DeferredStoredCall => self.core().note_deferred(),
             Fact::LeftQueue => self.core().waits().turn.abandon(),
+            Fact::RefusedLastCall => self.core().waits().turn.end(),
             Fact::UnstoredStash => {
                 if let Some(call) = self.stored_call() {
                     warn_of_unstored_work(self, call.method);

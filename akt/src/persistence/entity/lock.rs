@@ -119,7 +119,7 @@ impl<'a> Locked<'a> {
         let Expanded { core, waits } = &mut **expanded;
         let effects = core.take_effects();
         if effects.end_turn {
-            waits.turn.written();
+            waits.turn.end();
         }
         if effects.report_flushed {
             waits.flushes.clear();

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 
-use crate::actor::call::requester::Requester;
+use crate::actor::call::requester::{Arrival, Client, Requester};
 use crate::actor::reply::{Handover, Holder};
 use crate::actor::{AnyRef, AskFault, InboundCall, ReplySink};
 use crate::base::limits;
@@ -26,14 +26,14 @@ use crate::wire::{AlignedBuffer, EncodeError};
 #[derive(Clone, Copy)]
 pub(super) struct Status {
     pub(super) holder: Holder,
-    pub(super) is_canceled: bool,
+    pub(super) canceled: Option<Instant>,
     /// The ask closes a deadlock, so its handler must not run.
     pub(super) is_withdrawn: bool,
 }
 
 const UNTOUCHED: Status = Status {
     holder: Holder::MESSAGE,
-    is_canceled: false,
+    canceled: None,
     is_withdrawn: false,
 };
 
@@ -130,18 +130,23 @@ impl Caller {
     }
 
     fn has_abandoned(&self, correlation: u64) -> bool {
-        self.is_closed.load(Ordering::Relaxed) || self.status(correlation).is_canceled
+        self.is_closed.load(Ordering::Relaxed) || self.status(correlation).canceled.is_some()
     }
 
     /// Lets an ask be skipped once the peer has canceled it.
-    pub(super) fn add_requester(self: &Arc<Self>, correlation: u64, call: &mut InboundCall) {
+    pub(super) fn add_requester(
+        self: &Arc<Self>,
+        correlation: u64,
+        client: Client,
+        call: &mut InboundCall,
+    ) {
         let Some(deadline) = call.deadline else {
             return;
         };
         let requester = Arc::new(PeerRequester {
             caller: AssertUnwindSafe(Arc::clone(self)),
             correlation,
-            arrived: time::now(),
+            arrival: Arrival::now(client),
             deadline,
         });
         let context = &mut call.extras.get_or_insert_default().context;
@@ -153,19 +158,22 @@ impl Caller {
 struct PeerRequester {
     caller: AssertUnwindSafe<Arc<Caller>>,
     correlation: u64,
-    arrived: Instant,
+    arrival: Arrival,
     deadline: Instant,
 }
 
 impl Requester for PeerRequester {
-    fn deadline(&self) -> Option<Instant> {
-        Some(self.deadline)
+    fn arrival(&self) -> &Arrival {
+        &self.arrival
     }
 
-    fn is_gone(&self) -> bool {
-        let now = time::now();
-        let has_waited = now >= self.arrived + limits::HTTP_MIN_PATIENCE;
-        now >= self.deadline || (has_waited && self.caller.has_abandoned(self.correlation))
+    fn left(&self) -> Option<Instant> {
+        // A lost connection says nothing about the client's patience.
+        if self.caller.is_closed.load(Ordering::Relaxed) {
+            return Some(self.arrival.time);
+        }
+        let timed_out = (time::now() >= self.deadline).then_some(self.deadline);
+        self.caller.status(self.correlation).canceled.or(timed_out)
     }
 }
 

@@ -9,6 +9,7 @@ use tokio::time::Instant;
 
 use crate::actor::call::caller::Credentials;
 use crate::actor::call::message_context::Sequence;
+use crate::actor::call::requester::Client;
 use crate::actor::{Caller, InboundCall, MessageContext, SendFault};
 use crate::base::panic::contain;
 use crate::base::{limits, time};
@@ -111,6 +112,9 @@ pub(in crate::remote) struct Body {
     /// The ask is for an HTTP client, and is skipped once it is canceled. Versions before 0.1.4 run it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_requester: bool,
+    /// Describes that HTTP client. Versions before 0.1.5 neither send nor read this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) client: Option<Client>,
     headers: Headers,
 }
 
@@ -168,6 +172,7 @@ impl Peer {
             caller: context.caller().credentials().cloned(),
             outsider: outsider.credentials().cloned(),
             has_requester: context.requester().is_some(),
+            client: context.requester().map(|it| it.arrival().client),
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);

@@ -222,7 +222,7 @@ async fn follow(remote: Remote, caller: Arc<Caller>, probe: Probe) -> Option<Vec
             if probe.edge.rank == origin {
                 caller.update(correlation, |status| {
                     status.is_withdrawn = true;
-                    status.is_canceled = true;
+                    status.canceled = Some(time::now());
                 });
             }
             return Some(path);

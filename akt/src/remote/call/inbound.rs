@@ -82,7 +82,7 @@ impl Inbound {
             Kind::Call | Kind::GrainCall => self.receive(frame, context)?,
             Kind::Cancel => self
                 .caller
-                .update(header.correlation, |status| status.is_canceled = true),
+                .update(header.correlation, |status| status.canceled = Some(now())),
             Kind::Flow if header.code == 0 => self.peer.flow.resume(header.target),
             Kind::Flow => self.peer.flow.pause(header.target),
             Kind::Reply | Kind::Fault | Kind::Found | Kind::Pong => self.answer(frame),
@@ -207,7 +207,8 @@ impl Inbound {
             .read_context(context, &mut call, self.caller.permissions)?;
         // A transaction passes its context on to other calls.
         if body.has_requester && !call.is_transaction() {
-            self.caller.add_requester(correlation, &mut call);
+            let client = body.client.unwrap_or_default();
+            self.caller.add_requester(correlation, client, &mut call);
         }
         if let Some(epoch) = body.epoch {
             if self.caller.permissions == Permissions::MEMBER {

@@ -7,6 +7,7 @@ use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::{Decision, Fact};
 use crate::actor::remoting::codec::decode_into;
+use crate::base::time;
 
 impl Turn {
     /// Refuses or defers the message if the grain or its node is overloaded, and returns `true` if
@@ -19,11 +20,11 @@ impl Turn {
         let Some(gate) = self.gate().filter(|_| self.base().owner().is_some()) else {
             return false;
         };
-        let budget = budget_of(message);
+        let budget = budget_of(message).map(|budget| self.until_hang_up(budget, message));
         let mut is_decoded = true;
         let decision = gate.admit(budget, self.take_was_idle(), &mut || {
             // It will be skipped, so it needs no turn.
-            if message.is_unwanted() {
+            if message.requester().is_some_and(|it| it.is_gone()) {
                 return false;
             }
             is_decoded = self.decode_early(message, budget);
@@ -40,9 +41,38 @@ impl Turn {
             _ if !is_decoded => self.release_permit(origin.permit),
             Decision::Run => return false,
             Decision::Wait => self.put_back(message, origin),
-            Decision::Refuse => self.refuse_overloaded(message, &origin),
+            Decision::Refuse => {
+                // A call that has timed out is only skipped, which one stall can cause.
+                if !budget.is_some_and(|budget| budget.is_spent(time::now()))
+                    && let Some(owner) = self.base().owner()
+                {
+                    owner.note_shed();
+                }
+                self.refuse_overloaded(message, &origin);
+            }
         }
         true
+    }
+
+    /// Shortens the budget of a call whose client is expected to hang up before its timeout.
+    fn until_hang_up(&self, budget: TimeBudget, message: &mut dyn AnyMessage) -> TimeBudget {
+        if budget.may_hang_up()
+            && let Some(requester) = message.requester()
+            && let Some(owner) = self.base().owner()
+            && let Some(hang_up) = owner.expected_hang_up(&*requester)
+        {
+            return budget.ending_by(hang_up);
+        }
+        budget
+    }
+
+    /// Keeps a later call from passing the write lane with the turn of a call that was refused.
+    pub(in crate::actor::cell) fn return_unused_turn(&mut self) {
+        if self.is_queue_empty()
+            && let Some(gate) = self.gate()
+        {
+            gate.note(Fact::RefusedLastCall);
+        }
     }
 
     /// Gives up any permit, which a stop hook would keep from other grains.
