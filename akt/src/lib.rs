@@ -95,6 +95,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};
 
 pub use crate::actor::report;
+pub use crate::base::defaults::Defaults;
 #[cfg(feature = "cluster")]
 pub use crate::node::{Client, Node};
 #[cfg(feature = "macros")]

@@ -7,6 +7,7 @@ pub(crate) mod shuttle;
 
 pub mod backoff;
 pub mod catch_up;
+pub(crate) mod defaults;
 pub(crate) mod id;
 pub(crate) mod identity;
 pub(crate) mod join;

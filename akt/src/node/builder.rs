@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 
+use crate::base::defaults::Defaults;
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, ClusterBuilder, JoinError};
 use crate::dispatch::task;
@@ -87,6 +88,12 @@ impl NodeBuilder {
             #[cfg(feature = "admin")]
             admin: None,
         }
+    }
+
+    /// Selects a version of the default behaviors. Defaults to [`Defaults::V1`]; a new program
+    /// should select the latest. The nodes of a cluster may differ during a rolling deploy.
+    pub fn defaults(self, defaults: Defaults) -> Self {
+        self.system(|system| system.defaults(defaults))
     }
 
     /// Sets the address to listen on, as `host:port`.

@@ -9,6 +9,7 @@ use futures_core::future::BoxFuture;
 use futures_util::future::select_ok;
 
 use crate::actor::RemoteFacet;
+use crate::base::defaults::Defaults;
 use crate::base::ordered::CompactSort;
 use crate::grain::client::Members;
 #[cfg(feature = "persistence")]
@@ -58,11 +59,19 @@ pub struct Client {
 pub struct ClientBuilder {
     name: String,
     contacts: Vec<String>,
+    defaults: Defaults,
     remote: RemoteBuilder,
     balancing: Balancing,
 }
 
 impl ClientBuilder {
+    /// Selects a version of the default behaviors. Defaults to [`Defaults::V1`]; a new program
+    /// should select the latest.
+    pub fn defaults(mut self, defaults: Defaults) -> Self {
+        self.defaults = defaults;
+        self
+    }
+
     /// Sets the nodes to connect through, as `host:port`. One reachable node is enough.
     pub fn contacts(mut self, contacts: impl IntoIterator<Item: ToString>) -> Self {
         self.contacts = contacts
@@ -117,7 +126,9 @@ impl ClientBuilder {
                     format!("{:?}: expected one or more host:port", self.contacts),
                 ));
             }
-            let system = ActorSystem::new(self.name)?;
+            let system = ActorSystem::builder(self.name)
+                .defaults(self.defaults)
+                .start()?;
             let mut guard = ShutdownOnDrop(Some(&system));
             let remote = self.remote.client().start(&system).await?;
             let dials: Vec<_> = self
@@ -145,6 +156,7 @@ impl Client {
             remote: Remote::builder().cluster_id(&name),
             name,
             contacts: Vec::new(),
+            defaults: Defaults::default(),
             balancing: Balancing::default(),
         }
     }

@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::actor::cell::Observation;
 use crate::actor::{MetricsLevel, RootFailurePolicy};
+use crate::base::defaults::{Defaults, Switches};
 use crate::base::limits::{BLOCKED_AFTER, SHUTDOWN_TIMEOUT};
 use crate::dispatch::{Fairness, Order, task};
 use crate::supervision::Supervision;
@@ -57,6 +58,7 @@ pub struct ActorSystemBuilder {
 /// The settings that the builder passes to `Core`.
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
+    pub(super) switches: Switches,
     pub(super) shutdown_timeout: Duration,
     pub(super) phases: Phases,
     pub(super) dead_letter_log: DeadLetterLog,
@@ -92,6 +94,7 @@ impl ActorSystemBuilder {
             name,
             workers: None,
             settings: Settings {
+                switches: Defaults::default().switches(),
                 shutdown_timeout: SHUTDOWN_TIMEOUT,
                 phases: Phases::predefined(),
                 dead_letter_log: DeadLetterLog::default(),
@@ -112,6 +115,13 @@ impl ActorSystemBuilder {
             extensions: Vec::new(),
             eviction: None,
         }
+    }
+
+    /// Selects a version of the default behaviors. Defaults to [`Defaults::V1`]; a new program
+    /// should select the latest.
+    pub fn defaults(mut self, defaults: Defaults) -> Self {
+        self.settings.switches = defaults.switches();
+        self
     }
 
     /// Sets the number of workers that run actors, from 1 to 64. Defaults to one per worker thread

@@ -10,6 +10,7 @@ use std::{fmt, io};
 use futures_util::future::LocalBoxFuture;
 use tokio::runtime::{Builder, Runtime};
 
+use crate::base::defaults::Defaults;
 use crate::base::limits::{TEST_EXPECT_TIMEOUT, TEST_LIMIT};
 use crate::base::rng::{Given, Rng};
 use crate::base::time;
@@ -158,6 +159,11 @@ impl TestKitBuilder {
     pub fn capture_logs(mut self) -> Self {
         self.capture_logs = true;
         self
+    }
+
+    /// Selects a version of the default behaviors. Pass the same one as in the program under test.
+    pub fn defaults(self, defaults: Defaults) -> Self {
+        self.system(move |system| system.defaults(defaults))
     }
 
     /// Configures the test's actor system. By default it is seeded and has no watchdog.

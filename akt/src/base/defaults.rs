@@ -1,0 +1,84 @@
+//! Versioned sets of default behavior.
+
+/// Selects a set of default behaviors, as an edition does for the Rust language.
+///
+/// A program that selects none gets [`V1`](Self::V1), so upgrading akt never changes its behavior.
+/// A new program should select the latest version. Each version is frozen once it is released, and
+/// an explicit setting, such as an attribute of a grain, always overrides it.
+///
+/// `docs/defaults.md` in the repository lists the differences, and explains how a running service
+/// adopts a version.
+///
+/// ```
+/// use akt::Defaults;
+/// use akt::system::ActorSystem;
+///
+/// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+/// // `Node::builder`, `Client::builder` and `TestKit::builder` have the same method.
+/// let system = ActorSystem::builder("shop").defaults(Defaults::V2).start()?;
+/// # Ok(()) }) }
+/// ```
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Defaults {
+    /// The behavior of akt 0.1.4 and earlier.
+    #[default]
+    V1,
+    /// The safer behavior that akt 0.1.5 introduced.
+    V2,
+}
+
+/// The behaviors that a version of the [`Defaults`] selects.
+///
+/// The runtime reads these and never the version, so only [`Defaults::switches`] knows what a version
+/// means. Each applies only where the program has not made its own choice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[allow(dead_code, reason = "most switches are read by optional features")]
+pub(crate) struct Switches {
+    /// A durable handler that returns `Err` changes nothing.
+    pub(crate) discards_on_error: bool,
+    /// An idempotency key that is reused with other arguments is refused.
+    pub(crate) checks_key_arguments: bool,
+    /// Idempotency keys have a maximum age.
+    pub(crate) expires_keys: bool,
+
+    /// Sagas derive their idempotency keys with SHA-256.
+    pub(crate) uses_sha256_saga_keys: bool,
+
+    /// HTTP routes know only the sagas that exist.
+    pub(crate) serves_only_existing_sagas: bool,
+    /// The middleware of an HTTP API also applies to calls over its WebSocket.
+    pub(crate) applies_middleware_to_sockets: bool,
+
+    /// A node refuses to start on a store that an unrelated node is using.
+    pub(crate) refuses_shared_store: bool,
+    /// An ask to a grain on the caller's node has the same timeout as one to another node.
+    pub(crate) times_out_local_grain_asks: bool,
+    /// A call that sets an argument which its host does not know is refused.
+    pub(crate) refuses_unknown_arguments: bool,
+}
+
+impl Defaults {
+    /// Returns the behaviors that this version selects.
+    pub(crate) const fn switches(self) -> Switches {
+        let since_v2 = match self {
+            Self::V1 => false,
+            Self::V2 => true,
+        };
+        Switches {
+            discards_on_error: since_v2,
+            checks_key_arguments: since_v2,
+            expires_keys: since_v2,
+
+            uses_sha256_saga_keys: since_v2,
+
+            serves_only_existing_sagas: since_v2,
+            applies_middleware_to_sockets: since_v2,
+
+            refuses_shared_store: since_v2,
+            times_out_local_grain_asks: since_v2,
+            refuses_unknown_arguments: since_v2,
+        }
+    }
+}
