@@ -22,6 +22,7 @@
 
 use std::error::Error;
 
+use akt::Defaults;
 use akt::actor::StackFull;
 use akt::prelude::*;
 
@@ -71,7 +72,9 @@ impl Door {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::new("house")?;
+    let system = ActorSystem::builder("house")
+        .defaults(Defaults::V2)
+        .start()?;
     let door = system.spawn(Door).await?;
     let ada = door.knock("Ada".into()).into_future(); // sent now; handled once the door is open
     println!("a visitor knocks and waits");

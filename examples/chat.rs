@@ -17,9 +17,9 @@
 use std::error::Error;
 use std::time::Duration;
 
-use akt::Node;
 use akt::prelude::*;
 use akt::pubsub::PubSub;
+use akt::{Defaults, Node};
 
 #[actor]
 struct Inbox(Vec<String>);
@@ -39,6 +39,7 @@ impl Inbox {
 
 async fn join(seed: Option<&Node>) -> Result<Node, Box<dyn Error>> {
     let node = Node::builder("chat")
+        .defaults(Defaults::V2)
         .read_env(false)
         .listen("127.0.0.1:0")
         .seeds(seed.map(|seed| seed.cluster().local_node().addr))

@@ -21,6 +21,7 @@
 use std::error::Error;
 use std::time::Duration;
 
+use akt::Defaults;
 use akt::actor::PipeError;
 use akt::pattern::breaker::Breaker;
 use akt::prelude::*;
@@ -82,7 +83,9 @@ impl Station {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::new("weather")?;
+    let system = ActorSystem::builder("weather")
+        .defaults(Defaults::V2)
+        .start()?;
     let breaker = Breaker::builder("forecast")
         .consecutive_failures(2)
         .build()?;

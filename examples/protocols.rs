@@ -20,6 +20,7 @@
 
 use std::error::Error;
 
+use akt::Defaults;
 use akt::prelude::*;
 
 /// A notification could not be delivered.
@@ -96,7 +97,9 @@ impl Shop {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::new("shop")?;
+    let system = ActorSystem::builder("shop")
+        .defaults(Defaults::V2)
+        .start()?;
     let mail = system.spawn(MailMan { letters: 0 }).await?;
     let phone = system.spawn(Phone { charge: 1 }).await?;
     let messengers = vec![mail.narrow(), phone.narrow()];

@@ -19,6 +19,7 @@
 
 use std::error::Error;
 
+use akt::Defaults;
 use akt::prelude::*;
 
 /// Defers its replies until it is open.
@@ -124,7 +125,9 @@ impl Phone {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::new("street")?;
+    let system = ActorSystem::builder("street")
+        .defaults(Defaults::V2)
+        .start()?;
     let store = system.spawn(Store::default()).await?;
     let shop = Shop {
         store: store.clone(),

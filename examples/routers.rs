@@ -24,6 +24,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use akt::Defaults;
 use akt::pattern::router::{Router, RouterEvent};
 use akt::prelude::*;
 use akt::system::Subscribe;
@@ -176,7 +177,9 @@ async fn replacing(system: &ActorSystem) -> Outcome {
 
 #[akt::main]
 async fn main() -> Outcome {
-    let system = ActorSystem::new("routers")?;
+    let system = ActorSystem::builder("routers")
+        .defaults(Defaults::V2)
+        .start()?;
     round_robin(&system).await?;
     consistent_hash(&system).await?;
     scatter_gather(&system).await?;

@@ -22,6 +22,7 @@
 use std::error::Error;
 use std::time::{Duration, UNIX_EPOCH};
 
+use akt::Defaults;
 use akt::cron::Cron;
 use akt::prelude::*;
 
@@ -84,7 +85,9 @@ impl Clock {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::new("home")?;
+    let system = ActorSystem::builder("home")
+        .defaults(Defaults::V2)
+        .start()?;
     let clock = system.spawn(Clock::default()).await?;
     clock.boil_an_egg().await?;
 

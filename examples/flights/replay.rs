@@ -2,6 +2,7 @@
 
 use std::io;
 
+use akt::Defaults;
 use akt::cluster::Cluster;
 use akt::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -102,7 +103,10 @@ async fn solo(
     flights: Flights,
     progress: &mut Progress,
 ) -> Result<Replayed, ReplayError> {
-    let system = ActorSystem::new("flights").map_err(NodeError::from)?;
+    let system = ActorSystem::builder("flights")
+        .defaults(Defaults::V2)
+        .start()
+        .map_err(NodeError::from)?;
     let desk = node::start_grains(&system, &Cluster::solo(&system), SOLO_NUMBER).await?;
     let watch = Stopwatch::start();
     let taken = |count, at| progress.update(count, at);
