@@ -8,6 +8,9 @@ mod readme {}
 #[doc = include_str!("../../docs/getting-started.md")]
 mod getting_started {}
 
+#[doc = include_str!("../../docs/coming-from-rust-actors.md")]
+mod coming_from_rust_actors {}
+
 #[doc = include_str!("../../docs/messaging.md")]
 mod messaging {}
 
