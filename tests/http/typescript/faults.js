@@ -35,6 +35,7 @@ function setup(t, options = {}, settings = {}) {
     }
   };
   const accept = async (ready = {}) => {
+    await new Promise(setImmediate);
     while (sockets.at(-1).readyState) await advance(100);
     const socket = sockets.at(-1);
     socket.readyState = 1;
@@ -70,6 +71,7 @@ test("calls keep their keys, arguments and order across a reconnection", async (
 test("a call without a key is retried only until it may have run", async (t) => {
   const { room, sockets, accept, advance } = setup(t);
   const code = codeOf(room.plain());
+  await advance(100);
   sockets[0].onerror();
   const socket = await accept();
   socket.reply({ type: "error", problem: problem("overloaded", 503) });
@@ -292,6 +294,7 @@ test("without onStale, the refusal of a renewed token ends a view", async (t) =>
   t.mock.method(console, "error", () => {});
   const seen = [];
   room.view.watch({}, assert.fail, { onError: (error) => seen.push(error.code) });
+  await advance(100);
   for (const index of [0, 1]) {
     sockets[index].onclose({ code: 4401 });
     await advance(1000);
@@ -352,12 +355,51 @@ test("a pong does not shorten the time for an older server's downloads", async (
 test("authentication is timed from hello, and gets longer after a timeout", async (t) => {
   const { room, sockets, advance } = setup(t, { token: () => new Promise((resolve) => setTimeout(resolve, 3000)) });
   room.view.watch({}, () => {});
-  for (const [index, millis] of [9000, 16_000].entries()) {
+  for (const [index, millis] of [6000, 13_000].entries()) {
+    await advance(3000);
     sockets[index].onopen();
     await advance(millis);
     assert.notEqual(sockets[index].readyState, 3);
     await advance(2000);
   }
+});
+
+const delay = (millis) => new Promise((resolve) => setTimeout(resolve, millis));
+
+// A function that takes longer than 7 s is called again, in case it hangs.
+for (const [millis, expectedCalls, expectedStates] of [
+  [0, 1, [true]],
+  [6000, 1, [true]],
+  [7100, 1, [false, true]],
+  [20_000, 3, [false, true]],
+]) {
+  test(`a token that takes ${millis} ms opens one socket`, async (t) => {
+    const token = t.mock.fn(() => delay(millis).then(() => "slow"));
+    const states = [];
+    const { room, sockets, accept, advance } = setup(t, { token, onConnection: (state) => states.push(state) });
+    const call = room.keyed();
+    await advance(millis - 100);
+    assert.equal(sockets.length, 0, "the server closes a socket that sends no `hello` within 5 s");
+    await advance(100);
+    const socket = await accept();
+    assert.equal(socket.hello.authorization, "Bearer slow");
+    socket.reply({ type: "result", value: "1" });
+    assert.deepEqual(await call, { ok: true, value: 1n });
+    // The later calls of the function return meanwhile.
+    for (let passed = 0; passed < millis; passed += 1000) {
+      socket.reply({ type: "pong" });
+      await advance(1000);
+    }
+    assert.deepEqual([sockets.length, token.mock.callCount(), states], [1, expectedCalls, expectedStates]);
+  });
+}
+
+test("a token that arrives after the client is closed opens no socket", async (t) => {
+  const { api, room, sockets, advance } = setup(t, { token: () => delay(6000) });
+  const code = codeOf(room.keyed());
+  api.close();
+  await advance(10_000);
+  assert.deepEqual([await code, sockets.length], ["closed", 0]);
 });
 
 test("a sync is not retried", async (t) => {

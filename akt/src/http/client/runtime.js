@@ -24,6 +24,7 @@ const INTERNAL_RETRIES = 2;
 const STABLE_AFTER = 10_000;
 const PING_AFTER = 3_000;
 const PONG_TIMEOUT = 4_000;
+const TOKEN_RETRY = 7_000;
 const MAX_PONG_TIMEOUT = 320_000;
 const SILENCE_EXPIRY = 600_000;
 const UPLOAD_RATE = 4;
@@ -351,6 +352,7 @@ class Socket {
     options;
     attempts = new Map();
     socket;
+    tokenWait;
     lastId = 0;
     draining = new Set();
     pongTimeout = new PongTimeout();
@@ -386,7 +388,7 @@ class Socket {
                     attempt.socket.send(JSON.stringify({ type: "cancel", id }));
             },
         };
-        if (!this.socket && this.reconnect === undefined)
+        if (!this.socket && !this.tokenWait && this.reconnect === undefined)
             this.connect();
         this.attempts.set(id, attempt);
         if (this.isReady)
@@ -395,6 +397,7 @@ class Socket {
     }
     close() {
         this.reset();
+        this.tokenWait = undefined;
         this.draining.forEach((socket) => socket?.close());
         this.draining.clear();
     }
@@ -417,6 +420,24 @@ class Socket {
         this.socket.send(attempt.text);
     }
     connect() {
+        const wait = (this.tokenWait ??= {});
+        this.heartbeat = setTimeout(() => this.disconnect(undefined, backoff(1)), TOKEN_RETRY);
+        authorization(this.options)
+            .then((credentials) => {
+            if (this.tokenWait !== wait)
+                return;
+            clearTimeout(this.reconnect);
+            this.reconnect = undefined;
+            this.open(credentials);
+            this.tokenWait = undefined;
+        })
+            .catch((error) => {
+            console.error(error);
+            if (this.tokenWait === wait)
+                this.disconnect(undefined, backoff(this.failures++));
+        });
+    }
+    open(credentials) {
         const socket = new WebSocket(`${this.options.url.replace(/^http/, "ws")}/socket`);
         this.socket = socket;
         const drop = (code) => {
@@ -430,19 +451,10 @@ class Socket {
         this.expectData();
         socket.binaryType = "arraybuffer";
         socket.onopen = () => {
-            this.expectData();
-            const hello = { type: "hello", protocol: PROTOCOL, fingerprint: this.options.fingerprint };
-            authorization(this.options)
-                .then((credentials) => {
-                if (this.socket !== socket)
-                    return;
-                socket.send(JSON.stringify({ ...hello, authorization: credentials }));
-                this.expectReady();
-            })
-                .catch((error) => {
-                console.error(error);
-                drop();
-            });
+            if (this.socket !== socket)
+                return;
+            socket.send(JSON.stringify({ type: "hello", protocol: PROTOCOL, fingerprint: this.options.fingerprint, authorization: credentials }));
+            this.expectReady();
         };
         socket.onmessage = this.reader(socket);
         socket.onclose = (event) => drop(event.code);
@@ -554,6 +566,8 @@ class Socket {
             this.reconnect = undefined;
             if (this.attempts.size > 0)
                 this.connect();
+            else
+                this.tokenWait = undefined;
         }, delay);
         const attempts = Array.from(this.attempts).filter(([, attempt]) => !(attempt.isCall && this.draining.has(attempt.socket)));
         this.setReady(false);

@@ -233,6 +233,8 @@ const INTERNAL_RETRIES = 2;
 const STABLE_AFTER = 10_000;
 const PING_AFTER = 3_000;
 const PONG_TIMEOUT = 4_000;
+/** After this long, the token function may be hanging, so it is called again. */
+const TOKEN_RETRY = 7_000;
 const MAX_PONG_TIMEOUT = 320_000;
 /** How long a slow download from an older server extends the pong timeout. */
 const SILENCE_EXPIRY = 600_000;
@@ -591,6 +593,8 @@ class Socket {
   private readonly options: TransportOptions;
   private readonly attempts = new Map<number, SocketAttempt>();
   private socket: WebSocket | undefined;
+  /** Set while the next connection waits for a token. It identifies the calls that may supply one. */
+  private tokenWait: object | undefined;
   private lastId = 0;
   /** Replaced connections, which the server closes after the replies of their running calls. */
   private readonly draining = new Set<WebSocket | undefined>();
@@ -631,7 +635,7 @@ class Socket {
         if (this.attempts.delete(id) && attempt.socket?.readyState === WebSocket.OPEN) attempt.socket.send(JSON.stringify({ type: "cancel", id }));
       },
     };
-    if (!this.socket && this.reconnect === undefined) this.connect();
+    if (!this.socket && !this.tokenWait && this.reconnect === undefined) this.connect();
     this.attempts.set(id, attempt);
     if (this.isReady) this.write(attempt);
     return attempt;
@@ -639,6 +643,7 @@ class Socket {
 
   close(): void {
     this.reset();
+    this.tokenWait = undefined;
     this.draining.forEach((socket) => socket?.close());
     this.draining.clear();
   }
@@ -661,7 +666,26 @@ class Socket {
     this.socket.send(attempt.text);
   }
 
+  /** Gets the token first, because the server closes a socket that sends no `hello` within 5 s. */
   private connect(): void {
+    // An earlier call of the token function stays valid, so the wait ends however slow the function is.
+    const wait = (this.tokenWait ??= {});
+    this.heartbeat = setTimeout(() => this.disconnect(undefined, backoff(1)), TOKEN_RETRY);
+    authorization(this.options)
+      .then((credentials) => {
+        if (this.tokenWait !== wait) return;
+        clearTimeout(this.reconnect);
+        this.reconnect = undefined;
+        this.open(credentials);
+        this.tokenWait = undefined;
+      })
+      .catch((error: unknown) => {
+        console.error(error);
+        if (this.tokenWait === wait) this.disconnect(undefined, backoff(this.failures++));
+      });
+  }
+
+  private open(credentials: string | undefined): void {
     const socket = new WebSocket(`${this.options.url.replace(/^http/, "ws")}/socket`);
     this.socket = socket;
     const drop = (code?: number): void => {
@@ -673,18 +697,9 @@ class Socket {
     this.expectData();
     socket.binaryType = "arraybuffer";
     socket.onopen = () => {
-      this.expectData();
-      const hello = { type: "hello", protocol: PROTOCOL, fingerprint: this.options.fingerprint };
-      authorization(this.options)
-        .then((credentials) => {
-          if (this.socket !== socket) return;
-          socket.send(JSON.stringify({ ...hello, authorization: credentials }));
-          this.expectReady();
-        })
-        .catch((error: unknown) => {
-          console.error(error);
-          drop();
-        });
+      if (this.socket !== socket) return;
+      socket.send(JSON.stringify({ type: "hello", protocol: PROTOCOL, fingerprint: this.options.fingerprint, authorization: credentials }));
+      this.expectReady();
     };
     socket.onmessage = this.reader(socket);
     socket.onclose = (event) => drop(event.code);
@@ -792,6 +807,7 @@ class Socket {
     this.reconnect = setTimeout(() => {
       this.reconnect = undefined;
       if (this.attempts.size > 0) this.connect();
+      else this.tokenWait = undefined;
     }, delay);
     const attempts = Array.from(this.attempts).filter(([, attempt]) => !(attempt.isCall && this.draining.has(attempt.socket)));
     this.setReady(false);
