@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use akt::Defaults::{self, V1, V2};
+
 use crate::saga::fixtures::*;
 
 const SAGAS: u64 = 200;
@@ -34,33 +36,74 @@ const LOG_KEYS: Code = |ctx| {
     })
 };
 
-/// A later version of [`Script`].
-#[message(name = "Script")]
-struct Sha256Script;
+/// Declares a version of [`Script`] that sets these constants.
+macro_rules! script_with {
+    ($name:ident: $($constant:ident),*) => {
+        #[message(name = "Script")]
+        #[derive(Default)]
+        struct $name;
 
-impl Saga for Sha256Script {
-    const NAME: &'static str = "Script";
-    const BACKOFF: akt::base::backoff::Backoff = Script::BACKOFF;
-    const SHA256_KEYS: bool = true;
-    type Output = u64;
-    type Error = String;
+        impl Saga for $name {
+            const NAME: &'static str = "Script";
+            const BACKOFF: akt::base::backoff::Backoff = Script::BACKOFF;
+            $(const $constant: bool = true;)*
+            type Output = u64;
+            type Error = String;
 
-    async fn run(self, ctx: &mut SagaCtx) -> Result<u64, String> {
-        Script.run(ctx).await
-    }
+            async fn run(self, ctx: &mut SagaCtx) -> Result<u64, String> {
+                Script.run(ctx).await
+            }
+        }
+    };
 }
 
-async fn sha256_node(world: &World, seconds: u64) -> Node {
+script_with!(PlainScript:);
+script_with!(Sha256Script: SHA256_KEYS);
+script_with!(Xxh3Script: XXH3_KEYS);
+script_with!(StableScript: STABLE_KEYS);
+
+/// The attempts of the saga `a` under [`LOG_KEYS`], if it starts at 10 s. A retry can run on a later
+/// release, so these keys must never change.
+const SHA256_ATTEMPT: &str = "a 492eedfe41213d2e1a931f7156636b3b";
+const XXH3_ATTEMPT: &str = "a ace13db66665e2d737d3f2e6cd2ed0e4";
+
+async fn host<S: Saga>(world: &World, seconds: u64, defaults: Defaults, code: Code) -> Node {
     let now = std::time::UNIX_EPOCH + secs(seconds);
     let log = world.log.clone();
-    let builder = builder(world.store.clone()).saga::<Sha256Script>();
-    let builder = builder.system(|system| {
-        system
-            .wall_clock_from(now)
-            .extension(LOG_KEYS)
-            .extension(log)
-    });
+    let builder = builder(world.store.clone()).defaults(defaults).saga::<S>();
+    let builder =
+        builder.system(|system| system.wall_clock_from(now).extension(code).extension(log));
     builder.start().await.unwrap()
+}
+
+/// Runs the first attempt of a step on one host, and its retry on another.
+async fn attempts_on_two_hosts<First, Second>(first: Defaults, second: Defaults) -> Vec<String>
+where
+    First: Saga + Default,
+    Second: Saga<Output = u64, Error = String>,
+{
+    let world = World::default();
+    let node = host::<First>(&world, 10, first, LOG_KEYS).await;
+    node.saga("a").start(First::default()).await.unwrap();
+    akt_tests::support::pass(secs(1) / 2).await;
+    node.shutdown().await;
+    assert_eq!(world.log.all().len(), 1);
+
+    let node = host::<Second>(&world, 20, second, LOG_KEYS).await;
+    assert_eq!(soon(node.saga::<Second>("a").result()).await, Ok(0));
+    world.log.all()
+}
+
+/// Checks that a saga of `S` that starts under `first` has the `expected` key on every next host.
+async fn assert_key_is_kept<S: Saga + Default>(first: Defaults, expected: &str) {
+    for second in [V1, V2] {
+        let attempts = [
+            attempts_on_two_hosts::<S, PlainScript>(first, second).await,
+            attempts_on_two_hosts::<S, Sha256Script>(first, second).await,
+            attempts_on_two_hosts::<S, Xxh3Script>(first, second).await,
+        ];
+        assert_eq!(attempts, [[expected; 2]; 3], "{first:?}, then {second:?}");
+    }
 }
 
 /// With XXH3, the bit in which two start times differ could cancel that in which the IDs do.
@@ -83,39 +126,74 @@ async fn sagas_with_similar_ids_and_start_times_each_run_their_transaction() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn step_keeps_its_key_while_sha256_keys_are_turned_on_and_off() {
-    let world = World::default();
-    let (node, _) = world.run(LOG_KEYS).await;
-    tokio::time::sleep(secs(1) / 2).await;
-    node.shutdown().await;
-
-    let node = sha256_node(&world, 10).await;
-    assert_eq!(node.saga::<Sha256Script>("a").result().await, Ok(0));
-    let saga = node.saga::<Sha256Script>("b");
-    saga.start(Sha256Script).await.unwrap();
-    tokio::time::sleep(secs(1) / 2).await;
-    node.shutdown().await;
-
-    let node = world.node(20, LOG_KEYS).await;
-    pass(5).await;
-    let status = node.saga::<Script>("b").status().await.unwrap();
-    assert!(matches!(status, SagaStatus::Suspended(_)), "{status:?}");
-    node.shutdown().await;
-
-    let node = sha256_node(&world, 200).await;
-    assert_eq!(node.saga::<Sha256Script>("b").result().await, Ok(0));
-    let attempts = world.log.all();
-    let keys = BTreeSet::from_iter(&attempts);
-    assert_eq!([attempts.len(), keys.len()], [4, 2], "{attempts:?}");
+async fn saga_keeps_the_hash_that_the_defaults_select_at_its_start() {
+    assert_key_is_kept::<PlainScript>(V2, SHA256_ATTEMPT).await;
+    assert_key_is_kept::<PlainScript>(V1, XXH3_ATTEMPT).await;
 }
 
-/// A retry can run on a later release, so the key must never change.
 #[tokio::test(start_paused = true)]
-async fn sha256_key_is_a_hash_of_the_saga_and_the_step() {
+async fn saga_keeps_the_hash_that_a_constant_selects_at_its_start() {
+    for defaults in [V1, V2] {
+        assert_key_is_kept::<Xxh3Script>(defaults, XXH3_ATTEMPT).await;
+        assert_key_is_kept::<Sha256Script>(defaults, SHA256_ATTEMPT).await;
+    }
+}
+
+/// After a restore, a run may begin again on a host with other defaults.
+#[tokio::test(start_paused = true)]
+async fn stable_keys_of_later_runs_do_not_depend_on_their_host() {
+    const LOOP: Code = |ctx| {
+        Box::pin(async move {
+            LOG_KEYS(ctx).await?;
+            ctx.sleep(secs(100)).await;
+            ctx.continue_as(StableScript).await
+        })
+    };
+    let attempts = async |first, second| {
+        let world = World::default();
+        for (seconds, defaults) in [(0, first), (200, second)] {
+            let node = host::<StableScript>(&world, seconds, defaults, LOOP).await;
+            if seconds == 0 {
+                node.saga("a").start(StableScript).await.unwrap();
+            }
+            pass(10).await;
+            node.shutdown().await;
+        }
+        assert_eq!(BTreeSet::from_iter(world.log.all()).len(), 2);
+        world.log.all()
+    };
+    assert_eq!(attempts(V1, V2).await, attempts(V1, V1).await);
+    assert_eq!(attempts(V2, V1).await, attempts(V2, V2).await);
+    assert_ne!(attempts(V1, V1).await, attempts(V2, V2).await);
+}
+
+/// With stable keys, a payment provider would take the second charge for a repeat of the first.
+#[tokio::test(start_paused = true)]
+async fn saga_that_reuses_a_deleted_id_gets_new_keys() {
     let world = World::default();
-    let node = sha256_node(&world, 10).await;
-    let saga = node.saga::<Sha256Script>("a");
-    saga.start(Sha256Script).await.unwrap();
-    assert_eq!(saga.result().await, Ok(0));
-    assert_eq!(world.log.all(), ["a 492eedfe41213d2e1a931f7156636b3b"; 2]);
+    let node = host::<PlainScript>(&world, 0, V2, LOG_KEYS).await;
+    let saga = node.saga::<PlainScript>("a");
+    for _ in 0..2 {
+        assert_eq!(saga.start(PlainScript).await, Ok(true));
+        assert_eq!(saga.result().await, Ok(0));
+        saga.delete().await.unwrap();
+    }
+    assert_eq!(BTreeSet::from_iter(world.log.all()).len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn journal_has_the_same_capacity_with_either_hash() {
+    const FILL: Code = |ctx| {
+        Box::pin(async move {
+            for _ in 0..akt::base::limits::SAGA_STEPS {
+                ctx.sleep(Duration::ZERO).await;
+            }
+            Ok(0)
+        })
+    };
+    for defaults in [V1, V2] {
+        let node = host::<PlainScript>(&World::default(), 0, defaults, FILL).await;
+        node.saga("a").start(PlainScript).await.unwrap();
+        assert_eq!(node.saga::<PlainScript>("a").result().await, Ok(0));
+    }
 }

@@ -13,7 +13,9 @@ use super::problem::{Class, Problem};
 use super::response::HandlerError;
 use crate::actor::AskError;
 use crate::base::time;
-use crate::saga::{Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, SignalError};
+use crate::saga::{
+    KeyHash, Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, SignalError,
+};
 use crate::wire::json::{Fields, Shape};
 use crate::wire::{Schema, Wire, WireType, stable_id};
 
@@ -57,9 +59,9 @@ impl Api {
     /// Serves sagas of a kind at `/{kind}/{id}/start`, `status` and `result`. A policy sees those
     /// three names as the method.
     ///
-    /// Clients choose the IDs, so this logs a warning unless the saga sets [`Saga::SHA256_KEYS`].
+    /// Clients choose the IDs, so this logs a warning unless the saga has [SHA-256 keys](Saga::SHA256_KEYS).
     pub fn saga<S: Saga>(mut self) -> Self {
-        if !S::SHA256_KEYS {
+        if KeyHash::selected::<S>(&self.system) == KeyHash::Xxh3 {
             warn_of_weak_keys(&self, S::NAME);
         }
         let start = Operation {

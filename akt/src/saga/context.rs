@@ -10,7 +10,8 @@ use bytes::Bytes;
 
 use super::child::{Child, Request};
 use super::function::{HostChannel, NextStep};
-use super::journal::{Ending, Entry, Journal, Patch, patch_label};
+use super::journal::{Ending, Entry, Journal, Patch};
+use super::keys::KeyHash;
 use super::obstacle::{Difference, InvalidStep, Obstacle, Remedy};
 use super::replay::Kind;
 use super::signal::{Buffered, wait_label};
@@ -26,7 +27,7 @@ use crate::persistence::format;
 use crate::persistence::journal::millis;
 use crate::system::ActorSystem;
 use crate::wire::differences::{Differences, observe};
-use crate::wire::{Schema, Wire, stable_id};
+use crate::wire::{Schema, Wire};
 
 /// The length at which the description of a transaction is cut off.
 const LABEL_BYTES: usize = 256;
@@ -38,6 +39,7 @@ pub struct SagaCtx {
     id: String,
     compares_arguments: bool,
     pub(super) checks_fields: bool,
+    pub(super) key_hash: KeyHash,
     /// An upgrade of akt must not suspend a saga that an earlier version has replayed.
     checks_results: bool,
     /// Whether no code has gone beyond the recorded steps, so that a patch can still apply there.
@@ -67,6 +69,7 @@ impl SagaCtx {
             id: id.to_owned(),
             compares_arguments: kind.compares_arguments,
             checks_fields: journal.checks_fields,
+            key_hash: KeyHash::of(journal),
             checks_results: journal.key_salt != 0 || kind.checks_all_results,
             can_add_patches: journal.pending.is_none() && journal.cause.is_none(),
             patches: OrderedMap::new(),
@@ -453,21 +456,15 @@ impl SagaCtx {
     /// The answer never changes: a saga gets no marker only if it has an entry here, or a step that
     /// becomes one, or takes no more steps.
     fn mark(&mut self, name: &str, patch: Patch) -> bool {
-        let label = patch_label(name);
-        let id = stable_id(&label);
+        let marker = Entry::marker(name, patch, self.now);
+        let id = marker.id;
         // Otherwise, a saga could skip the first half of a change and take the second.
         if let Some(answer) = self.patches.get(&id) {
             return *answer;
         }
         self.skip_patches(|entry| entry.patch == Some(Patch::Retired) && entry.id != id);
         if self.position == self.entries.len() && self.can_add_patches && self.next.is_none() {
-            self.entries.push(Entry {
-                id,
-                label,
-                time: self.now,
-                patch: Some(patch),
-                ..Entry::default()
-            });
+            self.entries.push(marker);
         }
         let entry = self.entries.get(self.position);
         let is_marked = entry.is_some_and(|entry| entry.id == id);

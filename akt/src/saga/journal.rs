@@ -14,6 +14,7 @@ use super::child::{Parent, SagaId};
 use super::signal::Buffered;
 use super::signal_pages::Page;
 use super::{SagaStatus, StepFailure};
+use crate::wire::stable_id;
 
 #[message(part, name = "akt.saga.State", version = 1)]
 #[derive(Debug, Clone)]
@@ -385,6 +386,18 @@ impl Journal {
 }
 
 impl Entry {
+    /// Returns the marker of the patch with this name.
+    pub(super) fn marker(name: &str, patch: Patch, time: u64) -> Self {
+        let label = patch_label(name);
+        Self {
+            id: stable_id(&label),
+            label,
+            time,
+            patch: Some(patch),
+            ..Self::default()
+        }
+    }
+
     /// Keeps the name in `result`, which a failed step does not need. Version 0.1.2 would drop a new
     /// field when it moves the entry, and a later replay would then take another branch.
     pub(super) fn set_taken_index(&mut self, index: String) {

@@ -6,13 +6,57 @@
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-use super::journal::{Journal, KeyedAttempt};
+use super::Saga;
+use super::journal::{Entry, Journal, KeyedAttempt, Patch};
 use crate::base::identity::Identity;
 use crate::persistence::format::SAGA_KEY_PREFIX;
+use crate::system::ActorSystem;
 
 /// The patch that marks the journal of a saga with [SHA-256 keys](super::Saga::SHA256_KEYS). Releases
 /// that cannot derive those keys do not know it, so they leave the saga to another host.
 pub(super) const SHA256_PATCH: &str = "akt.sha256_keys";
+
+/// The hash from which a saga derives the keys of its tasks. The host that starts the saga selects it,
+/// and all later hosts take it from the journal.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum KeyHash {
+    Xxh3,
+    Sha256,
+}
+
+impl KeyHash {
+    /// Returns the hash of the sagas of `S` that start on `system`.
+    pub(crate) fn selected<S: Saga>(system: &ActorSystem) -> Self {
+        const {
+            assert!(
+                !(S::SHA256_KEYS && S::XXH3_KEYS),
+                "a saga cannot set both `SHA256_KEYS` and `XXH3_KEYS`"
+            );
+        }
+        if S::SHA256_KEYS || (system.switches().uses_sha256_saga_keys && !S::XXH3_KEYS) {
+            Self::Sha256
+        } else {
+            Self::Xxh3
+        }
+    }
+
+    pub(super) fn of(journal: &Journal) -> Self {
+        if journal.starts_with_patch(SHA256_PATCH) {
+            Self::Sha256
+        } else {
+            Self::Xxh3
+        }
+    }
+
+    /// Returns the entries that record this hash at the beginning of a journal.
+    pub(super) fn markers(self, started: u64) -> Vec<Entry> {
+        match self {
+            Self::Xxh3 => Vec::new(),
+            // Version 0.1.3 would skip a retired patch, and then repeat a step with another key.
+            Self::Sha256 => vec![Entry::marker(SHA256_PATCH, Patch::Active, started)],
+        }
+    }
+}
 
 /// The keys of one saga.
 pub(super) struct Keys<'a> {
@@ -58,7 +102,7 @@ impl Keys<'_> {
                 format!("{}/{steps}/{compensation}", journal.started)
             }
         };
-        if journal.starts_with_patch(SHA256_PATCH) {
+        if KeyHash::of(journal) == KeyHash::Sha256 {
             let step = step.to_be_bytes();
             let parts = [kind.as_bytes(), id.as_bytes(), position.as_bytes(), &step];
             return Identity::of(&parts).to_string();

@@ -46,6 +46,8 @@ pub(crate) use self::function::always_replay;
 pub use self::handle::{SagaExt, SagaRef};
 pub use self::history::{ReplayError, SagaHistory, StepRecord};
 pub(crate) use self::index::suspended;
+#[cfg(feature = "http")]
+pub(crate) use self::keys::KeyHash;
 pub use self::list::{BulkOutcome, SagaFilter, SagaSummary, Sagas};
 pub use self::policy::{FinalError, StepError, StepFailure, StepPolicy};
 #[cfg(feature = "admin")]
@@ -89,14 +91,29 @@ pub trait Saga: Schema {
     /// By default, it also depends on when the saga started. With stable keys, a saga that runs again
     /// after the store was restored repeats no effect. Nor does one that was deleted, so never reuse
     /// an ID for other work. A change applies to the sagas that start afterwards.
+    ///
+    /// No version of the [`Defaults`](crate::Defaults) sets this, because an external service would
+    /// silently skip the steps of a saga that reuses an ID.
     const STABLE_KEYS: bool = false;
 
-    /// Whether a step's idempotency key is derived with SHA-256 instead of XXH3. Set this if untrusted
-    /// clients choose the IDs, because they could construct two that get the same keys.
+    /// Whether a step's idempotency key is derived with SHA-256 even under
+    /// [`Defaults::V1`](crate::Defaults::V1), which uses XXH3. Untrusted clients that choose the IDs
+    /// could construct two that get the same keys with XXH3.
     ///
-    /// It applies to the sagas that start afterwards, and acts as a [patch](SagaCtx::patched): code
-    /// without it, such as that of an earlier release, suspends those sagas instead of changing their keys.
+    /// A saga keeps the hash with which it started, whatever the settings of its later hosts. SHA-256 is
+    /// recorded as a [patch](SagaCtx::patched), so an earlier release that would derive other keys
+    /// suspends the saga instead.
+    ///
+    /// `false` leaves the choice to the defaults and to [`XXH3_KEYS`](Self::XXH3_KEYS).
     const SHA256_KEYS: bool = false;
+
+    /// Whether a step's idempotency key is derived with XXH3 even under
+    /// [`Defaults::V2`](crate::Defaults::V2), which uses SHA-256.
+    ///
+    /// Set this while a host runs akt 0.1.4 or earlier, or if [stable keys](Self::STABLE_KEYS) must equal
+    /// those of sagas that started with XXH3. A saga that also sets [`SHA256_KEYS`](Self::SHA256_KEYS)
+    /// does not compile.
+    const XXH3_KEYS: bool = false;
 
     /// Whether the function is replayed after every step, even once the journal is long. Set this if it
     /// holds a lock or another resource across a step. A step then takes time in proportion to the journal.

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 
 use super::journal::{Cause, Journal, Pending, Wait};
-use super::keys::SHA256_PATCH;
+use super::keys::{KeyHash, SHA256_PATCH};
 use super::obstacle::{Difference, Obstacle};
 use super::signal_pages::Page;
 use super::step::{Action, Step};
@@ -29,6 +29,8 @@ pub(super) struct Kind {
     pub(super) step_timeout: Duration,
     pub(super) compares_arguments: bool,
     pub(super) has_stable_keys: bool,
+    /// Returns the hash of a saga that starts on this system.
+    pub(super) key_hash: fn(&ActorSystem) -> KeyHash,
     pub(super) always_replays: bool,
     /// Looks for renamed fields even in the results of a saga that version 0.1.3 has started.
     pub(super) checks_all_results: bool,
@@ -44,12 +46,14 @@ impl Kind {
             step_timeout: S::STEP_TIMEOUT,
             compares_arguments: S::COMPARE_ARGUMENTS,
             has_stable_keys: S::STABLE_KEYS,
+            key_hash: KeyHash::selected::<S>,
             always_replays: S::ALWAYS_REPLAY,
             checks_all_results: false,
             poll: |input, ctx| {
                 let checked = ctx.checks_fields.then_some(Difference::InputFields);
                 let input: S = payload::decode("the input", input, checked)?;
-                if S::SHA256_KEYS {
+                // Every host passes the marker. The constant also adds it to a run that has yet to begin.
+                if ctx.key_hash == KeyHash::Sha256 || S::SHA256_KEYS {
                     ctx.patched(SHA256_PATCH);
                 }
                 let encoded = match pin!(input.run(ctx)).now_or_never() {

@@ -17,7 +17,7 @@ use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::saga::child::Request;
 use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};
 use crate::saga::keyed::{Caller, KeyedAction, TimeLimits};
-use crate::saga::keys::Keys;
+use crate::saga::keys::{KeyHash, Keys};
 use crate::saga::lost_attempt::SagaName;
 use crate::saga::step::{Action, Outcome, Step};
 
@@ -231,10 +231,13 @@ impl Engine<'_> {
     /// Replaces the journal with that of a new run.
     fn continue_with(&mut self, journal: &mut Journal, input: Bytes) {
         self.release_children(Some(journal));
+        // Tokens and idempotency keys depend on this, and must differ from the last run's.
+        let started = self.now.max(journal.started + 1);
         *journal = Journal {
             input,
-            // Tokens and idempotency keys depend on this, and must differ from the last run's.
-            started: self.now.max(journal.started + 1),
+            started,
+            // A run that a restore has taken back must get its stable keys again, on any host.
+            steps: KeyHash::of(journal).markers(started),
             run: journal.run + 1,
             signals: std::mem::take(&mut journal.signals),
             parent: journal.parent.take(),
@@ -263,7 +266,9 @@ fn check_capacity(journal: &Journal) -> Result<(), String> {
         let failure = entry.failure.as_ref();
         entry.label.len() + entry.result.len() + failure.map_or(0, |failure| failure.reason.len())
     };
-    if journal.steps.len() >= SAGA_STEPS
+    // A function that fits under one version of the defaults must fit under the other.
+    let hash_markers = usize::from(KeyHash::of(journal) == KeyHash::Sha256);
+    if journal.steps.len() >= SAGA_STEPS + hash_markers
         || journal.steps.iter().map(size).sum::<usize>() >= SAGA_JOURNAL_BYTES
     {
         return Err(format!(

@@ -116,12 +116,14 @@ impl Engine<'_> {
             State::NotStarted => Journal::default(),
             _ => std::mem::take(state.journal_mut().filter(|journal| journal.awaits_start)?),
         };
+        let steps = (self.kind.key_hash)(self.system).markers(self.now);
         *state = State::Active(Journal {
             input,
             started: self.now,
             checks_fields: true,
             has_stable_keys: self.kind.has_stable_keys,
-            is_extended: self.kind.has_stable_keys || !signals.is_empty(),
+            is_extended: self.kind.has_stable_keys || !signals.is_empty() || !steps.is_empty(),
+            steps,
             signals,
             is_canceled,
             key_salt: Rng::fresh().next_u64(),
