@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use akt::Defaults;
 use akt::grain::NotReady;
 use akt::persistence::encryption::{Encryption, KeyStore, MasterKey, MemoryKeyStore, StoredKey};
 use akt::persistence::store::{EntityId, StoreFuture};
@@ -46,6 +47,116 @@ fn partition_and_restarts_are_not_another_cluster() {
     sim.run_for(5 * SECOND);
     let logged = warnings.take();
     assert!(!logged.contains(ERROR), "{logged}");
+}
+
+/// Returns the addresses of these machines of a simulation.
+fn addresses(machines: std::ops::Range<usize>) -> impl Iterator<Item = String> {
+    machines.map(|machine| format!("10.0.0.{}:7000", machine + 1))
+}
+
+/// Starts `nodes`, none of which may be refused, and returns how long that took.
+fn start(sim: &mut Simulation, nodes: &[usize]) -> std::time::Duration {
+    let began = sim.elapsed();
+    nodes.iter().for_each(|node| sim.start(*node));
+    sim.run_until("the nodes have started", |sim| {
+        nodes.iter().all(|node| {
+            if let Some(error) = sim.start_error(*node) {
+                panic!("node {node} did not start: {error}");
+            }
+            sim.node(*node).is_some()
+        })
+    });
+    sim.elapsed() - began
+}
+
+fn assert_refused(sim: &mut Simulation, node: usize) {
+    sim.run_until("the start has ended", |sim| {
+        sim.start_error(node).is_some() || sim.node(node).is_some()
+    });
+    let error = sim.start_error(node).expect("the node is refused");
+    assert!(error.to_string().contains(ERROR), "{error}");
+}
+
+#[test]
+fn crashed_cluster_restarts_at_its_own_or_at_other_addresses() {
+    let warnings = Warnings::capture();
+    let mut sim = Simulation::new(seed(), 6, |index, node| {
+        let seeds = if index < 3 { 0..3 } else { 3..6 };
+        let node = node.defaults(Defaults::V2).grain::<Meter>();
+        node.seeds(addresses(seeds))
+    });
+    let first_start = start(&mut sim, &[0, 1, 2]);
+    for nodes in [[0, 1, 2], [3, 4, 5], [0, 1, 2]] {
+        (0..6).for_each(|node| sim.crash(node));
+        let restart = start(&mut sim, &nodes);
+        assert!(restart < first_start + 3 * SECOND, "{restart:?}");
+    }
+    let logged = warnings.take();
+    assert!(!logged.contains(ERROR), "{logged}");
+}
+
+/// Node 3 has no seeds, so it is a cluster of its own.
+fn cluster_and_stray(stray_defaults: Defaults) -> Simulation {
+    let mut sim = Simulation::new(seed(), 5, move |index, node| {
+        let node = node.grain::<Meter>();
+        match index {
+            3 => node.defaults(stray_defaults).seeds(Vec::<String>::new()),
+            _ => node.defaults(Defaults::V2),
+        }
+    });
+    start(&mut sim, &[0, 1, 2]);
+    sim
+}
+
+#[test]
+fn members_join_and_restart_while_another_cluster_is_refused_or_running() {
+    for stray_defaults in [Defaults::V1, Defaults::V2] {
+        let mut sim = cluster_and_stray(stray_defaults);
+        for node in [4, 0, 1, 2] {
+            sim.start(3);
+            sim.run_for(3 * SECOND);
+            match node {
+                4 => {}
+                0 => sim.kill(node),
+                _ => sim.shutdown(node),
+            }
+            start(&mut sim, &[node]);
+            if stray_defaults == Defaults::V2 {
+                assert_refused(&mut sim, 3);
+            }
+        }
+    }
+}
+
+#[test]
+fn cluster_restarts_while_one_of_its_members_is_cut_off() {
+    for isolated in [2, 4] {
+        let mut sim = cluster_and_stray(Defaults::V2);
+        start(&mut sim, &[4]);
+        sim.partition(&[isolated]);
+        let mut others = vec![0, 1, 2, 4];
+        others.retain(|node| *node != isolated);
+        others.iter().for_each(|node| sim.crash(*node));
+        start(&mut sim, &others);
+    }
+}
+
+#[test]
+fn only_seed_restarts_while_its_cluster_runs() {
+    let mut sim = Simulation::new(seed(), 3, |index, node| {
+        let seeds = if index == 0 { 0..0 } else { 0..1 };
+        let node = node.defaults(Defaults::V2).grain::<Meter>();
+        node.seeds(addresses(seeds))
+    });
+    sim.start_all();
+    for is_cut_off in [false, true] {
+        sim.crash(0);
+        sim.run_for(40 * SECOND);
+        if is_cut_off {
+            sim.partition(&[0]);
+        }
+        start(&mut sim, &[0]);
+    }
 }
 
 /// A connection to a key store, which never replies to what is sent while it is cut.

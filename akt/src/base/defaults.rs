@@ -53,6 +53,8 @@ pub(crate) struct Switches {
 
     /// A node refuses to start on a store that an unrelated node is using.
     pub(crate) refuses_shared_store: bool,
+    /// Grains that are not strict check the store while an unrelated node is using it.
+    pub(crate) checks_shared_grains: bool,
     /// An ask to a grain on the caller's node has the same timeout as one to another node.
     pub(crate) times_out_local_grain_asks: bool,
     /// A call that sets an argument which its host does not know is refused.
@@ -77,6 +79,7 @@ impl Defaults {
             applies_middleware_to_sockets: since_v2,
 
             refuses_shared_store: since_v2,
+            checks_shared_grains: since_v2,
             times_out_local_grain_asks: since_v2,
             refuses_unknown_arguments: since_v2,
         }

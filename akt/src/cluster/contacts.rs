@@ -82,7 +82,7 @@ impl Contacts {
         }
     }
 
-    fn seeds(&self) -> Vec<SocketAddr> {
+    pub(super) fn seeds(&self) -> Vec<SocketAddr> {
         [
             &self.settings.seeds[..],
             &self.discovered.borrow().addresses,

@@ -319,6 +319,7 @@ impl Driver {
             info!(size, "no longer counting absent members");
             self.membership.set_size(size);
         }
+        *self.membership.seeds.lock() = self.contacts.seeds();
         let is_quiet = self.view.is_quiet(now);
         self.agent.set_quiet(is_quiet);
         let carrier = &*self.wire.carrier;

@@ -360,6 +360,12 @@ impl Cluster {
         self.shared.membership.origins.lock().to_vec()
     }
 
+    /// Returns the configured seeds and the discovered addresses.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn seed_addresses(&self) -> Vec<std::net::SocketAddr> {
+        self.shared.membership.seeds.lock().clone()
+    }
+
     pub(crate) fn is_store_silent(&self) -> bool {
         self.shared.membership.workload().store_silence >= Some(crate::base::limits::STORE_SILENCE)
     }

@@ -53,6 +53,8 @@ pub(crate) struct Membership {
     pub(super) store: OnceLock<Vec<Arc<Pulse>>>,
     /// The founders of the cluster. Empty until they are known, and without a network.
     pub(super) origins: Mutex<Arc<[u64]>>,
+    /// The configured seeds and the discovered addresses, as of the last tick.
+    pub(super) seeds: Mutex<Vec<SocketAddr>>,
     /// The live members with which this node has no direct link, by either's report.
     pub(super) unreachable: Mutex<Vec<SocketAddr>>,
     pub(super) is_starved: AtomicBool,
@@ -84,6 +86,7 @@ impl Membership {
             workload: Mutex::default(),
             store: OnceLock::new(),
             origins: Mutex::default(),
+            seeds: Mutex::default(),
             unreachable: Mutex::default(),
             is_starved: AtomicBool::new(false),
             crash_suspect: watch::Sender::default(),

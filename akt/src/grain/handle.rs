@@ -369,8 +369,9 @@ impl GrainsBuilder {
             .collect();
         super::durable::check_before_start(&self.cluster, &kinds).await?;
         self.check_changed_schemas().await?;
+        let start = super::durable::hosts::StartCheck::begin(self.system());
         self.monitor_hosts();
-        super::durable::hosts::check(self.cluster.system()).await?;
+        start.finish(self.system()).await?;
         super::index::build_before_start(self.system(), &self.kinds).await
     }
 

@@ -8,13 +8,27 @@ use crate::persistence::data::{DataError, KindUsage};
 
 impl NodeBuilder {
     /// Sets whether the start fails if a running node of another cluster hosts one of this node's
-    /// durable kinds on the same store. Defaults to `false`, which only reports it.
+    /// durable kinds on the same store. `false` only reports it, and suits a single node whose
+    /// replacement must start before it is told to stop.
     ///
-    /// After a crash of the whole cluster, the check takes 5 seconds.
+    /// Without this call, [`Defaults::V1`](crate::Defaults::V1) only reports it, and
+    /// [`Defaults::V2`](crate::Defaults::V2) refuses the start in fewer cases than `true` does:
     ///
-    /// Do not set this on a single node whose replacement starts before it stops. With either setting:
+    /// | Case | `V2` | `true` |
+    /// |---|---|---|
+    /// | The store lists a node that has crashed | Starts after 1.5 s, or more on a slow store | Starts after 5 s |
+    /// | The other node is shutting down | Waits for up to 60 s | The same |
+    /// | The other node keeps running | Fails after 8 s | The same |
+    /// | Both are starting | The earlier one starts | The same |
+    /// | A member of this node's cluster already serves the kind | Starts | Fails |
+    /// | The other node has the same seeds, but is cut off | Starts | Fails |
+    /// | The store is full, or cannot keep a list of hosts | Starts, with a warning | Fails |
     ///
-    /// - Each host stores its address, cluster, datacenter and kinds, unencrypted. Durable actors are not covered.
+    /// With any setting:
+    ///
+    /// - Each host stores its address, seeds, cluster, datacenter and kinds, unencrypted. Durable actors are not covered.
+    /// - A node that is paused, or cannot reach the store, counts as crashed. When it returns, both nodes report the
+    ///   conflict, and neither stops.
     /// - A later cluster's strict grains wait 3 s after the start, and then check the store for each message. A
     ///   record from a crashed cluster or a backup causes that too, until it is removed after 30 s.
     /// - A node that cannot read the store misses a new cluster, and its strict grains keep serving reads from

@@ -11,6 +11,9 @@
 //!
 //! A node that knows of no other cluster and cannot read the list assumes that it is unchanged.
 //! Otherwise, an outage of the store would fail the strict reads of a correctly configured cluster.
+//!
+//! Other grains do not wait for any of this. They can be told to [check once](Sharing::contest_all)
+//! after each read of the list, which limits how long they serve a stale state.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -33,6 +36,7 @@ const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) struct Sharing {
     state: RwLock<State>,
     contests: AtomicU32,
+    general_contests: AtomicU32,
 }
 
 #[derive(Default)]
@@ -109,6 +113,16 @@ impl Sharing {
     /// Counts the occasions on which each strict grain must check the store once.
     pub(super) fn contests(&self) -> u32 {
         self.contests.load(Ordering::Acquire)
+    }
+
+    /// Makes each active grain check the store before its next message.
+    pub(crate) fn contest_all(&self) {
+        self.general_contests.fetch_add(1, Ordering::AcqRel);
+    }
+
+    /// Counts the occasions on which each grain must check the store once, strict or not.
+    pub(super) fn general_contests(&self) -> u32 {
+        self.general_contests.load(Ordering::Acquire)
     }
 
     /// Returns `true` if another cluster may be writing to the strict grains of `kind`.

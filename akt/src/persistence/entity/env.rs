@@ -85,6 +85,9 @@ impl Env {
     pub(super) fn contests(&self) -> u32 {
         let owner = self.actor.base().owner();
         let mut contests = owner.map_or(0, |owner| owner.contests());
+        if owner.is_some() {
+            contests = contests.wrapping_add(self.journal.sharing.general_contests());
+        }
         if self.is_strict() {
             contests = contests.wrapping_add(self.journal.sharing.contests());
         }

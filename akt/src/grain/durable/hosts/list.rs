@@ -1,5 +1,6 @@
 //! The stored list of hosts: one entity, with a record per process.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -7,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
+use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::persistence::format::HOSTS_KIND;
 use crate::persistence::journal::{indexed, inspectable, unavailable};
@@ -16,6 +18,9 @@ use crate::remote::cbor;
 use crate::wire::KindId;
 
 const HOSTS_MAX: usize = 16_384;
+
+/// Keeps a record small if discovery finds many addresses.
+const SEEDS_MAX: usize = 16;
 
 /// How often a write is tried while those of other nodes come first.
 const ATTEMPTS: usize = 32;
@@ -35,6 +40,13 @@ pub(super) struct HostRecord {
     /// The kinds whose grains each have one home datacenter.
     pub(super) with_home: Vec<KindId>,
     pub(super) heartbeat: u64,
+    /// Some of the addresses at which it looks for its cluster.
+    pub(super) seeds: Vec<String>,
+    /// When its start began, in milliseconds since the Unix epoch, as long as that may be refused.
+    ///
+    /// This and `is_stopping` are current only as of a heartbeat. Releases before 0.1.5 set neither.
+    pub(super) starting_since: Option<u64>,
+    pub(super) is_stopping: bool,
 }
 
 impl HostRecord {
@@ -52,6 +64,28 @@ impl HostRecord {
             self.with_home.contains(&kind) && other.with_home.contains(&kind)
         };
         !is_coordinated && self.kinds.contains(&kind) && other.kinds.contains(&kind)
+    }
+
+    pub(super) fn set_seeds(&mut self, mut seeds: Vec<SocketAddr>) {
+        // Nodes on different machines can name the same loopback address, and never meet.
+        seeds.retain(|seed| !seed.ip().is_loopback());
+        seeds.compact_sort();
+        let kept = seeds.iter().take(SEEDS_MAX);
+        self.seeds = kept.map(SocketAddr::to_string).collect();
+    }
+
+    /// Returns `true` if the two are configured as one cluster, so only a partition keeps them apart.
+    pub(super) fn is_meant_to_join(&self, other: &Self) -> bool {
+        self.cluster == other.cluster
+            && self.datacenter == other.datacenter
+            && (self.has_as_seed(other)
+                || other.has_as_seed(self)
+                || self.seeds.iter().any(|seed| other.seeds.contains(seed)))
+    }
+
+    fn has_as_seed(&self, other: &Self) -> bool {
+        let node = other.node.as_ref().and_then(|node| node.split_once('#'));
+        node.is_some_and(|(address, _)| self.seeds.iter().any(|seed| seed == address))
     }
 
     pub(super) fn describe(&self) -> String {
@@ -139,6 +173,16 @@ mod tests {
             kinds: vec![WITH_HOME, WITHOUT_HOME],
             with_home: vec![WITH_HOME],
             heartbeat: 3,
+            ..HostRecord::default()
+        }
+    }
+
+    #[test]
+    fn loopback_seeds_do_not_relate_two_nodes() {
+        for (seed, is_related) in [("10.0.0.1:7000", true), ("127.0.0.1:7000", false)] {
+            let mut own = host("eu", 7);
+            own.set_seeds(vec![seed.parse().unwrap()]);
+            assert_eq!(own.is_meant_to_join(&own), is_related);
         }
     }
 

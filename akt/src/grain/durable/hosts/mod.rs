@@ -4,11 +4,13 @@
 //! heartbeats only while the list has a node that is not a member, so an idle cluster writes nothing.
 //!
 //! A record of another cluster may be left from a crash. It is enough to make strict grains check the
-//! store (`persistence::sharing`), but only its heartbeats are reported.
+//! store (`persistence::sharing`), but only its heartbeats are reported, and can
+//! [refuse a start](exclusion).
 //!
 //! A node removes its record when it shuts down. Any node removes one that is not a member's and has
 //! no heartbeats. If that process is alive after all, it adds its record again.
 
+mod exclusion;
 mod list;
 mod monitor;
 
@@ -18,17 +20,19 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+pub(crate) use self::exclusion::ExclusiveStore;
+use self::exclusion::Rival;
+pub(in crate::grain) use self::exclusion::StartCheck;
 use self::list::HostRecord;
 use self::monitor::Monitor;
-use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::limits::STORE_TIMEOUT;
+use crate::actor::StoreError;
 use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::rng::Rng;
-use crate::base::time;
+use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::persistence::data::schema::OtherHosts;
-use crate::persistence::journal::{Journal, bounded, unavailable};
+use crate::persistence::journal::{Journal, bounded};
 use crate::remote::Remote;
 use crate::system::{ActorSystem, Phase};
 use crate::wire::KindId;
@@ -43,9 +47,6 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_millis(500);
 
 const ADVICE: &str =
     "form one cluster with AKT_LISTEN and AKT_SEEDS, or give each cluster its own store";
-
-/// The extension that says whether a conflict refuses the start.
-pub(crate) struct ExclusiveStore(pub(crate) bool);
 
 /// A kind that a running node of another cluster also hosts.
 #[derive(Clone)]
@@ -64,11 +65,16 @@ impl fmt::Display for Conflict {
     }
 }
 
-#[derive(Default)]
+/// What one read of the list has shown.
+#[derive(Clone)]
 struct Findings {
+    /// When the read began.
+    read: Instant,
     /// The kinds for which another cluster is listed, whether or not it is running.
     shared: Vec<&'static str>,
     conflicts: Vec<Conflict>,
+    /// The host with the highest standing, while this node's start may be refused.
+    rival: Option<Rival>,
 }
 
 /// `None` until this node is listed. The channel is closed if the store cannot keep the list.
@@ -104,6 +110,8 @@ pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_
             ..HostRecord::default()
         },
         kinds,
+        start: system.extension::<StartCheck>(),
+        possible_writers: 0,
         written: time::now(),
         others: OrderedMap::new(),
         findings,
@@ -149,43 +157,6 @@ pub(super) async fn others(system: &ActorSystem, kind: &str) -> Result<OtherHost
         }
     }
     Ok(OtherHosts::None)
-}
-
-/// Gives this node time to list itself. With [`ExclusiveStore`], fails if there is a conflict.
-pub(in crate::grain) async fn check(system: &ActorSystem) -> Result<(), StoreError> {
-    let Some(latest) = system.extension::<Latest>() else {
-        return Ok(());
-    };
-    let is_exclusive = system
-        .extension::<ExclusiveStore>()
-        .is_some_and(|option| option.0);
-    let mut latest = latest.0.clone();
-    let listed = async { latest.wait_for(Option::is_some).await.is_ok() };
-    if !is_exclusive {
-        time::within(READ_INTERVAL, listed).await;
-        return Ok(());
-    }
-    let is_supported = time::within(STORE_TIMEOUT, listed)
-        .await
-        .ok_or_else(|| unavailable("this node cannot update the store's list of hosts"))?;
-    if !is_supported {
-        let detail =
-            "`exclusive_store` needs a store that implements `IndexedStore` and `InspectableStore`";
-        return Err(StoreError::new(StoreErrorKind::Config, detail));
-    }
-    let is_decided = |findings: &Option<Findings>| {
-        findings
-            .as_ref()
-            .is_some_and(|found| found.shared.is_empty() || !found.conflicts.is_empty())
-    };
-    let decided = async { latest.wait_for(is_decided).await.is_ok() };
-    time::within(HEARTBEAT_TIMEOUT, decided).await;
-    conflicts(system).first().map_or(Ok(()), |conflict| {
-        Err(StoreError::new(
-            StoreErrorKind::Config,
-            format!("{conflict}; {ADVICE}"),
-        ))
-    })
 }
 
 /// Returns the current conflicts, at most one for each kind.

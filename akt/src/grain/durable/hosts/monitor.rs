@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::watch;
 
+use super::exclusion::{Exclusion, Rival, Standing, StartCheck};
 use super::list::{self, HostRecord};
 use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT, READ_INTERVAL};
 use crate::actor::StoreError;
@@ -25,12 +26,22 @@ const EXPIRY: Duration = Duration::from_secs(30);
 /// The time between heartbeats that only keep a record from expiring.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
 
+/// The time between reads while the node's start waits for them.
+const START_READ_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The least time between heartbeats, which only those frequent reads would fall below.
+const MIN_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
+
 pub(super) struct Monitor {
     pub(super) cluster: Cluster,
     pub(super) journal: Arc<Journal>,
     pub(super) kinds: Vec<&'static str>,
     pub(super) name: Bytes,
     pub(super) own: HostRecord,
+    /// `None` if the grain service was started without a check.
+    pub(super) start: Option<Arc<StartCheck>>,
+    /// The number of listed hosts of other clusters that may have served this node's kinds.
+    pub(super) possible_writers: usize,
     pub(super) written: Instant,
     /// By the names of their records.
     pub(super) others: OrderedMap<Bytes, Other>,
@@ -113,6 +124,10 @@ impl Monitor {
                     other.expires = time::now() + EXPIRY;
                 }
             }
+            if self.is_start_waiting() {
+                time::sleep(START_READ_INTERVAL).await;
+                continue;
+            }
             time::sleep(READ_INTERVAL - journal.poll_slack()).await;
             if is_alone && timer.can_skip() {
                 // Another cluster would end the wait by listing itself, well before it may write.
@@ -125,16 +140,27 @@ impl Monitor {
         }
     }
 
+    fn is_start_waiting(&self) -> bool {
+        let findings = self.findings.borrow();
+        self.own.starting_since.is_some()
+            && findings.as_ref().is_some_and(|found| found.rival.is_some())
+    }
+
     async fn round(&mut self, store: &dyn Store) -> Result<(), StoreError> {
         // A node may learn its origins only after it has joined.
         let origins = self.cluster.origins();
         let has_new_origins = self.own.heartbeat > 0 && origins != self.own.origins;
         self.own.origins = origins;
+        self.own.set_seeds(self.cluster.seed_addresses());
+        self.own.starting_since = self.start.as_ref().and_then(|start| start.pending_since());
+        self.own.is_stopping = self.cluster.system().is_shutting_down();
+
         let mut began = time::now();
-        // The node's start waits for the first round.
-        let slack = match self.own.heartbeat {
-            0 => Duration::ZERO,
-            _ => self.journal.poll_slack(),
+        // The node's start always waits for the first round.
+        let slack = if self.own.heartbeat == 0 || self.is_start_waiting() {
+            Duration::ZERO
+        } else {
+            self.journal.poll_slack()
         };
         let mut records = polling::merged(slack, list::read(store)).await?;
         if !records.iter().any(|record| record.name == self.name) {
@@ -145,13 +171,18 @@ impl Monitor {
             records = list::read(store).await?;
         }
         self.observe(records);
-        let findings = self.evaluate();
+        let findings = self.evaluate(began);
         let is_renewal_due = began >= self.written + RENEWAL_INTERVAL
             && self.others.values().any(|other| !other.is_member);
-        let needs_heartbeat = is_renewal_due || has_new_origins || !findings.shared.is_empty();
+        let is_proof_due =
+            !findings.shared.is_empty() && time::now() >= self.written + MIN_HEARTBEAT_INTERVAL;
+        let needs_heartbeat = is_renewal_due || has_new_origins || is_proof_due;
         self.journal
             .sharing
             .set_listed(began, findings.shared.clone());
+        if self.cluster.system().switches().checks_shared_grains {
+            self.contest_grains();
+        }
         self.report(findings);
         if needs_heartbeat {
             self.write_heartbeat(store).await?;
@@ -202,15 +233,25 @@ impl Monitor {
         expired.map(|other| other.record.clone()).collect()
     }
 
-    fn evaluate(&self) -> Findings {
+    /// Returns `true` if `other` is in another cluster, and can activate this node's grains of `kind`.
+    fn conflicts_with(&self, other: &Other, kind: KindId) -> bool {
+        !other.was_member && self.own.conflicts_with(&other.host, kind)
+    }
+
+    fn evaluate(&self, read: Instant) -> Findings {
         let now = time::now();
-        let mut findings = Findings::default();
+        let mut findings = Findings {
+            read,
+            shared: Vec::new(),
+            conflicts: Vec::new(),
+            rival: self.rival(now),
+        };
         for &kind in &self.kinds {
             let id = KindId::of(kind);
             let mut foreign = self
                 .others
                 .values()
-                .filter(|other| !other.was_member && self.own.conflicts_with(&other.host, id))
+                .filter(|other| self.conflicts_with(other, id))
                 .peekable();
             if foreign.peek().is_some() {
                 findings.shared.push(kind);
@@ -223,10 +264,71 @@ impl Monitor {
         findings
     }
 
+    /// Returns the host with the highest standing, while this node's start may be refused.
+    fn rival(&self, now: Instant) -> Option<Rival> {
+        let starting_since = self.own.starting_since?;
+        let is_by_default = self.start.as_ref()?.exclusion == Exclusion::ByDefault;
+        let mut rivals = Vec::new();
+        for &kind in &self.kinds {
+            let id = KindId::of(kind);
+            // Refusing one more member would not end the conflict, but stop a rolling restart.
+            let is_served_by_member = self.others.values().any(|other| {
+                other.is_member
+                    && other.host.starting_since.is_none()
+                    && other.host.kinds.contains(&id)
+            });
+            for other in self.others.values() {
+                let is_exempt = if is_by_default {
+                    is_served_by_member || self.own.is_meant_to_join(&other.host)
+                } else {
+                    is_served_by_member && other.host.starting_since.is_some()
+                };
+                if self.conflicts_with(other, id) && !is_exempt {
+                    let standing = self.standing_of(other, starting_since, now);
+                    let host = other.host.describe();
+                    let conflict = Conflict { kind, host };
+                    rivals.push(Rival { standing, conflict });
+                }
+            }
+        }
+        rivals.into_iter().max_by_key(|rival| rival.standing)
+    }
+
+    fn standing_of(&self, other: &Other, starting_since: u64, now: Instant) -> Standing {
+        // The names break a tie, so that exactly one of two nodes goes first.
+        let is_later = |since| (since, &other.record.name) > (starting_since, &self.name);
+        if !other.is_alive(now) {
+            Standing::Silent
+        } else if other.host.starting_since.is_some_and(is_later) {
+            Standing::StartingLater
+        } else if other.host.is_stopping {
+            Standing::Stopping
+        } else {
+            Standing::Running
+        }
+    }
+
+    /// Makes all grains check the store while another cluster serves them, and once more when one of its
+    /// hosts has left. A node that is being refused has written nothing, and so costs nothing.
+    fn contest_grains(&mut self) {
+        let now = time::now();
+        let may_have_written = |other: &&Other| {
+            let mut kinds = self.own.kinds.iter();
+            other.host.starting_since.is_none()
+                && kinds.any(|kind| self.conflicts_with(other, *kind))
+        };
+        let writers: Vec<_> = self.others.values().filter(may_have_written).collect();
+        let count = writers.len();
+        if count < self.possible_writers || writers.iter().any(|other| other.is_alive(now)) {
+            self.journal.sharing.contest_all();
+        }
+        self.possible_writers = count;
+    }
+
     fn report(&self, findings: Findings) {
         let conflicts = findings.conflicts.clone();
         let before = self.findings.send_replace(Some(findings));
-        let before = before.unwrap_or_default().conflicts;
+        let before = before.map(|found| found.conflicts).unwrap_or_default();
         for conflict in &conflicts {
             if !before.iter().any(|known| known.kind == conflict.kind) {
                 tracing::error!("{conflict}; {ADVICE}");
