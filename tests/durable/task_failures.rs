@@ -14,6 +14,7 @@ use crate::durable::fixtures::*;
 enum Job {
     Throttled,
     Fails,
+    PropagatesError,
     Panics,
     Hangs,
     KillsItsNode,
@@ -57,6 +58,11 @@ impl Task for Job {
         match self {
             Self::Throttled if attempt == 1 => return task.retry_after(secs(1), "429"),
             Self::Fails => return task.retry(format!("error {attempt}")),
+            Self::PropagatesError => {
+                // The operator lets a success pass, and fails the attempt with any kind of error.
+                task.owner().outcomes().await?;
+                "x".parse::<u8>()?;
+            }
             Self::Panics => panic!("planned"),
             Self::Hangs => pass(1000).await,
             Self::KillsItsNode => request(&log, CRASH).await,
@@ -219,6 +225,7 @@ fn every_task_ends_and_its_grain_learns_how() {
     let table: [(&[Job], &[&str]); _] = [
         (&[Job::Throttled], &["attempt 2, 1 failed"]),
         (&[Job::Fails], &["t0 Failed: error 2"]),
+        (&[Job::PropagatesError], &["t0 Failed: invalid digit"]),
         (&[Job::Panics], &["t0 Panicked: the task panicked: planned"]),
         (&[Job::Hangs], &["t0 TimedOut: the task timed out after 8s"]),
         (

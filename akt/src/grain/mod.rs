@@ -87,6 +87,9 @@ pub(crate) use refusal::EarlyRefusal;
 pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};
 #[cfg(feature = "persistence")]
-pub use task::{Finished, Task, TaskCall, TaskContext, TaskError, TaskErrorKind, TaskLimit};
+pub use task::{
+    AttemptFailure, Finished, Task, TaskCall, TaskContext, TaskError, TaskErrorKind, TaskLimit,
+    TaskResult,
+};
 #[cfg(feature = "persistence")]
 pub use transaction::{CallError, Calls, Transaction, TransactionError};

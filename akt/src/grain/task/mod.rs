@@ -103,7 +103,8 @@ pub trait Task: Wire {
     /// How long one attempt may take before it fails. By default, there is no limit.
     const TIMEOUT: Option<Duration> = None;
 
-    /// Does the work, and returns the value of [`TaskContext::finish`] or [`TaskContext::retry`].
+    /// Does the work, and returns the value of [`TaskContext::finish`] or [`TaskContext::retry`]. The `?`
+    /// operator retries with any error that implements `Display`.
     ///
     /// The future is dropped if the task is canceled, or its timeout or grace period ends. Each
     /// attempt runs this method on the last [checkpoint](TaskContext::checkpoint).
@@ -228,6 +229,7 @@ impl<T: Task> TaskContext<T> {
 
     /// Makes a call to a `pub` handler of the owner the task's result. [`Task::run`] must return it.
     ///
+    /// # Errors
     /// If the call cannot be serialized or exceeds 256 KiB, the task ends with
     /// [`Task::on_failure`]. If that returns `None`, the attempt fails as if it had panicked.
     pub fn finish<U, E>(
@@ -236,18 +238,24 @@ impl<T: Task> TaskContext<T> {
     ) -> Finished<T> {
         let (_, message) = call(&self.owner).into_parts();
         let refused = |error: StoreError| Failure::new(TaskErrorKind::ResultRefused, &error);
-        Finished::new(StoredCall::of(message).map_err(refused))
+        let call = StoredCall::of(message).map_err(refused);
+        Ok(TaskResult {
+            call: call.map_err(AttemptFailure)?,
+            task: PhantomData,
+        })
     }
 
     /// Fails this attempt, so that the next one begins after [`Task::BACKOFF`]. [`Task::run`] must return
     /// the value. Meanwhile, the task does not count toward [`Task::LIMIT`].
+    #[allow(clippy::missing_errors_doc, reason = "it always returns the failure")]
     pub fn retry(&self, error: impl fmt::Display) -> Finished<T> {
-        Finished::new(Err(Failure::new(TaskErrorKind::Failed, &error)))
+        Err(error.into())
     }
 
     /// Like [`retry`](Self::retry), but with a given delay, such as that of a `Retry-After` header.
+    #[allow(clippy::missing_errors_doc, reason = "it always returns the failure")]
     pub fn retry_after(&self, delay: Duration, error: impl fmt::Display) -> Finished<T> {
-        Finished::new(Err(Failure {
+        Err(AttemptFailure(Failure {
             retry_after: Some(delay),
             ..Failure::new(TaskErrorKind::Failed, &error)
         }))
@@ -264,24 +272,38 @@ impl<T: Task> fmt::Debug for TaskContext<T> {
 }
 
 /// The outcome of an attempt, created by [`TaskContext::finish`] or [`TaskContext::retry`].
+///
+/// It is a `Result`, so that [`Task::run`] can use `?` in place of `retry`.
+pub type Finished<T> = Result<TaskResult<T>, AttemptFailure>;
+
+/// The call that ends a task, created by [`TaskContext::finish`].
 #[must_use = "return it from `Task::run`"]
-pub struct Finished<T> {
-    outcome: Outcome,
+pub struct TaskResult<T> {
+    call: StoredCall,
     task: PhantomData<fn() -> T>,
 }
 
-impl<T> Finished<T> {
-    fn new(outcome: Outcome) -> Self {
-        Self {
-            outcome,
-            task: PhantomData,
-        }
+impl<T> fmt::Debug for TaskResult<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("TaskResult").finish_non_exhaustive()
     }
 }
 
-impl<T> fmt::Debug for Finished<T> {
+/// The reason why an attempt has no result. The `?` operator creates it from any error that implements `Display`.
+// Implementing `Display` would make that conversion conflict with `From<T> for T`.
+pub struct AttemptFailure(Failure);
+
+impl<E: fmt::Display> From<E> for AttemptFailure {
+    fn from(error: E) -> Self {
+        Self(Failure::new(TaskErrorKind::Failed, &error))
+    }
+}
+
+impl fmt::Debug for AttemptFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Finished").finish_non_exhaustive()
+        f.debug_tuple("AttemptFailure")
+            .field(&self.0.message)
+            .finish()
     }
 }
 
@@ -407,6 +429,9 @@ fn run<T: Task>(attempt: Arc<Attempt>, stored: StoredTask) -> BoxFuture<'static,
             owner,
             failures: stored.failures,
         };
-        task.run(context).await.outcome
+        let finished = task.run(context).await;
+        finished
+            .map(|result| result.call)
+            .map_err(|failure| failure.0)
     })
 }
