@@ -5,10 +5,12 @@ mod calls;
 mod client;
 mod connections;
 mod cors;
+mod errors;
 mod events;
 #[cfg(target_os = "linux")]
 mod files;
 mod fixtures;
+mod handwritten;
 mod logs;
 mod memory;
 mod metrics;

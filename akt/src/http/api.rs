@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::capacity::Budget;
 use super::cors::Origins;
+use super::handwritten::Handwritten;
 use super::operation::{EVENTS, Kind, Operation};
 use super::route::{self, Access, Authenticate};
 use super::serve::IdleTimeout;
@@ -40,6 +41,8 @@ pub struct Api {
     pub(super) system: ActorSystem,
     pub(super) shapes: Shapes,
     pub(super) kinds: OrderedMap<&'static str, Kind>,
+    /// Empty once the router is built.
+    pub(super) handwritten: Vec<Handwritten>,
     pub(super) has_query_keys: bool,
     pub(super) has_websocket: bool,
     pub(super) reauthenticate_after: Duration,
@@ -63,6 +66,7 @@ impl Api {
             system: system.clone(),
             shapes: Shapes::default(),
             kinds: OrderedMap::new(),
+            handwritten: Vec::new(),
             has_query_keys: false,
             has_websocket: false,
             reauthenticate_after: socket::REAUTHENTICATE_AFTER,

@@ -92,6 +92,8 @@ fn normalize(text: &str) -> Option<HeaderValue> {
 pub(super) struct Origins {
     listed: Vec<HeaderValue>,
     allows_any: bool,
+    /// Set if the API has hand-written routes. The generated ones need only `GET`, `HEAD` and `POST`.
+    pub(super) allows_all_verbs: bool,
 }
 
 impl Origins {
@@ -139,7 +141,7 @@ async fn handle(State(origins): State<Arc<Origins>>, request: Request, next: Nex
     let mut response = if !is_preflight {
         next.run(request).await
     } else if grant.is_some() {
-        preflight(request.headers())
+        preflight(&origins, request.headers())
     } else {
         Problem::new(Class::FORBIDDEN, "`Api::cors` does not list this origin").into_response()
     };
@@ -149,9 +151,14 @@ async fn handle(State(origins): State<Arc<Origins>>, request: Request, next: Nex
     response
 }
 
-fn preflight(request: &HeaderMap) -> Response {
+fn preflight(origins: &Origins, request: &HeaderMap) -> Response {
+    let verbs = if origins.allows_all_verbs {
+        "GET, HEAD, POST, PUT, PATCH, DELETE"
+    } else {
+        "GET, HEAD, POST"
+    };
     let fixed = [
-        (ACCESS_CONTROL_ALLOW_METHODS, "GET, HEAD, POST"),
+        (ACCESS_CONTROL_ALLOW_METHODS, verbs),
         (ACCESS_CONTROL_MAX_AGE, PREFLIGHT_SECONDS),
         (VARY, "Access-Control-Request-Headers"),
     ];

@@ -33,9 +33,12 @@ mod api;
 mod capacity;
 mod client;
 mod cors;
+mod errors;
 mod events;
+mod extract;
 mod gap;
 mod grain;
+mod handwritten;
 mod measures;
 mod method;
 mod middleware;
@@ -56,6 +59,8 @@ mod unique_fields;
 mod versions;
 
 pub use api::Api;
+pub use extract::IdempotencyKey;
+pub use handwritten::as_service;
 pub use method::HttpHandlers;
 #[doc(hidden)]
 pub use method::{HttpError, HttpMethod, PlainData, RequiresPlainData};

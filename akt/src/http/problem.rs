@@ -41,6 +41,7 @@ classes! {
     UNAUTHENTICATED UNAUTHORIZED "unauthenticated" "The request has no valid credentials"
     FORBIDDEN FORBIDDEN "forbidden" "The caller may not make this call"
     NOT_FOUND NOT_FOUND "not-found" "There is no such route"
+    NO_SUCH_RESOURCE NOT_FOUND "not-found" "There is no such resource"
     WRONG_METHOD METHOD_NOT_ALLOWED "wrong-method" "The route does not have this method"
     SLOW_BODY REQUEST_TIMEOUT "slow-body" "The body did not arrive in time"
     KEY_REUSED CONFLICT "key-reused" "The idempotency key was first used with other arguments"
@@ -76,8 +77,8 @@ impl Class {
 /// An error response, as RFC 9457 problem details.
 ///
 /// Return it from a hand-written route to respond as the generated routes do. The `?` operator
-/// converts the errors of asks, tells, transactions, sagas and queries. The cause of an internal
-/// error is logged, and not sent.
+/// converts the errors that akt returns while a node runs, such as those of asks, transactions, sagas
+/// and queries. The cause of an internal error is logged, and not sent.
 // It is boxed, because it is in the result of every step of a request.
 #[derive(Debug, Clone)]
 pub struct Problem(Box<Details>);
@@ -130,6 +131,12 @@ impl Problem {
         Class::FORBIDDEN.into()
     }
 
+    /// Creates a 404 response.
+    #[must_use]
+    pub fn not_found() -> Self {
+        Class::NO_SUCH_RESOURCE.into()
+    }
+
     /// Creates a 400 response. Pass an empty `field` if the input is invalid as a whole.
     #[must_use]
     pub fn invalid(field: &str, reason: impl fmt::Display) -> Self {
@@ -171,6 +178,10 @@ impl Problem {
 
     pub(super) fn invalid_key() -> Self {
         Self::invalid("key", "it is too long, or not a key of this kind")
+    }
+
+    pub(super) fn missing_body() -> Self {
+        Self::invalid("", "the body is missing")
     }
 
     pub(super) fn wrong_method(allow: &'static str) -> Self {

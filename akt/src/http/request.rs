@@ -23,27 +23,33 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
 }
 
-/// Checks the body of a `POST`. Returns `None` if it is empty.
+fn is_json(headers: &HeaderMap) -> bool {
+    let media_type = header(headers, CONTENT_TYPE.as_str()).and_then(|text| text.split(';').next());
+    media_type.is_some_and(|text| text.trim().eq_ignore_ascii_case("application/json"))
+}
+
+/// Returns `true` for a `POST` that another site could have made with the user's cookies.
 ///
-/// A browser sends JSON to another origin only after a CORS preflight. Requiring that content type
-/// keeps other sites from making calls with the user's cookies.
+/// A browser sends JSON to another origin only after a CORS preflight, so that content type rules it out.
+pub(super) fn may_be_forged(headers: &HeaderMap) -> bool {
+    let is_cross_origin = headers.get(ORIGIN).is_some_and(|origin| {
+        // Browsers send this header only over HTTPS and to localhost.
+        let site = headers.get("sec-fetch-site");
+        site.map_or_else(
+            || !is_own_origin(origin, headers),
+            |site| site != "same-origin",
+        )
+    });
+    is_cross_origin && !is_json(headers)
+}
+
+/// Checks the body of a `POST`. Returns `None` if it is empty.
 pub(super) fn parse_body<'a>(
     headers: &HeaderMap,
     body: &'a [u8],
 ) -> Result<Option<Json<'a>>, Problem> {
-    let media_type = header(headers, CONTENT_TYPE.as_str()).and_then(|text| text.split(';').next());
-    if !media_type.is_some_and(|text| text.trim().eq_ignore_ascii_case("application/json")) {
-        let is_cross_origin = headers.get(ORIGIN).is_some_and(|origin| {
-            // Browsers send this header only over HTTPS and to localhost.
-            let site = headers.get("sec-fetch-site");
-            site.map_or_else(
-                || !is_own_origin(origin, headers),
-                |site| site != "same-origin",
-            )
-        });
-        if is_cross_origin || !body.is_empty() {
-            return Err(Class::NOT_JSON.into());
-        }
+    if !is_json(headers) && (!body.is_empty() || may_be_forged(headers)) {
+        return Err(Class::NOT_JSON.into());
     }
     let body = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
     let parsed = (!body.is_empty()).then(|| parse_json("", body)).transpose();

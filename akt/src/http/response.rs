@@ -1,4 +1,4 @@
-//! Converts akt's values and errors to responses, for hand-written routes.
+//! Converts values and the errors of handlers to responses, for hand-written routes.
 
 use std::convert::Infallible;
 
@@ -7,18 +7,26 @@ use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse, Response};
 
 use super::operation::encode;
-use super::problem::{Class, Problem};
-use crate::actor::{AskError, AskFault, SendFault, StoreError, TellError};
-use crate::grain::index::IndexError;
-use crate::grain::{CallError, TransactionError};
-use crate::persistence::format::INVALID_KEY_LENGTH;
+use super::problem::Problem;
+use crate::grain::CallError;
 use crate::wire::json::{Shape, Shapes};
 use crate::wire::{AlignedBuffer, Schema, WireType};
 
-/// A response with the same JSON as that of a generated route. `T` needs no serde derive.
+/// A request's body or a response, in the JSON of a generated route. `T` needs no serde derive.
 ///
-/// The status is 200, or 204 for `()`. It is 500 if the value has no JSON form, such as an actor
+/// As an extractor, it refuses the same input as a generated route, with the same [`Problem`]. It has the limits
+/// of its [`Api`](super::Api), or their defaults in a route outside of one.
+///
+/// The status of a response is 200, or 204 for `()`. It is 500 if the value has no JSON form, such as an actor
 /// reference.
+///
+/// ```
+/// use akt::http::Json;
+///
+/// async fn sum(Json(numbers): Json<Vec<u32>>) -> Json<u64> {
+///     Json(numbers.into_iter().map(u64::from).sum())
+/// }
+/// ```
 #[derive(Debug, Clone, Copy)]
 #[must_use]
 pub struct Json<T>(pub T);
@@ -60,7 +68,7 @@ impl Encoded {
     }
 }
 
-fn not_plain_data(part: &str) -> Problem {
+pub(super) fn not_plain_data(part: &str) -> Problem {
     Problem::internal(format_args!(
         "`{part}` cannot cross HTTP; see akt::docs::errors#akt0110"
     ))
@@ -74,6 +82,10 @@ pub trait HandlerError {
 
 impl<E: Schema> HandlerError for E {
     fn __into_problem(self) -> Problem {
+        #[cfg(feature = "saga")]
+        if super::saga::is_not_found(&self) {
+            return super::saga::not_found();
+        }
         match Encoded::of(&self) {
             Ok(error) => {
                 Problem::handler_error(&error.shapes, &error.shape, error.bytes.as_slice())
@@ -108,58 +120,5 @@ impl Problem {
     #[must_use]
     pub fn from_error(error: impl HandlerError) -> Self {
         error.__into_problem()
-    }
-}
-
-impl<E: HandlerError> From<AskError<E>> for Problem {
-    fn from(error: AskError<E>) -> Self {
-        error
-            .into_handler()
-            .map_or_else(Self::from_fault, Self::from_error)
-    }
-}
-
-impl From<SendFault> for Problem {
-    fn from(fault: SendFault) -> Self {
-        Self::from_fault(fault.into())
-    }
-}
-
-impl<P> From<TellError<P>> for Problem {
-    fn from(error: TellError<P>) -> Self {
-        error.fault().clone().into()
-    }
-}
-
-impl From<StoreError> for Problem {
-    fn from(error: StoreError) -> Self {
-        Self::from_fault(AskFault::Store(error))
-    }
-}
-
-impl<E: HandlerError> From<TransactionError<E>> for Problem {
-    fn from(error: TransactionError<E>) -> Self {
-        match error {
-            TransactionError::Handler { error, .. } => Self::from_error(error),
-            TransactionError::Aborted { fault, .. } => Self::from_abort(fault),
-            TransactionError::OutcomeUnknown(_) => Class::OUTCOME_UNKNOWN.into(),
-            TransactionError::KeyReused => Class::KEY_REUSED.into(),
-            // Programs match on this variant for an invalid key, and it holds only a text.
-            TransactionError::Unsupported(reason) if reason.starts_with(INVALID_KEY_LENGTH) => {
-                Self::invalid("", reason)
-            }
-            TransactionError::Unsupported(reason) => Self::internal(reason),
-        }
-    }
-}
-
-impl From<IndexError> for Problem {
-    fn from(error: IndexError) -> Self {
-        match error {
-            IndexError::Unauthorized => Self::forbidden(),
-            // A query has no effect, so it is safe to retry even after a timeout.
-            error if error.is_transient() => Class::NOT_DELIVERED.into(),
-            error => Self::internal(error),
-        }
     }
 }

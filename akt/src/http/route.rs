@@ -19,7 +19,7 @@ use super::overload::{Client, PendingCall};
 use super::path::RoutePath;
 use super::problem::{Class, Problem};
 use super::versions::VERSIONS_PARAMETER;
-use super::{Api, client, events, measures, middleware, query, request, socket};
+use super::{Api, client, events, handwritten, measures, middleware, query, request, socket};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
 use crate::wire::json::{Json, Shape};
@@ -52,12 +52,15 @@ pub(super) struct Service {
 
 /// The router has no fallback, so that it can be merged with one that has.
 pub(super) fn router<S: Clone + Send + Sync + 'static>(
-    api: Api,
+    mut api: Api,
     access: Access,
     document: Value,
 ) -> Router<S> {
-    measures::declare(&api.system, api.kinds.keys().copied());
-    let origins = api.origins.clone();
+    let own_routes = std::mem::take(&mut api.handwritten);
+    let own_kind = own_routes.first().map(|_| handwritten::KIND);
+    measures::declare(&api.system, api.kinds.keys().copied().chain(own_kind));
+    let mut origins = api.origins.clone();
+    origins.allows_all_verbs = !own_routes.is_empty();
     let service = Arc::new(Service {
         fingerprint: client::fingerprint(&api).into(),
         budget: Budget::of(&api.system),
@@ -87,6 +90,9 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
             response
         };
         router = router.route(&path, any(handler));
+    }
+    for route in own_routes {
+        router = route.add_to(router, &service);
     }
     let described = Arc::clone(&service);
     let describe = move |request: Request| async move {
@@ -308,7 +314,7 @@ impl Service {
             }
             #[cfg(feature = "saga")]
             Input::Value(shape) => {
-                let body = body.ok_or_else(|| Problem::invalid("", "the body is missing"))?;
+                let body = body.ok_or_else(Problem::missing_body)?;
                 if let Shape::Message(index) = shapes.resolve(shape)
                     && let crate::wire::json::Body::Struct(fields) = &shapes.message(*index).body
                 {

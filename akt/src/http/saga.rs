@@ -1,5 +1,6 @@
 //! The routes that start, signal and await sagas.
 
+use std::any::Any;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,8 +35,13 @@ impl Lookup {
     }
 }
 
-fn not_found() -> Problem {
+pub(super) fn not_found() -> Problem {
     Problem::new(Class::NOT_FOUND, "no saga has this ID")
+}
+
+/// Returns `true` for the error of a signal to a missing saga, which has the form of a handler's error.
+pub(super) fn is_not_found(error: &dyn Any) -> bool {
+    matches!(error.downcast_ref(), Some(SignalError::NotFound))
 }
 
 fn warn_of_weak_keys(api: &Api, kind: &str) {

@@ -53,6 +53,25 @@ impl Drop for CallerScope {
     }
 }
 
+impl Caller {
+    /// Runs a call or any other future for this caller, and keeps the current trace and baggage.
+    ///
+    /// A spawned task does not inherit its spawner's caller, so its calls are [internal](Self::is_internal)
+    /// unless it has a scope of its own. See [`MessageContext::scope`] for the details.
+    ///
+    /// ```
+    /// # fn example(caller: akt::actor::Caller) {
+    /// tokio::spawn(caller.scope(async {
+    ///     // Asks and tells in this block come from `caller`.
+    /// }));
+    /// # }
+    /// ```
+    pub fn scope<F: IntoFuture>(self, future: F) -> impl Future<Output = F::Output> {
+        let context = MessageContext::current().map(MessageContext::handed_on);
+        context.unwrap_or_default().with_caller(self).scope(future)
+    }
+}
+
 /// Returns the current context if it names a caller.
 pub(super) fn context_with_caller() -> Option<MessageContext> {
     CallerTag::current()?;

@@ -28,7 +28,7 @@ pub(super) use self::download::{charge_if_large, wait_for_reader};
 pub(super) use self::idle::{Activity, OpenConnections};
 pub(super) use self::pages::{Query, paged};
 pub(super) use self::socket::Socket;
-pub(super) use self::upload::Upload;
+pub(super) use self::upload::{Upload, reserve_parsed};
 use super::problem::{Class, Problem};
 use super::route::Service;
 use super::{events, measures};
@@ -108,7 +108,7 @@ fn is_event_source(request: &Request) -> bool {
     request.method() == Method::GET && accept.is_some_and(|value| value == EVENT_STREAM)
 }
 
-fn is_event_stream(response: &Response) -> bool {
+pub(super) fn is_event_stream(response: &Response) -> bool {
     let content_type = response.headers().get(CONTENT_TYPE);
     content_type.is_some_and(|value| value.as_bytes().starts_with(EVENT_STREAM.as_bytes()))
 }

@@ -26,6 +26,18 @@ impl Upload {
         body: Body,
         limit: usize,
     ) -> Result<Vec<u8>, Problem> {
+        let bytes = self.receive(budget, body, limit).await?;
+        self.parsed = reserve_parsed(budget, &bytes).await?;
+        Ok(bytes)
+    }
+
+    /// Reads a body of up to `limit` bytes, which need not be JSON.
+    pub(in crate::http) async fn receive(
+        &mut self,
+        budget: &Arc<Budget>,
+        body: Body,
+        limit: usize,
+    ) -> Result<Vec<u8>, Problem> {
         let too_large = || Problem::new(Class::TOO_LARGE, format!("the limit is {limit} bytes"));
         let hint = body.size_hint();
         let length = usize::try_from(hint.lower()).unwrap_or(usize::MAX);
@@ -51,10 +63,8 @@ impl Upload {
             }
             bytes.extend_from_slice(&chunk);
         }
-        // Parsing does not yield, so there is at most one small body per thread in parsed form.
         if let Some(charge) = &mut self.body {
             charge.shrink_to(bytes.len());
-            self.parsed = Some(budget.reserve_parsed(parsed_size(&bytes)).await?);
         }
         Ok(bytes)
     }
@@ -63,6 +73,18 @@ impl Upload {
     pub(in crate::http) fn finish_parsing(&mut self) {
         drop(self.parsed.take());
     }
+}
+
+/// Reserves the memory to parse `json`, unless it is small.
+pub(in crate::http) async fn reserve_parsed(
+    budget: &Arc<Budget>,
+    json: &[u8],
+) -> Result<Option<Charge>, Problem> {
+    // Parsing does not yield, so there is at most one small body per thread in parsed form.
+    if json.len() <= SMALL_BYTES {
+        return Ok(None);
+    }
+    budget.reserve_parsed(parsed_size(json)).await.map(Some)
 }
 
 /// Estimates the memory that it takes to convert `json` to the named encoding.
