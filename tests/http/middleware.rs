@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
+use akt::Defaults;
 use akt::actor::Caller;
 use akt::http::Api;
 use akt_tests::support::Warnings;
@@ -64,7 +65,11 @@ struct Guarded {
 
 impl Guarded {
     async fn start(finish: fn(Api) -> Router) -> Self {
-        let node = host().start().await.unwrap();
+        Self::with_defaults(Defaults::V1, finish).await
+    }
+
+    async fn with_defaults(defaults: Defaults, finish: fn(Api) -> Router) -> Self {
+        let node = host().defaults(defaults).start().await.unwrap();
         let api = api(node.system()).events::<Account>().websocket();
         let state = Arc::default();
         let app = Router::new()
@@ -141,6 +146,24 @@ async fn middleware_restricts_calls_and_subscriptions() {
         let balance = call(1, "Account a balance", json!({}));
         assert_eq!(bob.ask(balance).await["value"], "1");
     }
+}
+
+#[tokio::test]
+async fn current_defaults_apply_the_middleware_unless_the_api_declines() {
+    let warnings = Warnings::capture();
+    let site = Guarded::with_defaults(Defaults::V2, with_sessions).await;
+    site.assert_forbidden("POST /api/Account/a/deposit").await;
+    let mut bob = Page::connect(site.address, "bob").await;
+    assert_error(&bob.ask(deposit()).await, "forbidden");
+    let mut ada = Page::connect(site.address, "ada").await;
+    assert_eq!(ada.ask(deposit()).await["value"], "1");
+
+    let declining = |api: Api| with_sessions(api.socket_middleware(false));
+    let site = Guarded::with_defaults(Defaults::V2, declining).await;
+    let mut bob = Page::connect(site.address, "bob").await;
+    assert_eq!(bob.ask(deposit()).await["value"], "1");
+    let logged = warnings.take();
+    assert!(!logged.contains("socket_middleware"), "{logged}");
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ mod calls;
 mod client;
 mod connections;
 mod cors;
+mod defaults;
 mod errors;
 mod events;
 #[cfg(target_os = "linux")]

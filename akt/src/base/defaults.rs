@@ -50,6 +50,8 @@ pub(crate) struct Switches {
     pub(crate) serves_only_existing_sagas: bool,
     /// The middleware of an HTTP API also applies to calls over its WebSocket.
     pub(crate) applies_middleware_to_sockets: bool,
+    /// Server-sent events end when their caller loses access, also in an API without a WebSocket.
+    pub(crate) rechecks_event_streams: bool,
 
     /// A node refuses to start on a store that an unrelated node is using.
     pub(crate) refuses_shared_store: bool,
@@ -77,6 +79,7 @@ impl Defaults {
 
             serves_only_existing_sagas: since_v2,
             applies_middleware_to_sockets: since_v2,
+            rechecks_event_streams: since_v2,
 
             refuses_shared_store: since_v2,
             checks_shared_grains: since_v2,

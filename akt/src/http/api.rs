@@ -46,8 +46,10 @@ pub struct Api {
     pub(super) has_query_keys: bool,
     pub(super) has_websocket: bool,
     pub(super) reauthenticate_after: Duration,
-    /// `None` until the program has chosen.
+    /// `None` if neither the program nor its defaults have chosen.
     pub(super) socket_middleware: Option<bool>,
+    /// `None` until the program has chosen.
+    pub(super) rechecks_streams: Option<bool>,
     pub(super) origins: Origins,
     pub(super) client_files: client::Files,
     pub(super) body_limit: usize,
@@ -62,6 +64,7 @@ pub struct Api {
 impl Api {
     /// Creates an API without routes, for the system of a node or a client.
     pub fn new(system: &ActorSystem) -> Self {
+        let switches = system.switches();
         Self {
             system: system.clone(),
             shapes: Shapes::default(),
@@ -70,7 +73,8 @@ impl Api {
             has_query_keys: false,
             has_websocket: false,
             reauthenticate_after: socket::REAUTHENTICATE_AFTER,
-            socket_middleware: None,
+            socket_middleware: switches.applies_middleware_to_sockets.then_some(true),
+            rechecks_streams: None,
             origins: Origins::default(),
             client_files: client::Files::default(),
             body_limit: HTTP_BODY_BYTES,
@@ -78,7 +82,7 @@ impl Api {
             title: system.name().to_owned(),
             version: "1".to_owned(),
             #[cfg(feature = "saga")]
-            saga_lookup: super::saga::Lookup::default(),
+            saga_lookup: super::saga::Lookup::new(switches.serves_only_existing_sagas),
             security_scheme: json!({ "type": "http", "scheme": "bearer" }),
         }
     }
@@ -269,6 +273,7 @@ impl Api {
             .entry(name)
             .or_insert_with(|| Kind::new::<G::Key>(name));
         kind.locate = Some(socket::locate::<G>);
+        kind.has_call_hook = G::HAS_CALL;
         kind
     }
 

@@ -32,8 +32,10 @@ const ADVICE: &str = "a WebSocket passes through middleware only when it opens; 
 
 impl Api {
     /// Sets whether the middleware around this API also checks the messages of its
-    /// [WebSocket](Self::websocket). By default it sees only the handshake, and akt logs a warning if
-    /// it adds an extension to that, or refuses a request under [`serve`](super::serve).
+    /// [WebSocket](Self::websocket). With `false`, it sees only the handshake.
+    ///
+    /// The default is `true` under [`Defaults::V2`](crate::Defaults::V2). Under `V1` it is `false`, and akt logs a
+    /// warning if a middleware adds an extension to the handshake, or refuses a request under [`serve`](super::serve).
     ///
     /// With `true`, the socket sends these requests through the router, with the headers of its
     /// handshake and without a body. The API responds with 204, and runs no handler.
@@ -44,7 +46,7 @@ impl Api {
     /// | At each [authentication](Self::reauthenticate_after) | The handshake, which `authenticate` then gets, and one to the route of each subscription | The socket closes |
     ///
     /// The status 401 closes the socket, so that the client authenticates again.
-    /// After 408, 429 or 5xx, the client retries. A route of your own with the same path would
+    /// After 408, 429 or 5xx, the client retries. A route outside of the API with the same path would
     /// handle the request. This needs `serve`; under another server, the handshake gets 500.
     pub fn socket_middleware(mut self, applies: bool) -> Self {
         self.socket_middleware = Some(applies);
@@ -71,11 +73,14 @@ pub(super) fn apply<S: Clone + Send + Sync + 'static>(
     service: &Arc<Service>,
 ) -> Router<S> {
     let api = &service.api;
+    if !api.has_websocket {
+        return router;
+    }
     if api.socket_middleware == Some(true) {
         api.system.insert_extension(Arc::new(Probe));
         return router.route_layer(from_fn(return_probe));
     }
-    if api.has_websocket && api.socket_middleware.is_none() {
+    if api.socket_middleware.is_none() {
         let undecided = api.system.extension_or(Undecided::default);
         undecided.0.lock().push(Arc::downgrade(service));
     }
@@ -168,10 +173,11 @@ pub(super) async fn check_call(api: &Api, opened: &Parts, call: &CallInfo) -> Re
     let kind = path_segment(call.kind());
     let key = path_segment(call.key());
     let method = call.method();
+    let route = Vec::from_iter(method.split('/').map(path_segment)).join("/");
     let uri = if api.has_query_keys {
-        format!("{prefix}/{kind}/{KEY_PLACEHOLDER}{method}?{KEY_PARAMETER}={key}")
+        format!("{prefix}/{kind}/{KEY_PLACEHOLDER}{route}?{KEY_PARAMETER}={key}")
     } else {
-        format!("{prefix}/{kind}/{key}/{method}")
+        format!("{prefix}/{kind}/{key}/{route}")
     };
     request.uri = uri.parse().map_err(Problem::internal)?;
     let operation = api
@@ -191,7 +197,8 @@ pub(super) async fn check_call(api: &Api, opened: &Parts, call: &CallInfo) -> Re
 pub(super) fn check_handshake(api: &Api, opened: &Parts) -> Result<(), Problem> {
     if api.socket_middleware == Some(true) && Handshake::of(api, opened).is_none() {
         return Err(Problem::internal(
-            "`Api::socket_middleware` needs `akt::http::serve`",
+            "a socket can pass through middleware only under `akt::http::serve`; use that server, or set \
+             `Api::socket_middleware(false)` if no middleware restricts access",
         ));
     }
     if api.socket_middleware.is_none() {

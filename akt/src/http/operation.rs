@@ -52,6 +52,7 @@ pub(super) struct Kind {
     pub(super) locate: Option<Locate>,
     /// `None` unless the kind serves its events and has a call hook.
     pub(super) authorize_events: Option<AuthorizeEvents>,
+    pub(super) has_call_hook: bool,
 }
 
 pub(super) type AuthorizeEvents = fn(&Invocation) -> BoxFuture<'static, Result<Answer, Problem>>;
@@ -79,6 +80,7 @@ impl Kind {
             broadcasts: OrderedMap::new(),
             locate: None,
             authorize_events: None,
+            has_call_hook: false,
         }
     }
 

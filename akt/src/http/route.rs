@@ -234,7 +234,7 @@ impl Service {
         self.check_load(&target, &parts)?;
         let operation = target.operation;
         let is_rechecked =
-            self.api.has_websocket && matches!(operation.output, Output::Stream { .. });
+            matches!(operation.output, Output::Stream { .. }) && self.rechecks_streams(kind);
         let rechecked_call = is_rechecked.then(|| {
             CallInfo::new(
                 target.caller.clone(),

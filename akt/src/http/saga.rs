@@ -21,10 +21,14 @@ use crate::wire::json::{Fields, Shape};
 use crate::wire::{Schema, Wire, WireType, stable_id};
 
 /// Whether sagas must exist. The routes share it, so the order of the builder's calls does not matter.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(super) struct Lookup(Arc<AtomicBool>);
 
 impl Lookup {
+    pub(super) fn new(must_exist: bool) -> Self {
+        Self(Arc::new(AtomicBool::new(must_exist)))
+    }
+
     fn saga<S: Saga>(&self, invocation: &Invocation) -> SagaRef<S> {
         let saga = invocation.saga();
         if self.0.load(Ordering::Relaxed) {
@@ -56,9 +60,18 @@ fn warn_of_weak_keys(api: &Api, kind: &str) {
 
 impl Api {
     /// Responds with 404 to a signal or a request for a result, unless the saga
-    /// [exists](SagaRef::existing).
+    /// [exists](SagaRef::existing). This is the default under [`Defaults::V2`](crate::Defaults::V2).
     pub fn existing_sagas_only(self) -> Self {
         self.saga_lookup.0.store(true, Ordering::Relaxed);
+        self
+    }
+
+    /// Accepts a signal or a request for a result before the saga has started. This is the default under
+    /// [`Defaults::V1`](crate::Defaults::V1).
+    ///
+    /// The signal is stored until a saga with its ID receives it, so the policy should restrict the IDs.
+    pub fn allow_missing_sagas(self) -> Self {
+        self.saga_lookup.0.store(false, Ordering::Relaxed);
         self
     }
 
