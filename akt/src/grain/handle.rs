@@ -21,8 +21,9 @@ use crate::grain::service::Service;
 use crate::grain::spec::{Grain, GrainSpec, kind_of, path_of_key};
 use crate::grain::target::GrainTarget;
 use crate::remote::{ActorKind, Remote, Spawnable, hash_of};
+use crate::schema::{AddToLock, Contracts, SchemaLock};
 use crate::system::{ActorSystem, SystemExt};
-use crate::wire::{KeyBytes, KeyError, KindId};
+use crate::wire::{KeyBytes, KeyError, KindId, WireType};
 
 /// A handle to this node's grain service.
 ///
@@ -41,6 +42,7 @@ impl Grains {
             #[cfg(feature = "persistence")]
             kinds_of_other_roles: Vec::new(),
             actors: ActorKinds::default(),
+            contracts: Vec::new(),
             homes: OrderedMap::new(),
             hosting: Hosting {
                 weight: 1,
@@ -182,6 +184,8 @@ pub struct GrainsBuilder {
     #[cfg(feature = "persistence")]
     pub(super) kinds_of_other_roles: Vec<Arc<Registration>>,
     actors: ActorKinds,
+    /// One for each registration, including the kinds of other roles.
+    pub(super) contracts: Vec<AddToLock>,
     homes: OrderedMap<KindId, Home>,
     hosting: Hosting,
     eviction: eviction::Settings,
@@ -213,6 +217,7 @@ impl GrainsBuilder {
     pub(crate) fn register_erased(mut self, mut kind: Registration) -> Self {
         let id = kind.name().kind_id();
         let name = kind.name().text;
+        self.contracts.push(kind.add_to_lock);
         if kind.workers > 0
             && (kind.is_strict()
                 || kind.migration.is_some()
@@ -288,7 +293,20 @@ impl GrainsBuilder {
             remote.register(kind.clone());
         }
         self.actors.insert(kind);
+        self.contracts.push(|contracts| {
+            contracts.actor::<A>();
+            let arguments = ("arguments".to_owned(), WireType::of::<A::Args>());
+            contracts.entry("spawn", A::Protocol::name().text.to_owned(), &[arguments]);
+        });
         self
+    }
+
+    pub(crate) fn schema_lock(&self) -> SchemaLock {
+        let mut contracts = Contracts::default();
+        for add in &self.contracts {
+            add(&mut contracts);
+        }
+        contracts.into_lock()
     }
 
     /// Sets this node's share of the grains, relative to the other hosts of each kind. It must be

@@ -16,6 +16,7 @@ use crate::grain::keep_alive::KeptKeys;
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
 use crate::grain::vtable::KindVTable;
 use crate::remote::Remote;
+use crate::schema::{AddToLock, Contracts};
 use crate::supervision::{Directive, ErasedFailure, Failure, Restart};
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, CodecError, EncodeError, KeyBytes, KeyError, KeyField, Wire};
@@ -54,6 +55,7 @@ pub(crate) struct Registration {
     pub(super) restart_factory: fn(Arc<Self>, Arc<Entry>) -> AnyFactory,
     pub(super) announce: fn(&Remote),
     pub(super) declare: fn(&ActorSystem) -> Result<(), Box<WireNameTaken>>,
+    pub(crate) add_to_lock: AddToLock,
     #[cfg(feature = "persistence")]
     pub(super) stored_types: StoredTypes,
     is_declared_strict: bool,
@@ -227,6 +229,7 @@ impl<G: Grain> GrainKind<G> {
             restart_factory: restart_factory::<G>,
             announce: Remote::serve::<G::Protocol>,
             declare: ActorSystem::declare::<G>,
+            add_to_lock: Contracts::actor::<G>,
             #[cfg(feature = "persistence")]
             stored_types: super::durable::Types::<G>::of_hosted,
             is_declared_strict: G::STRICT,

@@ -14,6 +14,7 @@ mod error;
 mod http;
 #[cfg(feature = "persistence")]
 mod index;
+mod lock;
 #[cfg(feature = "persistence")]
 mod projection;
 #[cfg(feature = "saga")]

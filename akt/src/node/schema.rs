@@ -2,11 +2,8 @@
 
 use futures_core::future::BoxFuture;
 
-use super::builder::ShutdownOnDrop;
 use super::settings::var;
 use super::{NodeBuilder, NodeError};
-use crate::cluster::Cluster;
-use crate::grain::Grains;
 use crate::persistence::StoreSource;
 use crate::persistence::data::UnregisteredKind;
 
@@ -77,20 +74,10 @@ impl NodeBuilder {
             if self.reads_env {
                 self = self.with_store_env()?;
             }
-            let kinds = self.kinds.into_iter();
-            let system = self.system.start()?;
-            let mut guard = ShutdownOnDrop(Some(&system));
-            let check = Box::pin(async {
-                // The configured cluster would open the data directory of a running node.
-                let cluster = Cluster::builder().start_alone(&system).await?;
-                let grains = kinds.fold(Grains::builder(&cluster), |grains, add| add(grains));
-                let unregistered = grains.check_all_schemas().await?;
-                Ok::<_, NodeError>(unregistered)
-            });
-            let result = check.await;
-            guard.0 = None;
-            system.shutdown().await;
-            result
+            self.inspect_registrations(|grains| {
+                Box::pin(async move { Ok(grains.check_all_schemas().await?) })
+            })
+            .await
         })
     }
 }

@@ -104,6 +104,7 @@ impl GrainsBuilder {
             S::RETENTION.map(|retention| retention.max(std::time::Duration::from_secs(8)));
         kind.erased.expiry.only_removes_rows = true;
         kind.erased.embedded = Some(super::schema::embedded::<S>());
+        kind.erased.add_to_lock = super::schema::add_to_lock::<S>;
         kind.erased.deletion_records =
             Some(|key| match crate::wire::KeyBytes::decode::<String>(key) {
                 Ok(id) => super::index::update(S::NAME, &id, false),

@@ -11,10 +11,12 @@ use super::replay::Kind;
 use super::signal_pages::Page;
 use super::step_records::StepRecords;
 use super::{Saga, SignalType};
+use crate::base::ordered::CompactSort;
 use crate::persistence::data::StoredEntity;
 use crate::persistence::data::schema::{Embedded, Finding, ValueCheck};
 use crate::persistence::format;
 use crate::persistence::store::EntityId;
+use crate::schema::Contracts;
 use crate::system::ActorSystem;
 use crate::wire::differences::observe;
 use crate::wire::{KeyBytes, NamedError, NamedReader, Wire, WireType};
@@ -52,6 +54,21 @@ pub(super) fn embedded<S: Saga>() -> Embedded {
             readers.check(check, saga)
         },
     }
+}
+
+/// Lists the user's types only. The grain that runs the saga may change with each release of akt.
+pub(super) fn add_to_lock<S: Saga>(contracts: &mut Contracts) {
+    let mut parts = vec![
+        ("input".to_owned(), WireType::of::<S>()),
+        ("output".to_owned(), WireType::of::<S::Output>()),
+        ("error".to_owned(), WireType::of::<S::Error>()),
+    ];
+    let mut signals = S::SIGNALS.to_vec();
+    signals.compact_sort_by_key(|signal| signal.name);
+    for signal in signals {
+        parts.push((format!("signal {}", signal.name), (signal.wire_type)()));
+    }
+    contracts.entry("saga", S::NAME.to_owned(), &parts);
 }
 
 fn with_signals(types: &[WireType], signals: &[SignalType]) -> Vec<WireType> {

@@ -135,6 +135,9 @@ pub struct SchemaWriter {
 #[cfg_attr(not(any(feature = "crdt", feature = "pubsub")), allow(dead_code))]
 pub(crate) struct WireType {
     pub(crate) rust_name: &'static str,
+    /// `None` for a description that is not that of one wire type, such as a field's.
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    id: Option<TypeId>,
     describe: fn(&mut SchemaWriter),
 }
 
@@ -203,6 +206,7 @@ impl WireType {
     pub(crate) fn of<T: Wire>() -> Self {
         Self {
             rust_name: type_name::<T>(),
+            id: Some(TypeId::of::<T>()),
             describe: T::describe_wire,
         }
     }
@@ -210,6 +214,7 @@ impl WireType {
     pub(crate) fn of_part<T>(part: &Part<T>) -> Self {
         Self {
             rust_name: type_name::<T>(),
+            id: None,
             describe: part.visit,
         }
     }
@@ -232,12 +237,22 @@ impl WireType {
         })
     }
 
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "cluster")]
     pub(crate) fn described_by(describe: fn(&mut SchemaWriter)) -> Self {
         Self {
             rust_name: "",
+            id: None,
             describe,
         }
+    }
+
+    /// Returns what [`fingerprint`](super::fingerprint) returns for the type, if it is one wire type.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn wire_fingerprint(self) -> Option<u64> {
+        let mut schema = SchemaWriter::default();
+        schema.visit_erased(self.id?, self.describe);
+        let description = schema.into_description();
+        Some(xxhash_rust::const_xxh3::xxh3_64(&description))
     }
 
     #[cfg(all(feature = "cluster", feature = "persistence"))]

@@ -23,6 +23,8 @@ pub(crate) struct MethodTable {
     show: fn(InboundCall) -> Option<String>,
     #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     rejection: fn(InboundCall) -> Option<RejectedCall>,
+    #[cfg(feature = "cluster")]
+    signature: fn(MethodId) -> Option<Signature>,
 }
 
 /// The name and the IDs of one handler.
@@ -59,6 +61,8 @@ impl MethodTable {
             },
             show: |call| Some(shown(&P::decode(call).ok()?).to_string()),
             rejection: |call| P::decode(call).err(),
+            #[cfg(feature = "cluster")]
+            signature: Signature::of::<P>,
         }
     }
 
@@ -75,8 +79,7 @@ impl MethodTable {
 
     #[cfg(feature = "cluster")]
     pub(crate) fn signature(&self, method: MethodId) -> Option<Signature> {
-        // No argument list is empty, and the rejection says what was expected.
-        self.rejection(method, &Bytes::new())?.expected
+        (self.signature)(method)
     }
 
     /// Returns the handler that `id` reaches, whether it is a current ID or an alias.

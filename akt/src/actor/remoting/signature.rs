@@ -14,6 +14,18 @@ pub(crate) struct Signature {
     pub(crate) types: &'static MethodTypes,
 }
 
+impl Signature {
+    /// Returns `None` unless the method can receive a serialized call.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn of<P: super::codec::WireProtocol>(method: crate::wire::MethodId) -> Option<Self> {
+        // No argument list is empty, and the rejection says what was expected.
+        let mut call = super::loopback::Loopback::new(Encoding::Named).into_call();
+        call.method = method;
+        call.body = bytes::Bytes::new();
+        P::decode(call).err()?.expected
+    }
+}
+
 pub(crate) struct MethodTypes {
     pub(crate) describe_arguments: fn(&mut SchemaWriter),
     pub(crate) describe_reply: fn(&mut SchemaWriter),

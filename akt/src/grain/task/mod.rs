@@ -386,6 +386,13 @@ impl GrainsBuilder {
         for name in spec.names() {
             TaskType::of::<T>().register(self.system(), owner.text, name);
         }
+        self.contracts.push(|contracts| {
+            let name = format!("{}.{}", kind_of::<T::Owner>().text, T::NAME);
+            let input = crate::wire::WireType::of::<T>();
+            let mut parts = vec![("input".to_owned(), input)];
+            parts.extend(T::ALIASES.iter().map(|it| (format!("alias {it}"), input)));
+            contracts.entry("task", name, &parts);
+        });
         if !Registry::of(self.system()).register(spec) {
             self.invalid = Some(GrainsError::InvalidKind {
                 name: owner.text,

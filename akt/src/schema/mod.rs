@@ -24,6 +24,12 @@
 //! ```
 //!
 //! Run `AKT_LOCK=write cargo test` to create or update the file.
+//!
+//! A list that is written by hand omits the types that are added later. With the feature `cluster`,
+//! `NodeBuilder::schema_lock` returns a lock with everything that a node registers.
+
+#[cfg(feature = "cluster")]
+mod registered;
 
 use std::any::type_name;
 use std::collections::BTreeMap;
@@ -32,12 +38,16 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+#[cfg(feature = "cluster")]
+pub(crate) use self::registered::{AddToLock, Contracts};
 use crate::actor::{Actor, Contract, Crosses, Message, MethodInfo, WireProtocol, type_arguments};
 use crate::base::ordered::CompactSort;
 use crate::wire::{Wire, fingerprint};
 
 /// The environment variable that switches from checking the file to writing it.
 const VARIABLE: &str = "AKT_LOCK";
+
+const MESSAGE: &str = "message";
 
 /// The kinds of the entries for stored data.
 const KEY: &str = "key";
@@ -90,7 +100,7 @@ impl SchemaLock {
             lock = lock.add(KEY, name.to_owned(), format!(" {key}"));
         }
         match schema.events {
-            Some(types) => lock.add(EVENTS, name.to_owned(), format!(" types {types:016x}")),
+            Some(events) => lock.add(EVENTS, name.to_owned(), types(events)),
             None => lock,
         }
     }
@@ -127,9 +137,8 @@ impl SchemaLock {
     ///
     /// Each instantiation of a generic message has its own entry, as in `message::<Page<u8>>()`.
     pub fn message<M: Message + Wire>(self) -> Self {
-        let text = format!(" types {:016x}", fingerprint::<M>());
-        let name = format!("{}{}", M::NAME, type_arguments(type_name::<M>()));
-        self.add("message", name, text)
+        let name = message_name(M::NAME, type_name::<M>());
+        self.add(MESSAGE, name, types(fingerprint::<M>()))
     }
 
     fn add(mut self, kind: &'static str, name: String, text: String) -> Self {
@@ -189,6 +198,14 @@ impl SchemaLock {
             })
         }
     }
+}
+
+fn message_name(wire_name: &str, rust_name: &str) -> String {
+    format!("{wire_name}{}", type_arguments(rust_name))
+}
+
+fn types(fingerprint: u64) -> String {
+    format!(" types {fingerprint:016x}")
 }
 
 /// Returns the removed and added lines, each prefixed with the header of its entry.
