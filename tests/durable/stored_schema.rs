@@ -316,3 +316,107 @@ async fn running_node_prevents_a_rename_but_a_past_start_does_not_prevent_an_imp
         .unwrap();
     assert_eq!(list(&node_at(new, 0).await, "a").items().await, Ok(vec![1]));
 }
+
+#[grain(key = u32, name = "Album", durable)]
+#[derive(Default)]
+struct Album {
+    photos: Vec<String>,
+}
+
+#[handlers]
+impl Album {
+    #[handler]
+    pub fn add(&mut self, bytes: u32) {
+        self.photos.push("x".repeat(bytes as usize));
+    }
+}
+
+#[grain(key = u32, name = "Album", durable)]
+#[derive(Default)]
+struct LoggedAlbum {
+    photos: akt::persistence::DurableLog<String>,
+}
+
+#[handlers]
+impl LoggedAlbum {
+    #[handler]
+    pub async fn first(&self) -> u64 {
+        self.photos.get(0).await.unwrap().len() as u64
+    }
+
+    #[handler]
+    pub fn add(&mut self, bytes: u32) {
+        self.photos.push("x".repeat(bytes as usize));
+    }
+}
+
+#[message(part)]
+struct AlbumV1 {
+    photos: Vec<String>,
+}
+
+#[grain(key = u32, name = "Album", durable(version = 2, from(AlbumV1)))]
+#[derive(Default)]
+struct ConvertedAlbum {
+    photos: akt::persistence::DurableLog<String>,
+}
+
+impl From<AlbumV1> for ConvertedAlbum {
+    fn from(old: AlbumV1) -> Self {
+        let photos = old.photos.into_iter().collect();
+        Self { photos }
+    }
+}
+
+#[handlers]
+impl ConvertedAlbum {
+    #[handler]
+    pub fn add(&mut self, bytes: u32) {
+        self.photos.push("x".repeat(bytes as usize));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn large_element_that_is_migrated_without_a_conversion_passes() {
+    let store = MemoryStore::new();
+    let node = deploy::<Album>(&store).await.unwrap();
+    node.grain::<Album>(1).add(300_000).await.unwrap();
+    node.shutdown().await;
+    let check = builder(store.clone()).grain::<LoggedAlbum>().check_schema();
+    check.await.unwrap();
+    for _ in 0..2 {
+        let node = deploy::<LoggedAlbum>(&store).await.unwrap();
+        node.grain::<LoggedAlbum>(1).add(1).await.unwrap();
+        assert_eq!(node.grain::<LoggedAlbum>(1).first().await, Ok(300_000));
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn element_that_is_too_large_for_an_entry_is_named() {
+    let store = MemoryStore::new();
+    let node = deploy::<Album>(&store).await.unwrap();
+    let check = || {
+        builder(store.clone())
+            .grain::<ConvertedAlbum>()
+            .check_schema()
+    };
+    // The limit applies to each element, not to their sum.
+    for _ in 0..2 {
+        node.grain::<Album>(1).add(200_000).await.unwrap();
+    }
+    check().await.unwrap();
+
+    node.grain::<Album>(2).add(300_000).await.unwrap();
+    let error = check().await.unwrap_err().to_string();
+    let expected = "/grain/Album/2: `photos` cannot become a collection";
+    assert!(error.contains(expected), "{error}");
+    assert!(error.contains("too large"), "{error}");
+    assert_refused::<ConvertedAlbum>(&store, expected).await;
+
+    // The check reports what an activation would run into.
+    let accepting = builder(store).accept_schema("Album");
+    let node = accepting.grain::<ConvertedAlbum>().start().await.unwrap();
+    node.grain::<ConvertedAlbum>(1).add(1).await.unwrap();
+    node.grain::<ConvertedAlbum>(2).add(1).await.unwrap_err();
+}

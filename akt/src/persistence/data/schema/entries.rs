@@ -1,10 +1,25 @@
 //! Finds the entries of a collection that the running code would misread.
 
 use super::values::ValueCheck;
+use crate::actor::StoredState;
+use crate::persistence::collections::fields_of;
 use crate::persistence::data::collections::{StoredCollection, encoded_key};
 use crate::persistence::data::{DataError, StoredEntity, read};
 use crate::persistence::generations::entry_store;
 use crate::persistence::store::RecordRange;
+
+/// Describes an element that a conversion has added to a collection, but that cannot become an entry.
+/// The state decodes, but every activation then fails.
+pub(super) fn unstorable_entry(state: &dyn StoredState) -> Option<String> {
+    fields_of(state).into_iter().find_map(|field| {
+        let error = field.raw.staged_bytes().err()?;
+        Some(format!(
+            "`{}` cannot become a collection: {}; first shrink or remove the element with the previous release",
+            field.name,
+            error.detail()
+        ))
+    })
+}
 
 impl ValueCheck {
     /// Describes the first entry that does not fit.

@@ -6,6 +6,7 @@ use std::pin::pin;
 
 use futures_util::future::BoxFuture;
 
+use super::entries::unstorable_entry;
 use super::names::{Evidence, PossibleRename};
 use crate::actor::{StoreErrorKind, StoredSchema};
 use crate::persistence::data::collections::StoredCollection;
@@ -55,6 +56,9 @@ impl ValueCheck {
         }
         if entity.kind.types.options().has_collections {
             let mut replica = entity.load(&row, row.snapshot.event).await?;
+            if let Some(problem) = unstorable_entry(replica.grain.fields()) {
+                return Ok(Some(problem));
+            }
             let collections = StoredCollection::all(replica.grain.fields());
             for collection in &collections {
                 if let Some(problem) = self.entries(entity, collection).await? {
