@@ -237,7 +237,7 @@ async fn check_without_a_node_writes_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn golden_file_loads() {
-    for version in [1, 2, 3] {
+    for version in [1, 2, 3, 4] {
         let path = format!("compat/stored-schema-{version}.bin");
         let store = claimed().await;
         let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
@@ -247,7 +247,7 @@ async fn golden_file_loads() {
         }
         overwrite(&store, record(), Some(std::fs::read(path).unwrap())).await;
         assert_refused::<Careless>(&store, "rename_from").await;
-        // Only the third format records which fields have defaults.
+        // Only the formats from the third on record which fields have defaults.
         let warnings = Warnings::capture();
         let dropping = builder(store.clone()).grain::<Dropping>();
         dropping.check_schema().await.unwrap();
@@ -257,7 +257,7 @@ async fn golden_file_loads() {
         overwrite(&store, grain, Some(vec![1, 0])).await;
         let commits = store.commits();
         deploy::<First>(&store).await.unwrap();
-        assert_eq!(store.commits() - commits, u64::from(version < 3));
+        assert_eq!(store.commits() - commits, u64::from(version < 4));
     }
 }
 
@@ -420,3 +420,82 @@ async fn element_that_is_too_large_for_an_entry_is_named() {
     node.grain::<ConvertedAlbum>(1).add(1).await.unwrap();
     node.grain::<ConvertedAlbum>(2).add(1).await.unwrap_err();
 }
+
+release!(Canary, u32, (durable), user, { user: Option<String>, mobile: Option<String> });
+release!(Points, u32, (durable), user, { user: Option<String>, #[default] points: u64 });
+
+/// Starts `First`, rolls back a canary that saves the grains with these keys, and returns the nodes of `First`.
+async fn roll_back_canary(store: &MemoryStore, saved: &[u32]) -> [Node; 2] {
+    let stable = deploy::<First>(store).await.unwrap();
+    let canary = deploy::<Canary>(store).await.unwrap();
+    for &key in saved {
+        canary.grain::<Canary>(key).claim().await.unwrap();
+    }
+    canary.shutdown().await;
+    [stable, deploy::<First>(store).await.unwrap()]
+}
+
+#[tokio::test(start_paused = true)]
+async fn field_of_a_canary_that_stored_nothing_is_forgotten() {
+    let store = claimed().await;
+    let _running = roll_back_canary(&store, &[]).await;
+    let next = || builder(store.clone()).grain::<Points>();
+    next().check_schema().await.unwrap();
+    next().start().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn field_that_a_canary_stored_is_protected() {
+    let store = claimed().await;
+    let _running = roll_back_canary(&store, &[2]).await;
+    assert_refused::<Points>(&store, "`mobile` is stored").await;
+    let check = builder(store).grain::<Points>().check_schema().await;
+    assert!(
+        check
+            .unwrap_err()
+            .to_string()
+            .contains("`mobile` is stored")
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn field_of_a_running_canary_is_protected_whichever_node_started_last() {
+    let store = claimed().await;
+    let canary = deploy::<Canary>(&store).await.unwrap();
+    let _stable = deploy::<First>(&store).await.unwrap();
+    assert_refused::<Points>(&store, "the last release writes `mobile`").await;
+    canary.shutdown().await;
+    deploy::<Points>(&store).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn start_that_reads_only_a_sample_does_not_assume_that_a_canary_stored_nothing() {
+    let store = claimed().await;
+    let [stable, restarted] = roll_back_canary(&store, &[]).await;
+    for key in 2..400 {
+        stable.grain::<First>(key).claim().await.unwrap();
+    }
+    restarted.shutdown().await;
+    store.inject(Fault::Slow(std::time::Duration::from_millis(20)));
+    assert_refused::<Points>(&store, "a release that was rolled back had `mobile`").await;
+
+    let next = || builder(store.clone()).grain::<Points>();
+    next().check_schema().await.unwrap();
+    next().accept_schema("Name").start().await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn rename_is_compared_with_the_release_that_was_rolled_back_to() {
+    for (store, reason) in [
+        (claimed().await, "`user` is stored"),
+        (MemoryStore::new(), "the last release writes `user`"),
+    ] {
+        deploy::<First>(&store).await.unwrap().shutdown().await;
+        deploy::<Dropping>(&store).await.unwrap().shutdown().await;
+        let _running = deploy::<First>(&store).await.unwrap();
+        assert_refused::<Renamed>(&store, reason).await;
+    }
+}
+
+// It has the field of `Dropping`, so only a comparison with `First` shows the rename.
+release!(Renamed, u32, (durable), owner, { owner: Option<String>, note: Option<u64> });

@@ -395,10 +395,9 @@ impl GrainsBuilder {
 
     #[cfg(feature = "persistence")]
     fn monitor_hosts(&self) {
-        let durable = self.kinds.iter().filter(|kind| kind.vtable.is_durable);
-        let kinds = durable.map(|kind| kind.name().text).collect();
+        let kinds = self.stored_kinds(&self.kinds);
         let with_home = self.homes.keys().copied().collect();
-        super::durable::hosts::start(&self.cluster, kinds, with_home);
+        super::durable::hosts::start(&self.cluster, &kinds, with_home);
     }
 
     /// Starts the service and announces its kinds. Calls can be made at once.

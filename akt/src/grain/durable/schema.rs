@@ -122,7 +122,7 @@ impl GrainsBuilder {
         self
     }
 
-    fn stored_kinds(&self, kinds: &[Arc<Registration>]) -> Vec<StoredKind> {
+    pub(in crate::grain) fn stored_kinds(&self, kinds: &[Arc<Registration>]) -> Vec<StoredKind> {
         let types = kinds.iter().filter_map(|kind| (kind.stored_types)(kind));
         types.map(|it| StoredKind::new(self.system(), it)).collect()
     }

@@ -10,6 +10,7 @@ use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::ordered::CompactSort;
 use crate::base::time;
+use crate::persistence::data::StoredKind;
 use crate::persistence::format::HOSTS_KIND;
 use crate::persistence::journal::{indexed, inspectable, unavailable};
 use crate::persistence::record_kind::RecordKind;
@@ -39,6 +40,8 @@ pub(super) struct HostRecord {
     pub(super) kinds: Vec<KindId>,
     /// The kinds whose grains each have one home datacenter.
     pub(super) with_home: Vec<KindId>,
+    /// One for each of `kinds`. Version 0.1.4 has none.
+    pub(super) schemas: Vec<HostedSchema>,
     pub(super) heartbeat: u64,
     /// Some of the addresses at which it looks for its cluster.
     pub(super) seeds: Vec<String>,
@@ -47,6 +50,22 @@ pub(super) struct HostRecord {
     /// This and `is_stopping` are current only as of a heartbeat. Releases before 0.1.5 set neither.
     pub(super) starting_since: Option<u64>,
     pub(super) is_stopping: bool,
+}
+
+/// The types with which a process hosts a kind. The field names must not change.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct HostedSchema {
+    pub(super) kind: KindId,
+    pub(super) fingerprint: u64,
+}
+
+impl HostedSchema {
+    pub(super) fn of(kind: &StoredKind) -> Option<Self> {
+        Some(Self {
+            kind: KindId::of(kind.types.name()),
+            fingerprint: kind.schema_fingerprint()?,
+        })
+    }
 }
 
 impl HostRecord {
@@ -172,6 +191,7 @@ mod tests {
             origins: vec![origin],
             kinds: vec![WITH_HOME, WITHOUT_HOME],
             with_home: vec![WITH_HOME],
+            schemas: Vec::new(),
             heartbeat: 3,
             ..HostRecord::default()
         }

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 pub(crate) use self::exclusion::ExclusiveStore;
 use self::exclusion::Rival;
 pub(in crate::grain) use self::exclusion::StartCheck;
-use self::list::HostRecord;
+use self::list::{HostRecord, HostedSchema};
 use self::monitor::Monitor;
 use crate::actor::StoreError;
 use crate::base::ordered::{OrderedMap, OrderedSet};
@@ -31,7 +31,8 @@ use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, TaskHandle};
-use crate::persistence::data::schema::OtherHosts;
+use crate::persistence::data::StoredKind;
+use crate::persistence::data::schema::RunningSchema;
 use crate::persistence::journal::{Journal, bounded};
 use crate::remote::Remote;
 use crate::system::{ActorSystem, Phase};
@@ -83,9 +84,10 @@ struct Latest(watch::Receiver<Option<Findings>>);
 /// The name of this node's record.
 struct OwnName(bytes::Bytes);
 
-/// Starts to monitor the list for the durable `kinds`, unless that has started.
-pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_home: Vec<KindId>) {
+/// Starts to monitor the list for the `stored` kinds, unless that has started.
+pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_home: Vec<KindId>) {
     let system = cluster.system();
+    let kinds: Vec<_> = stored.iter().map(|kind| kind.types.name()).collect();
     if kinds.is_empty() || system.extension::<Latest>().is_some() {
         return;
     }
@@ -107,6 +109,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, kinds: Vec<&'static str>, with_
             node: remote.map(|_| cluster.local_node().to_string()),
             kinds: kinds.iter().copied().map(KindId::of).collect(),
             with_home,
+            schemas: stored.iter().filter_map(HostedSchema::of).collect(),
             ..HostRecord::default()
         },
         kinds,
@@ -141,22 +144,30 @@ pub(super) async fn datacenters(system: &ActorSystem) -> Result<OrderedSet<Strin
     Ok(hosts.filter_map(|host| host.datacenter).collect())
 }
 
-/// Tells whether another process may be hosting `kind`. One that has crashed is still listed.
-pub(super) async fn others(system: &ActorSystem, kind: &str) -> Result<OtherHosts, StoreError> {
+/// Returns the distinct schemas with which other processes host `kind`. One that has crashed is still listed.
+pub(super) async fn others(
+    system: &ActorSystem,
+    kind: &str,
+) -> Result<Vec<RunningSchema>, StoreError> {
     let journal = Journal::of(system);
     let store = &*journal.connect().await?.unencrypted;
     if store.indexed().is_none() {
-        return Ok(OtherHosts::None);
+        return Ok(Vec::new());
     }
     let own = system.extension::<OwnName>();
+    let id = KindId::of(kind);
+    let mut schemas = OrderedSet::new();
     for record in bounded(list::read(store)).await? {
         let is_own = own.as_ref().is_some_and(|own| own.0 == record.name);
         let host = HostRecord::decode(&record.data);
-        if !is_own && host.kinds.contains(&KindId::of(kind)) {
-            return Ok(OtherHosts::Listed);
+        if !is_own && host.kinds.contains(&id) {
+            let known = host.schemas.iter().find(|it| it.kind == id);
+            schemas.insert(known.map_or(RunningSchema::Unknown, |it| {
+                RunningSchema::Known(it.fingerprint)
+            }));
         }
     }
-    Ok(OtherHosts::None)
+    Ok(schemas.into_iter().collect())
 }
 
 /// Returns the current conflicts, at most one for each kind.

@@ -7,7 +7,7 @@
 //!
 //! A value that the check does not see, because it is not in the sample or not written yet, usually fails
 //! with an error when it is read. A field that was renamed without a declaration would take its default
-//! instead, so that change is refused unless all values were seen.
+//! instead, so that change is refused unless all values were seen, and no running host writes the old field.
 
 mod calls;
 mod entries;
@@ -74,11 +74,13 @@ enum Scan {
     Found(String),
 }
 
-/// Whether a running node, which may have the last release, hosts the kind.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OtherHosts {
-    Listed,
-    None,
+/// The schema with which another node hosts a kind.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RunningSchema {
+    /// Its [fingerprint](StoredKind::schema_fingerprint).
+    Known(u64),
+    /// The node has version 0.1.4 or earlier, and may have the newest schema.
+    Unknown,
 }
 
 /// A kind that has grains in the store, but that the program does not register.
@@ -119,6 +121,11 @@ async fn first_keys(store: &dyn Store, kind: &str) -> Result<Vec<Bytes>, StoreEr
 }
 
 impl StoredKind {
+    /// Identifies the schema of the running code among those in the kind's record.
+    pub(crate) fn schema_fingerprint(&self) -> Option<u64> {
+        SchemaRecord::of(self).fingerprint()
+    }
+
     /// Fails with [`StoreErrorKind::Config`] if the store cannot hold the kind's collections.
     pub(crate) async fn check_entry_store(&self) -> Result<(), StoreError> {
         if self.types.options().has_collections {
@@ -128,29 +135,30 @@ impl StoredKind {
     }
 
     /// Fails with [`StoreErrorKind::Config`] if the running code would misread stored data.
-    /// `other_hosts` is awaited only if the result depends on it.
+    /// `other_hosts` is awaited only if the schema is new.
     pub(crate) async fn check_schema(
         &self,
         extent: Extent,
-        other_hosts: impl Future<Output = Result<OtherHosts, StoreError>>,
+        other_hosts: impl Future<Output = Result<Vec<RunningSchema>, StoreError>>,
     ) -> Result<(), StoreError> {
         let kind = self.types.name();
         let current = SchemaRecord::of(self);
         let earlier = recorded(self.store().await?, kind).await?;
         // Without a record, nothing shows that the program has changed.
-        let change = earlier.as_ref().and_then(|it| it.change_to(&current));
+        let mut change = earlier.as_ref().and_then(|it| it.change_to(&current));
         let reads_all = matches!(extent, Extent::Everything);
         if change.is_none() && !reads_all {
             return self.check_removals(earlier.as_ref(), extent).await;
+        }
+        if let (Some(earlier), Some(change)) = (&earlier, &mut change) {
+            // The hosts are read first, since one could write a value and stop during the scan.
+            earlier.compare_releases(&current, &other_hosts.await?, change);
         }
         let suspects_all = change.is_none();
         let change = change.unwrap_or_default();
         let reads_states = reads_all || change.affects_state;
         let mut problem = self.key_problem(earlier.as_ref(), &current).await?;
         if problem.is_none() {
-            // The hosts are read first, since one could write a value and stop during the scan.
-            let may_gain_values =
-                change.undeclared.is_some() && other_hosts.await? == OtherHosts::Listed;
             let check = ValueCheck {
                 reads_states,
                 schema: self.types.schema(),
@@ -160,8 +168,8 @@ impl StoredKind {
             };
             problem = match self.scan(&check, extent).await? {
                 Scan::Found(problem) => Some(problem),
-                Scan::Complete if !may_gain_values => None,
-                Scan::Complete | Scan::Partial => change.undeclared,
+                Scan::Complete => change.undeclared_in_use,
+                Scan::Partial => change.undeclared_in_use.or(change.undeclared),
             };
         }
         if problem.is_none()
@@ -284,7 +292,7 @@ impl StoredKind {
         let kind = self.types.name();
         let current = SchemaRecord::of(self);
         if let Some(earlier) = recorded(store, kind).await? {
-            return Ok(!earlier.covers(&current) || earlier.last_started != current.last_started);
+            return Ok(!earlier.has_started_last(&current));
         }
         // A record of the wrong key would refuse the release that corrects it.
         let problem = self.key_problem(None, &current).await?;

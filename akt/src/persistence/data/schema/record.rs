@@ -1,10 +1,11 @@
 //! What a store records about the types of a kind.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use super::RunningSchema;
 use super::names::{Evidence, FieldNames, PossibleRename, owner_name};
 use super::removal::DeclaredFields;
 use crate::actor::StoreError;
@@ -16,6 +17,9 @@ use crate::wire::{Arguments, WireType, stable_id};
 /// How many schemas a record remembers. An older one is checked like a new one.
 const HISTORY: usize = 64;
 
+/// How many schemas a record remembers with their fields. A host with an older one counts as the newest.
+const RELEASES: usize = 8;
+
 /// Version 0.1.3 has the first three, and 0.1.4 five. Each drops the others when it records a schema.
 static FIELDS: Arguments = Arguments::new(&[
     "key",
@@ -24,6 +28,7 @@ static FIELDS: Arguments = Arguments::new(&[
     "all_fields",
     "all_accepted",
     "last_started",
+    "releases",
 ]);
 
 /// The state of a kind's entity in [`SCHEMA_KIND`](format::SCHEMA_KIND).
@@ -38,6 +43,15 @@ pub(super) struct SchemaRecord {
     /// The [fields](DeclaredFields::is_required) of the release that has started last. Unlike the
     /// schemas, they follow a rollback. `None` in a record of version 0.1.4 or earlier.
     pub(super) last_started: Option<BTreeMap<String, bool>>,
+    /// The latest schemas, beginning with the one that has started last. Their order follows a rollback.
+    /// It is empty in a record of version 0.1.4 or earlier.
+    releases: Vec<Release>,
+}
+
+/// One of the schemas in [`SchemaRecord::all`].
+struct Release {
+    fingerprint: u64,
+    fields: FieldNames,
 }
 
 #[derive(Default)]
@@ -61,6 +75,13 @@ impl Types {
         fingerprint.is_some_and(|fingerprint| self.accepted.contains(fingerprint))
     }
 
+    fn newest(&self) -> Option<Release> {
+        Some(Release {
+            fingerprint: *self.accepted.first()?,
+            fields: FieldNames(self.fields.0.clone()),
+        })
+    }
+
     fn inherit(&mut self, mut earlier: Self) {
         earlier.accepted.retain(|it| !self.accepted.contains(it));
         self.accepted.extend(earlier.accepted);
@@ -74,8 +95,10 @@ pub(super) struct Change {
     /// If only handlers have changed, the states are not read again: an operator may have accepted them.
     pub(super) affects_state: bool,
     pub(super) renames: Vec<PossibleRename>,
-    /// The last release may write the field that this one has replaced without a declaration.
+    /// A stored value may have a field that this release has replaced without a declaration.
     pub(super) undeclared: Option<String>,
+    /// A running host writes such a field, so the stored values do not settle the question.
+    pub(super) undeclared_in_use: Option<String>,
     /// Such keys still decode, and a map that version 0.1.3 has written does not show its layout.
     pub(super) moved_map_key: Option<String>,
 }
@@ -130,9 +153,22 @@ impl SchemaRecord {
         Self {
             key,
             state,
+            releases: all.newest().into_iter().collect(),
             all,
             last_started,
         }
+    }
+
+    /// Identifies the schema that was recorded last. It is `None` in a record of version 0.1.3.
+    pub(super) fn fingerprint(&self) -> Option<u64> {
+        self.all.accepted.first().copied()
+    }
+
+    /// Returns `true` if recording `current` would change nothing.
+    pub(super) fn has_started_last(&self, current: &Self) -> bool {
+        self.covers(current)
+            && self.last_started == current.last_started
+            && self.releases.first().map(|it| it.fingerprint) == current.fingerprint()
     }
 
     /// Returns `true` if `current` has run on the store, and so needs no check.
@@ -140,7 +176,15 @@ impl SchemaRecord {
         self.key == current.key && self.all.has_accepted(&current.all)
     }
 
-    pub(super) fn inherit(&mut self, earlier: Self) {
+    pub(super) fn inherit(&mut self, mut earlier: Self) {
+        if earlier.releases.is_empty() {
+            earlier.releases.extend(earlier.all.newest());
+        }
+        let own = self.fingerprint();
+        earlier.releases.retain(|it| Some(it.fingerprint) != own);
+        self.releases.append(&mut earlier.releases);
+        self.releases.truncate(RELEASES);
+
         // A rollback does not make its schema the newest one.
         if earlier.covers(self) {
             self.state = earlier.state;
@@ -182,9 +226,60 @@ impl SchemaRecord {
                     .has_variant_alias_beyond(&current.all.fields)
                 || first(Evidence::FormerName).is_some(),
             moved_map_key: self.all.fields.moved_map_key(&current.all.fields),
-            undeclared: first(Evidence::Undeclared).map(describe_undeclared),
+            undeclared: first(Evidence::Undeclared).map(|rename| {
+                if self.rolled_back_to().is_some() {
+                    describe_rolled_back(rename)
+                } else {
+                    describe_undeclared(rename)
+                }
+            }),
+            undeclared_in_use: None,
             renames,
         })
+    }
+
+    /// Returns the release that has started last, unless it is the newest.
+    fn rolled_back_to(&self) -> Option<&Release> {
+        let last = self.releases.first()?;
+        (Some(last.fingerprint) != self.fingerprint()).then_some(last)
+    }
+
+    /// Completes `change`, which compares `current` with the newest schema. After a rollback or during a
+    /// deploy, other schemas write the values.
+    pub(super) fn compare_releases(
+        &self,
+        current: &Self,
+        hosts: &[RunningSchema],
+        change: &mut Change,
+    ) {
+        let undeclared = |renames: &[PossibleRename]| {
+            let found = renames
+                .iter()
+                .find(|it| it.evidence == Evidence::Undeclared);
+            found.map(describe_undeclared)
+        };
+        if let Some(last) = self.rolled_back_to() {
+            let renames = last.fields.possible_renames(&current.all.fields);
+            change.undeclared = undeclared(&renames).or(change.undeclared.take());
+            change.renames.extend(renames);
+        }
+
+        for host in hosts {
+            let fields = match *host {
+                RunningSchema::Known(own) if Some(own) == current.fingerprint() => continue,
+                RunningSchema::Known(fingerprint) => {
+                    let found = self
+                        .releases
+                        .iter()
+                        .find(|it| it.fingerprint == fingerprint);
+                    found.map_or(&self.all.fields, |release| &release.fields)
+                }
+                RunningSchema::Unknown => &self.all.fields,
+            };
+            let renames = fields.possible_renames(&current.all.fields);
+            change.undeclared_in_use = change.undeclared_in_use.take().or(undeclared(&renames));
+            change.renames.extend(renames);
+        }
     }
 
     pub(super) fn encode(self) -> Result<Bytes, StoreError> {
@@ -193,7 +288,10 @@ impl SchemaRecord {
             state,
             all,
             last_started,
+            releases,
         } = self;
+        let releases = releases.into_iter();
+        let releases: Vec<_> = releases.map(|it| (it.fingerprint, it.fields.0)).collect();
         let fields = (
             key,
             state.fields.0,
@@ -201,18 +299,20 @@ impl SchemaRecord {
             all.fields.0,
             all.accepted,
             last_started,
+            Some(releases),
         );
         format::encode_record(&fields, Some(&FIELDS))
     }
 
     pub(super) fn decode(stored: &[u8]) -> Option<Self> {
-        let (key, fields, accepted, all_fields, all_accepted, last_started): (
+        let (key, fields, accepted, all_fields, all_accepted, last_started, releases): (
             _,
             _,
             _,
             Option<_>,
             Option<_>,
             _,
+            Option<Vec<(u64, BTreeSet<String>)>>,
         ) = format::decode_fields(stored, &FIELDS).ok()?;
         let state = Types {
             fields: FieldNames(fields),
@@ -222,11 +322,16 @@ impl SchemaRecord {
             fields: FieldNames(all_fields.unwrap_or_default()),
             accepted: all_accepted.unwrap_or_default(),
         };
+        let release = |(fingerprint, fields)| Release {
+            fingerprint,
+            fields: FieldNames(fields),
+        };
         Some(Self {
             key,
             state,
             all,
             last_started,
+            releases: releases.into_iter().flatten().map(release).collect(),
         })
     }
 }
@@ -264,5 +369,15 @@ fn describe_undeclared(rename: &PossibleRename) -> String {
     format!(
         "`{owner}` has `{new}` where the last release writes `{old}`; put \
          `#[rename_from = \"{old}\"]` on `{new}`, or {otherwise}"
+    )
+}
+
+/// The field is most likely not renamed, so the advice is to rule out that it is stored.
+fn describe_rolled_back(rename: &PossibleRename) -> String {
+    let owner = &rename.owner;
+    let old = &rename.fields.old;
+    format!(
+        "a release that was rolled back had `{old}` in `{owner}`, and a start cannot read all values to \
+         see whether it was stored; accept the schema if `NodeBuilder::check_schema` passes"
     )
 }
