@@ -1,6 +1,7 @@
 //! Queries, projections and publishers. `.ci/services` runs the ignored tests, except for Kafka's,
 //! which `.ci/kafka` runs.
 
+mod backfill;
 mod backups;
 mod brokers;
 mod cluster;

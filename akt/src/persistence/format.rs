@@ -84,6 +84,9 @@ pub(crate) fn is_internal_kind(kind: &str) -> bool {
 /// never stored.
 const UNREADABLE: u8 = 0xE0;
 
+/// From here on, an epoch is that of an erased entity, whose row must stay.
+pub(super) const ERASED_EPOCH: u64 = 1 << 32;
+
 /// The state change that records a deletion.
 pub(crate) const DELETED: &[u8] = &[VERSION];
 

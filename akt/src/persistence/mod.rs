@@ -22,6 +22,7 @@
 // Reminders and durable sends are delivered by the grain service.
 #![cfg_attr(not(feature = "cluster"), allow(dead_code))]
 
+pub(crate) mod backfill;
 pub mod backup;
 mod batch;
 pub(crate) mod collections;

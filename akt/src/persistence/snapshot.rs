@@ -176,7 +176,12 @@ pub(super) fn first_replayable_event(snapshot: &Snapshot) -> Option<u64> {
     }
 }
 
-fn metadata(state: &[u8], name: &str) -> Option<u64> {
+/// Returns `true` if the state is the snapshot of an event-sourced entity.
+pub(super) fn is_of_events(state: &[u8]) -> bool {
+    metadata(state, FIRST_EVENT).is_some()
+}
+
+pub(super) fn metadata(state: &[u8], name: &str) -> Option<u64> {
     format::read(state, |bytes| Ok(read_metadata(bytes, name))).ok()?
 }
 

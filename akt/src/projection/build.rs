@@ -32,6 +32,7 @@ const READS_STATES: u8 = 1;
 const IS_INCOMPLETE: u8 = 2;
 const HAS_STORE_ID: u8 = 4;
 const HAS_PIN: u8 = 8;
+const NEEDS_BACKFILL: u8 = 16;
 
 /// Differs between projections, and between the builds of each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,6 +55,9 @@ pub(super) struct Build {
     /// The feed has state changes, of which a build needs only each entity's latest. It is stored
     /// for the nodes that control the projection without running it.
     pub(super) reads_states: bool,
+    /// The output must have every stored state. A build that starts at the end or at a given time does not
+    /// need that. Nodes of version 0.1.4 drop this field.
+    pub(super) needs_backfill: bool,
     /// Some events had been deleted before the setup.
     pub(super) is_incomplete: bool,
     /// The store in which the tables are known to match the offsets. Nodes of version 0.1.2 drop
@@ -79,15 +83,25 @@ impl Build {
         Self {
             generation,
             reads_states,
+            needs_backfill: false,
             is_incomplete: false,
             store_id: None,
             pin: None,
         }
     }
 
+    /// Returns a build that reads its feed from the start.
+    pub(super) fn from_start(generation: Generation, reads_states: bool) -> Self {
+        Self {
+            needs_backfill: reads_states,
+            ..Self::new(generation, reads_states)
+        }
+    }
+
     /// Adds the build to `failures`, as a byte of flags and its big-endian numbers.
     pub(super) fn insert_into(self, failures: &mut BTreeMap<u16, u64>) {
         let flags = (u8::from(self.reads_states) * READS_STATES)
+            | (u8::from(self.needs_backfill) * NEEDS_BACKFILL)
             | (u8::from(self.is_incomplete) * IS_INCOMPLETE)
             | (u8::from(self.store_id.is_some()) * HAS_STORE_ID)
             | (u8::from(self.pin.is_some()) * HAS_PIN);
@@ -109,6 +123,7 @@ impl Build {
         let (flags, mut rest) = bytes.split_first()?;
         let mut number = || rest.try_get_u64().ok();
         let mut build = Self::new(Generation(number()?), flags & READS_STATES != 0);
+        build.needs_backfill = flags & NEEDS_BACKFILL != 0;
         build.is_incomplete = flags & IS_INCOMPLETE != 0;
         if flags & HAS_STORE_ID != 0 {
             build.store_id = number();

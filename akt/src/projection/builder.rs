@@ -102,6 +102,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
                 name,
                 kind: feed.kind,
                 reads_states: feed.reads_states,
+                durable: feed.durable,
                 on_error: OnError::Retry,
                 backoff: Backoff::exponential(PROJECTION_BACKOFF_MIN, PROJECTION_BACKOFF_MAX),
                 timeout: PROJECTION_TIMEOUT,

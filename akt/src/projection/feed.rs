@@ -10,7 +10,7 @@ use crate::actor::{Actor, StoreError, WireProtocol};
 use crate::grain::Grain;
 use crate::persistence::format::{self, DecodeFailure, rejected};
 use crate::persistence::store::{self, EntityId};
-use crate::persistence::{Durable, EventSourced};
+use crate::persistence::{Durable, DurableOptions, EventSourced};
 use crate::system::ActorSystem;
 use crate::wire::{GrainKey, KeyBytes, Wire, stable_id};
 
@@ -20,6 +20,8 @@ use crate::wire::{GrainKey, KeyBytes, Wire, stable_id};
 pub struct Feed<K, T> {
     pub(super) kind: &'static str,
     pub(super) reads_states: bool,
+    /// The kind's options, if the feed has state changes.
+    pub(super) durable: &'static DurableOptions,
     kind_id: u64,
     encode_key: fn(&K) -> Result<Bytes, StoreError>,
     decode_key: fn(&[u8]) -> Result<K, String>,
@@ -104,11 +106,14 @@ impl<K: GrainKey, T: Wire> Feed<K, T> {
 impl<K: GrainKey> Feed<K, ()> {
     /// Selects the state changes of a grain that is declared `durable(changes)`.
     ///
-    /// Each value is the grain with its stored fields, or `None` after `ctx.delete_state()`.
+    /// Each value is the grain with its stored fields, or `None` after `ctx.delete_state()`. A projection also
+    /// gets the states that were saved without `changes`. A query gets such a state once a projection has
+    /// backfilled it, or its grain has been activated.
     #[must_use]
     pub fn states<G: Grain<Key = K> + Durable + Default>() -> Feed<K, Option<G>> {
         Feed {
             reads_states: true,
+            durable: const { &G::OPTIONS },
             ..Feed::of_grain::<G>(decode_state)
         }
     }
@@ -128,6 +133,7 @@ impl Feed<String, ()> {
     pub fn actor_states<A: Actor + Durable + Default>() -> Feed<String, Option<A>> {
         Feed {
             reads_states: true,
+            durable: const { &A::OPTIONS },
             ..Feed::of_actor::<A>(decode_state)
         }
     }
@@ -157,6 +163,7 @@ impl<T> Feed<String, T> {
         Self {
             kind,
             reads_states: false,
+            durable: &DurableOptions::DEFAULT,
             kind_id: stable_id(kind),
             encode_key: |path| Ok(path.clone().into()),
             decode_key: |path| Ok(String::from_utf8_lossy(path).into_owned()),
@@ -171,6 +178,7 @@ impl<K: GrainKey, T> Feed<K, T> {
         Self {
             kind,
             reads_states: false,
+            durable: &DurableOptions::DEFAULT,
             kind_id: stable_id(kind),
             encode_key: |key| match KeyBytes::of(key) {
                 Ok(key) => Ok(Bytes::copy_from_slice(key.as_slice())),
@@ -210,11 +218,16 @@ impl<K: GrainKey, T> Feed<K, T> {
 
     /// Names an event in an error message.
     pub(super) fn describe(&self, stored: &store::Event) -> String {
-        let key = match (self.decode_key)(&stored.entity.key) {
+        let entity = self.describe_entity(&stored.entity);
+        format!("event {} of {entity}", stored.number)
+    }
+
+    pub(super) fn describe_entity(&self, entity: &EntityId) -> String {
+        let key = match (self.decode_key)(&entity.key) {
             Ok(key) => key_text(&key),
-            Err(_) => String::from_utf8_lossy(&stored.entity.key).into_owned(),
+            Err(_) => String::from_utf8_lossy(&entity.key).into_owned(),
         };
-        format!("event {} of {} {key:?}", stored.number, self.kind)
+        format!("{} {key:?}", self.kind)
     }
 }
 

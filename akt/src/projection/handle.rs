@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use super::backfill::{Coverage, coverage};
 use super::build::{Build, Generation};
 use super::feed::system_time;
 use super::record::{Control, Mode, Record};
@@ -136,6 +137,8 @@ impl Projections {
     }
 
     async fn status(&self, store: &dyn Store, record: Record) -> Result<Status, StoreError> {
+        // This precedes the heads, so that the lag includes the events of a backfill that has ended.
+        let coverage = coverage(self.cluster.system(), &record).await?;
         let heads = bounded(store.projections().heads(&record.kind)).await;
         let unread = page::unread(&record.offsets, &heads.map_err(StoreError::unwritten)?);
         let next = bounded(store.slice_events(&record.kind, &unread, 1)).await;
@@ -157,8 +160,20 @@ impl Projections {
             Mode::Running if !control.is_set_up => State::Starting,
             Mode::Running if failing_slices > 0 => State::Retrying,
             Mode::Running if is_stalled => State::Stalled,
+            Mode::Running if matches!(coverage, Coverage::Pending) => State::Backfilling,
             Mode::Running => State::Running,
         };
+        let is_incomplete = control.is_incomplete() || matches!(coverage, Coverage::Partial(_));
+        let mut last_error = record.control.last_error.map(|error| LastError {
+            time: system_time(error.time),
+            message: error.message,
+        });
+        // The error of an event that is failing now is more urgent.
+        if let Coverage::Partial(message) = coverage
+            && failing_slices == 0
+        {
+            last_error = Some(LastError { time: now, message });
+        }
         Ok(Status {
             name: record.name,
             kind: record.kind,
@@ -166,11 +181,8 @@ impl Projections {
             lag: unread.iter().map(|range| range.to - range.after).sum(),
             delay: next.ok().map(oldest),
             failing_slices,
-            is_incomplete: record.control.is_incomplete(),
-            last_error: record.control.last_error.map(|error| LastError {
-                time: system_time(error.time),
-                message: error.message,
-            }),
+            is_incomplete,
+            last_error,
             nodes,
         })
     }
@@ -188,6 +200,9 @@ impl ProjectionHandle {
 
     /// Waits until the projection has handled all events that were committed before the call.
     ///
+    /// For a feed of state changes, that includes the [backfill](State::Backfilling) of the states that were
+    /// saved without `durable(changes)`, and so the end of a deploy that adds the option.
+    ///
     /// It keeps waiting during retries, pauses and store outages, so consider a timeout.
     ///
     /// # Errors
@@ -195,8 +210,18 @@ impl ProjectionHandle {
     pub async fn caught_up(&self) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
         let read_heads = || async {
-            let kind = self.load(&*store).await?.kind;
-            Ok(Some(bounded(store.projections().heads(&kind)).await?))
+            let record = self.load(&*store).await?;
+            let coverage = coverage(self.all.cluster.system(), &record).await?;
+            if !matches!(coverage, Coverage::Pending) {
+                Ok(Some(
+                    bounded(store.projections().heads(&record.kind)).await?,
+                ))
+            } else if record.control.mode == Mode::Halted {
+                let error = record.control.last_error.unwrap_or_default();
+                Err(ProjectionError::Halted(error.message))
+            } else {
+                Ok(None)
+            }
         };
         let heads = poll(read_heads).await?;
         poll(|| async {
@@ -297,6 +322,9 @@ impl ProjectionHandle {
             let record = self.load(&*store).await?;
             let mut control = rebuilt(&record);
             control.mode = Mode::Paused;
+            if let Some(build) = &mut control.build {
+                build.needs_backfill = false;
+            }
             let data = control.encode()?;
             let change = ProjectionChange::Update {
                 data,
@@ -460,7 +488,7 @@ impl ProjectionHandle {
 pub(super) fn rebuilt(record: &Record) -> Control {
     let control = &record.control;
     let reads_states = control.build.is_some_and(|build| build.reads_states);
-    let build = Build::new(Generation::replacing(record.version), reads_states);
+    let build = Build::from_start(Generation::replacing(record.version), reads_states);
     Control {
         build: Some(build),
         runners: control.runners.clone(),

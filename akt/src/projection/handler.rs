@@ -12,8 +12,8 @@ use super::build::Generation;
 use super::{Event, Feed, OnError};
 use crate::base::backoff::Backoff;
 use crate::base::{panic, time};
-use crate::persistence::format;
-use crate::persistence::store::{self, Parameters, Statement};
+use crate::persistence::store::{self, EntityId, Parameters, Statement};
+use crate::persistence::{DurableOptions, format};
 use crate::system::ActorSystem;
 use crate::wire::GrainKey;
 
@@ -104,7 +104,12 @@ pub(super) trait Handler: Send + Sync {
         error: &str,
     ) -> Option<Work>;
 
+    /// Decodes an event without handling it.
+    fn check(&self, system: &ActorSystem, event: &store::Event) -> Started;
+
     fn describe(&self, event: &store::Event) -> String;
+
+    fn describe_entity(&self, entity: &EntityId) -> String;
 }
 
 impl<K: GrainKey, T> Handler for Closures<K, T> {
@@ -143,8 +148,19 @@ impl<K: GrainKey, T> Handler for Closures<K, T> {
         }))
     }
 
+    fn check(&self, system: &ActorSystem, event: &store::Event) -> Started {
+        match self.feed.decode(system, event, Generation::FIRST) {
+            Ok(_) => Ok(None),
+            Err(reason) => Err(Failure::new(format_args!("cannot decode it: {reason}"))),
+        }
+    }
+
     fn describe(&self, event: &store::Event) -> String {
         self.feed.describe(event)
+    }
+
+    fn describe_entity(&self, entity: &EntityId) -> String {
+        self.feed.describe_entity(entity)
     }
 }
 
@@ -152,6 +168,8 @@ pub(super) struct Options {
     pub(super) name: &'static str,
     pub(super) kind: &'static str,
     pub(super) reads_states: bool,
+    /// The kind's options, if the feed has state changes.
+    pub(super) durable: &'static DurableOptions,
     pub(super) on_error: OnError,
     pub(super) backoff: Backoff,
     pub(super) timeout: Duration,

@@ -12,6 +12,7 @@
 //! | send events to a broker | [`Projection::publish`], [`Publisher`] |
 //! | monitor, pause, resume or rebuild | [`ProjectionHandle`] |
 
+mod backfill;
 mod build;
 mod builder;
 mod error;

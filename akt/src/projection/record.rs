@@ -107,6 +107,10 @@ impl Control {
         self.build.is_some_and(|build| build.is_incomplete)
     }
 
+    pub(super) fn needs_backfill(&self) -> bool {
+        self.build.is_some_and(|build| build.needs_backfill)
+    }
+
     pub(super) fn store_id(&self) -> Option<u64> {
         self.build?.store_id
     }

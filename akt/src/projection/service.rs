@@ -5,10 +5,11 @@
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join};
+use futures_util::future::{BoxFuture, join3};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::backfill::Backfiller;
 use super::build::{self, Build, Generation};
 use super::handler::{Definition, Options};
 use super::heads::Heads;
@@ -52,6 +53,8 @@ pub(super) struct Progress {
     /// The offsets of the slices that are assigned to this node.
     pub(super) offsets: Vec<SlicePosition>,
     pub(super) backlog: Backlog,
+    /// The build whose backfill is assigned to this node.
+    pub(super) backfill: watch::Sender<Option<Generation>>,
 }
 
 /// The metrics of one projection on this node.
@@ -216,9 +219,11 @@ async fn create(store: &dyn Store, options: &Options) -> Result<(), StoreError> 
     };
     // The version is random, so no other projection has this one's idempotency keys.
     let generation = Generation::replacing(record.version);
-    record.control.build = Some(Build::new(generation, options.reads_states));
     if options.starts_at_end {
+        record.control.build = Some(Build::new(generation, options.reads_states));
         record.offsets = bounded(store.projections().heads(options.kind)).await?;
+    } else {
+        record.control.build = Some(Build::from_start(generation, options.reads_states));
     }
     let change = ProjectionChange::Create {
         data: record.control.encode()?,
@@ -266,15 +271,18 @@ impl Registered {
         let heads = Heads::subscribe(system, kind);
         let receiver = heads.receiver.clone();
         let signal = service.signal.subscribe();
-        let progress = Arc::default();
+        let progress = Arc::<Mutex<Progress>>::default();
+        let assigned = progress.lock().backfill.subscribe();
         let runner = Runner::new(self, heads, signal, Arc::clone(&progress));
+        let backfiller = Backfiller::new(Arc::clone(&runner.definition), system.clone());
+        let backfills = backfiller.run(assigned).boxed();
         let runner = runner.run().boxed();
         let renames = renamed::check(cluster.clone(), Arc::clone(&store), kind).boxed();
         let task = task::spawn_on(system.runtime(), async move {
             tokio::select! {
                 biased;
                 () = runner => {}
-                _ = join(keep_purging(&*store, kind), renames) => {}
+                _ = join3(keep_purging(&*store, kind), renames, backfills) => {}
             }
         });
         let entry = Running {

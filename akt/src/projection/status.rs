@@ -21,7 +21,8 @@ pub struct Status {
     /// The number of slices that are stuck at a failing event.
     pub failing_slices: usize,
     /// Whether the output lacks events that were deleted before the last setup. This follows a first
-    /// start on such a kind, or a [forced rebuild](super::ProjectionHandle::force_rebuild).
+    /// start on such a kind, or a [forced rebuild](super::ProjectionHandle::force_rebuild). It is also set if a
+    /// [backfill](State::Backfilling) has skipped a state.
     pub is_incomplete: bool,
     /// The most recent error. It remains after the projection has recovered.
     pub last_error: Option<LastError>,
@@ -61,6 +62,9 @@ pub enum State {
     /// A slice has unread events and has not advanced for a minute, although no event has failed.
     /// Only a node that runs the projection reports this.
     Stalled,
+    /// It handles events, but may still lack states that were saved without `durable(changes)`. It is reading
+    /// the kind's entities to find them, or is waiting until every host of the kind has the option.
+    Backfilling,
 }
 
 impl fmt::Display for State {
@@ -74,6 +78,7 @@ impl fmt::Display for State {
             Self::Halted => "halted",
             Self::Stopped => "stopped",
             Self::Stalled => "stalled",
+            Self::Backfilling => "backfilling",
         })
     }
 }

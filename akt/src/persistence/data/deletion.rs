@@ -4,11 +4,11 @@
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt};
 
-use super::expire::{ERASED_EPOCH, is_empty};
+use super::expire::is_empty;
 use super::{DataError, DataStream, Page, StoredEntity, paged, read};
 use crate::actor::StoreError;
 use crate::base::limits::PURGE_RECORDS;
-use crate::persistence::format;
+use crate::persistence::format::{self, ERASED_EPOCH};
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::retired_key::RetiredKey;

@@ -19,7 +19,7 @@ use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
 use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::base::time;
-use crate::persistence::format::{self, SWEEP_KIND as KIND};
+use crate::persistence::format::{self, ERASED_EPOCH, SWEEP_KIND as KIND};
 use crate::persistence::journal::{bounded, millis};
 use crate::persistence::key_record::KeyRecord;
 use crate::persistence::polling;
@@ -41,9 +41,6 @@ pub(crate) struct Expiry {
     pub(crate) only_removes_rows: bool,
     pub(crate) restarts_event_numbers: bool,
 }
-
-/// From here on, an epoch is that of an erased entity, whose row must stay.
-pub(super) const ERASED_EPOCH: u64 = 1 << 32;
 
 pub(super) fn is_empty(row: &ListedEntity) -> bool {
     !row.exists() && !row.has_records

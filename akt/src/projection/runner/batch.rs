@@ -11,6 +11,7 @@ use crate::actor::StoreError;
 use crate::base::limits::{PROJECTION_BATCH, PROJECTION_BATCH_TIME};
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
+use crate::persistence::backfill::is_first_state;
 use crate::persistence::store::{Event, SliceRange, Statement};
 use crate::projection::handler::{Definition, Failure};
 use crate::projection::page::{self, Page, set_position};
@@ -117,6 +118,9 @@ impl Runner {
         let Definition { options, handler } = &*self.definition;
         let system = self.cluster.system();
         let generation = self.record.control.generation();
+        // Such a state existed before the first start, although its event is younger.
+        let ignores_first_states =
+            options.starts_at_end && options.reads_states && !self.record.control.needs_backfill();
         let skip = self.retries.get(&page.range.slice);
         let skip = skip.filter(|retry| retry.verdict == Verdict::Skip);
         let mut handled = Handled {
@@ -135,6 +139,7 @@ impl Runner {
             let mut sql = Transaction::default();
             let start = || match skip.filter(|skip| skip.position == stored.position) {
                 Some(skip) => Ok(handler.skip(system, &stored, generation, &skip.error)),
+                None if ignores_first_states && is_first_state(&stored.data) => Ok(None),
                 None => handler.handle(system, &stored, generation, &mut sql),
             };
             if let Err(failure) = options.guard(start).await {

@@ -44,7 +44,7 @@ use crate::persistence::journal::unix_millis;
 use crate::persistence::store::{Event, History, Positions, SLICES, SaveOutcome, SliceRange};
 
 pub(super) struct Runner {
-    definition: Arc<Definition>,
+    pub(super) definition: Arc<Definition>,
     cluster: Cluster,
     store: Arc<dyn Store>,
     /// This node's ID.
@@ -261,6 +261,7 @@ impl Runner {
         control.build = Some(Build {
             generation: control.generation(),
             reads_states: options.reads_states,
+            needs_backfill: options.reads_states && control.needs_backfill(),
             is_incomplete,
             store_id: options.uses_sql.then(|| store_id(&*self.store)),
             pin: control.pin(),
@@ -324,6 +325,11 @@ impl Runner {
         } else {
             progress.backlog = Backlog::default();
         }
+        let runs_backfill = record.control.needs_backfill() && self.may_handle(0);
+        let build = runs_backfill.then(|| record.control.generation());
+        progress
+            .backfill
+            .send_if_modified(|assigned| std::mem::replace(assigned, build) != build);
         progress.stats.is_halted = record.control.mode == Mode::Halted;
         progress.stats.is_incomplete = record.control.is_incomplete();
     }

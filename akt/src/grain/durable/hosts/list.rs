@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::backfills::Backfills;
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::ordered::CompactSort;
@@ -14,7 +15,7 @@ use crate::persistence::data::StoredKind;
 use crate::persistence::format::HOSTS_KIND;
 use crate::persistence::journal::{indexed, inspectable, unavailable};
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{EntityId, Record, RecordId, Store, Write, WriteOutcome};
+use crate::persistence::store::{Activation, EntityId, Record, RecordId, Store, WriteOutcome};
 use crate::remote::cbor;
 use crate::wire::KindId;
 
@@ -24,7 +25,9 @@ const HOSTS_MAX: usize = 16_384;
 const SEEDS_MAX: usize = 16;
 
 /// How often a write is tried while those of other nodes come first.
-const ATTEMPTS: usize = 32;
+pub(super) const ATTEMPTS: usize = 32;
+pub(super) const BACKOFF: Backoff =
+    Backoff::exponential(Duration::from_millis(5), Duration::from_millis(250)).jitter(1.0);
 
 /// What a process says about itself. It is stored as CBOR, so the field names must not change.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +60,8 @@ pub(super) struct HostRecord {
 pub(super) struct HostedSchema {
     pub(super) kind: KindId,
     pub(super) fingerprint: u64,
+    /// The kind has `durable(changes)`.
+    pub(super) records_changes: bool,
 }
 
 impl HostedSchema {
@@ -64,6 +69,7 @@ impl HostedSchema {
         Some(Self {
             kind: KindId::of(kind.types.name()),
             fingerprint: kind.schema_fingerprint()?,
+            records_changes: kind.types.options().records_changes,
         })
     }
 }
@@ -107,6 +113,12 @@ impl HostRecord {
         node.is_some_and(|(address, _)| self.seeds.iter().any(|seed| seed == address))
     }
 
+    /// Returns `true` if the process may save states of `kind` without an event.
+    pub(super) fn omits_changes(&self, kind: KindId) -> bool {
+        let records = |it: &HostedSchema| it.kind == kind && it.records_changes;
+        self.kinds.contains(&kind) && !self.schemas.iter().any(records)
+    }
+
     pub(super) fn describe(&self) -> String {
         let cluster = &self.cluster;
         match (&self.node, &self.datacenter) {
@@ -117,7 +129,7 @@ impl HostRecord {
     }
 }
 
-fn entity() -> EntityId {
+pub(super) fn entity() -> EntityId {
     EntityId::new(HOSTS_KIND, Bytes::new())
 }
 
@@ -138,20 +150,12 @@ pub(super) async fn put(
     name: &Bytes,
     host: &HostRecord,
 ) -> Result<(), StoreError> {
-    let list = entity();
-    let backoff = Backoff::exponential(Duration::from_millis(5), Duration::from_millis(250));
-    let mut delays = backoff.jitter(1.0).delays();
+    let mut delays = BACKOFF.delays();
     for _ in 0..ATTEMPTS {
-        // The epoch is not raised, so one of several concurrent writes always succeeds.
-        let row = match inspectable(store)?.read(&list).await? {
-            Some(row) => row,
-            None => store
-                .activate(vec![entity()])
-                .await?
-                .pop()
-                .unwrap_or_default(),
-        };
-        let mut write = Write::new(entity(), row.epoch, row.sequence);
+        let row = row(store).await?;
+        let mut backfills = Backfills::of(&row);
+        backfills.forget_omitted_by(host);
+        let mut write = backfills.into_write(&row)?;
         write.put.push(Record {
             entity: entity(),
             name: name.clone(),
@@ -163,7 +167,21 @@ pub(super) async fn put(
         }
         time::sleep(delays.advance()).await;
     }
-    Err(unavailable("other nodes are updating the list of hosts"))
+    Err(contended())
+}
+
+pub(super) fn contended() -> StoreError {
+    unavailable("other nodes are updating the list of hosts")
+}
+
+/// Reads the list's row, or creates it. The epoch is not raised, so one of several concurrent writes
+/// always succeeds.
+pub(super) async fn row(store: &dyn Store) -> Result<Activation, StoreError> {
+    if let Some(row) = inspectable(store)?.read(&entity()).await? {
+        return Ok(row);
+    }
+    let created = store.activate(vec![entity()]).await?.pop();
+    Ok(created.unwrap_or_default())
 }
 
 pub(super) async fn remove(store: &dyn Store, name: Bytes) -> Result<(), StoreError> {

@@ -10,6 +10,7 @@
 //! A node removes its record when it shuts down. Any node removes one that is not a member's and has
 //! no heartbeats. If that process is alive after all, it adds its record again.
 
+pub(crate) mod backfills;
 mod exclusion;
 mod list;
 mod monitor;

@@ -54,6 +54,13 @@ impl ValueCheck {
         if let Some(problem) = self.state(entity, &row.snapshot).await? {
             return Ok(Some(problem));
         }
+        // A start passes, because the grain can still be read and deleted.
+        if self.reads_all_entries
+            && entity.kind.types.options().records_changes
+            && let Err(error) = format::encode_change(row.snapshot.state.as_ref())
+        {
+            return Ok(Some(error.detail().to_string()));
+        }
         if entity.kind.types.options().has_collections {
             let mut replica = entity.load(&row, row.snapshot.event).await?;
             if let Some(problem) = unstorable_entry(replica.grain.fields()) {

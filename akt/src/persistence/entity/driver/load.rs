@@ -1,12 +1,13 @@
 //! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
 
 use super::writes::{Sharing, complete_and_write, submit};
-use crate::actor::admission::Operation;
+use crate::actor::admission::{Operation, Permit};
 use crate::actor::durable::{Recovered, Undone};
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;
 use crate::base::time;
+use crate::persistence::backfill::{self, LatestEvent};
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Changes, EventNumber, Keys, Sequence};
 use crate::persistence::event_reader::EventReader;
@@ -14,7 +15,7 @@ use crate::persistence::format;
 use crate::persistence::index::index_store;
 use crate::persistence::journal::{Connection, bounded, inspectable, superseded, unavailable};
 use crate::persistence::restore::Confirmed;
-use crate::persistence::store::{Activation, Record, Store, Write};
+use crate::persistence::store::{Activation, KeyId, Record, Store, Write};
 
 pub(super) fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
@@ -103,20 +104,17 @@ pub(crate) async fn recover(
     let admitted = time::within(STORE_RECOVERY_WAIT, admitted).await;
     let _permit = admitted.ok_or_else(|| unavailable("timed out waiting to be loaded"))??;
 
-    entity.core().note_contests(entity.contests());
-    let began = time::now();
-    let (stored, keys) = fence_and_read(entity, connection).await?;
-    let key_id = entity.journal.take_key_id(&entity.id);
-    check_for_lost_data(entity, &stored, began).await;
-    // A long replay must not keep other grains from being admitted.
-    if let Some(permit) = admitted_with {
-        permit.succeed(Operation::Load);
+    let mut loaded = load(entity, connection, fields, admitted_with).await?;
+    if entity.options.records_changes && Box::pin(record_state(entity, &loaded.stored)).await? {
+        entity.codec().reset(fields)?;
+        loaded = Box::pin(load(entity, connection, fields, None)).await?;
     }
-    // Otherwise, this epoch may be higher than that of the next owner.
-    if entity.is_exclusive() == Some(false) {
-        return Err(unavailable("the node lost its lease while loading"));
-    }
-    let snapshot_event = load_fields(entity, &*connection.store, &stored, fields).await?;
+    let LoadedRow {
+        stored,
+        key_id,
+        keys,
+        snapshot_event,
+    } = loaded;
 
     let random = Rng::fresh().next_u64();
     entity
@@ -147,6 +145,60 @@ pub(crate) async fn recover(
         core.waits().recovered = Some(Box::new(recovered));
     }
     Ok(())
+}
+
+/// What a load has read, apart from the fields.
+struct LoadedRow {
+    stored: Activation,
+    key_id: Option<KeyId>,
+    keys: Keys,
+    snapshot_event: EventNumber,
+}
+
+async fn load(
+    entity: &Entity,
+    connection: &Connection,
+    fields: &mut dyn StoredState,
+    admitted_with: Option<Permit>,
+) -> Result<LoadedRow, StoreError> {
+    entity.core().note_contests(entity.contests());
+    let began = time::now();
+    let (stored, keys) = fence_and_read(entity, connection).await?;
+    let key_id = entity.journal.take_key_id(&entity.id);
+    check_for_lost_data(entity, &stored, began).await;
+    // A long replay must not keep other grains from being admitted.
+    if let Some(permit) = admitted_with {
+        permit.succeed(Operation::Load);
+    }
+    // Otherwise, this epoch may be higher than that of the next owner.
+    if entity.is_exclusive() == Some(false) {
+        return Err(unavailable("the node lost its lease while loading"));
+    }
+    let snapshot_event = load_fields(entity, &*connection.store, &stored, fields).await?;
+    Ok(LoadedRow {
+        stored,
+        key_id,
+        keys,
+        snapshot_event,
+    })
+}
+
+/// Appends the event of a state that was saved without `changes`. Returns `true` if the row has changed,
+/// through this write or through that of a projection's backfill.
+async fn record_state(entity: &Entity, stored: &Activation) -> Result<bool, StoreError> {
+    let store = &*entity.journal.connect().await?.store;
+    match backfill::compare(store, &entity.id, stored).await? {
+        // Such an entity can still be read, and the backfill reports it.
+        LatestEvent::Matches | LatestEvent::Unrecordable(_) => Ok(false),
+        LatestEvent::IsNewer => Ok(true),
+        LatestEvent::Lacks(event) => {
+            let append =
+                backfill::append(&entity.system, entity.options, &entity.id, stored, event);
+            // No handler has run, so the caller's own change is certainly not written.
+            append.await.map_err(StoreError::unwritten)?;
+            Ok(true)
+        }
+    }
 }
 
 /// Writes before the first step, while there is no driver.

@@ -1,0 +1,245 @@
+//! Gives a projection of state changes the states that were saved without `durable(changes)`.
+//!
+//! The runner of slice 0 visits each entity of the kind, and [appends](crate::persistence::backfill) the
+//! missing events. They then reach the handler like any others. A visit is safe to repeat, and the
+//! [progress](backfills) is stored after each page, so any node continues after a crash.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream::{self, StreamExt, TryStreamExt};
+use tokio::sync::watch;
+
+use super::build::Generation;
+use super::handler::Definition;
+use super::record::Record;
+use crate::actor::StoreError;
+use crate::base::limits::{PROJECTION_ERROR_BYTES, STORE_PAGE, STORE_RETRY};
+use crate::base::text::Sanitized;
+use crate::base::time;
+use crate::grain::durable::hosts::backfills::{self, Backfill};
+use crate::persistence::backfill::{self, LatestEvent};
+use crate::persistence::format::rejected;
+use crate::persistence::journal::{Journal, bounded, inspectable};
+use crate::persistence::store::{EntityId, Event};
+use crate::persistence::{Store, polling};
+use crate::system::ActorSystem;
+
+/// How often an idle backfill looks whether a release without `changes` has started or stopped.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How many entities are visited at once. Their writes share transactions.
+const CONCURRENT_VISITS: usize = 16;
+
+/// How often an entity is read again because its row changed before the write.
+const ATTEMPTS: usize = 8;
+
+/// Whether a projection's feed has all stored states.
+pub(super) enum Coverage {
+    Complete,
+    Pending,
+    /// The backfill has skipped states, which the message describes.
+    Partial(String),
+}
+
+fn is_supported(store: &dyn Store) -> bool {
+    store.indexed().is_some() && store.inspectable().is_some()
+}
+
+pub(super) async fn coverage(
+    system: &ActorSystem,
+    record: &Record,
+) -> Result<Coverage, StoreError> {
+    if !record.control.needs_backfill() {
+        return Ok(Coverage::Complete);
+    }
+    let journal = Journal::of(system);
+    let store = &*journal.connect().await?.unencrypted;
+    if !is_supported(store) {
+        return Ok(Coverage::Complete);
+    }
+    let current = bounded(backfills::current(store, &record.kind)).await;
+    Ok(match current.map_err(StoreError::unwritten)? {
+        None | Some(Backfill { next: Some(_), .. }) => Coverage::Pending,
+        Some(Backfill {
+            skipped,
+            first_skipped: Some(first),
+            ..
+        }) => Coverage::Partial(format!(
+            "the output is incomplete: {skipped} stored states have no event; the first is {first}"
+        )),
+        Some(_) => Coverage::Complete,
+    })
+}
+
+/// Runs the backfills of one projection on one node.
+pub(super) struct Backfiller {
+    definition: Arc<Definition>,
+    system: ActorSystem,
+    /// The build for which this node has last worked on a pass.
+    attempted: Option<Generation>,
+    has_reported_wait: bool,
+}
+
+impl Backfiller {
+    pub(super) fn new(definition: Arc<Definition>, system: ActorSystem) -> Self {
+        Self {
+            definition,
+            system,
+            attempted: None,
+            has_reported_wait: false,
+        }
+    }
+
+    /// Works whenever `assigned` has a build, until the runner ends.
+    pub(super) async fn run(mut self, mut assigned: watch::Receiver<Option<Generation>>) {
+        let projection = self.definition.options.name;
+        let mut has_warned = false;
+        loop {
+            let Ok(Some(build)) = assigned.wait_for(Option::is_some).await.map(|it| *it) else {
+                return;
+            };
+            match self.step(build).await {
+                Ok(true) => has_warned = false,
+                Ok(false) => drop(time::within(POLL_INTERVAL, assigned.changed()).await),
+                Err(error) => {
+                    if !std::mem::replace(&mut has_warned, true) {
+                        tracing::warn!(projection, error = %Sanitized(&error), "backfill failed; retrying");
+                    }
+                    time::sleep(STORE_RETRY).await;
+                }
+            }
+        }
+    }
+
+    /// Begins a pass, or handles its next page. Returns `false` if there is nothing to do for now.
+    async fn step(&mut self, build: Generation) -> Result<bool, StoreError> {
+        let projection = self.definition.options.name;
+        let kind = self.definition.options.kind;
+        let journal = Journal::of(&self.system);
+        let connection = journal.connect().await?;
+        let list = &*connection.unencrypted;
+        let is_new_build = self.attempted != Some(build);
+        if !is_supported(list) {
+            if self.attempted.replace(build).is_none() {
+                tracing::warn!(
+                    projection,
+                    "the store cannot list entities, so a state that was saved without `changes` \
+                     is projected only when its entity next starts"
+                );
+            }
+            return Ok(false);
+        }
+
+        let is_idle = !is_new_build && !self.has_reported_wait;
+        let slack = if is_idle {
+            journal.poll_slack()
+        } else {
+            Duration::ZERO
+        };
+        let current = polling::merged(slack, bounded(backfills::current(list, kind))).await?;
+        match current {
+            Some(from) if from.next.is_some() => {
+                self.attempted = Some(build);
+                let to = self.visit_page(&*connection.store, from.clone()).await?;
+                bounded(backfills::advance(list, kind, &from, &to)).await?;
+                if to.next.is_none() {
+                    tracing::info!(projection, kind, skipped = to.skipped, "backfill ended");
+                }
+                Ok(true)
+            }
+            // The skipped states may have been repaired, so each start and each rebuild tries once more.
+            Some(ended) if ended.skipped == 0 || !is_new_build => {
+                self.attempted = Some(build);
+                Ok(false)
+            }
+            replaced => {
+                let host = bounded(backfills::begin(list, kind, replaced.as_ref())).await?;
+                let has_reported = std::mem::replace(&mut self.has_reported_wait, host.is_some());
+                if let Some(host) = &host
+                    && !has_reported
+                {
+                    tracing::warn!(
+                        projection,
+                        kind,
+                        host = %Sanitized(host),
+                        "a host may save states without `changes`, so the projection is not caught up until it stops"
+                    );
+                }
+                Ok(host.is_none())
+            }
+        }
+    }
+
+    async fn visit_page(
+        &self,
+        store: &dyn Store,
+        mut pass: Backfill,
+    ) -> Result<Backfill, StoreError> {
+        let options = &self.definition.options;
+        let from = pass.next.take().unwrap_or_default();
+        let rows = bounded(inspectable(store)?.list(options.kind, &from, STORE_PAGE)).await?;
+        if let Some(last) = rows.last()
+            && rows.len() >= STORE_PAGE
+        {
+            // Appending a zero gives the smallest key after it.
+            pass.next = Some([&*last.key, &[0]].concat().into());
+        }
+
+        let written = rows
+            .into_iter()
+            .filter(|row| row.exists() || row.last_event > 0);
+        let ids: Vec<_> = written
+            .map(|row| EntityId::new(options.kind, row.key))
+            .collect();
+        let visits = stream::iter(ids).map(|id| async move {
+            match self.visit(store, &id).await {
+                Ok(()) => Ok(None),
+                Err(error) if error.is_transient() => Err(error),
+                // One entity must not hold up the others.
+                Err(error) => {
+                    let entity = self.definition.handler.describe_entity(&id);
+                    Ok(Some(format!("{entity}: {}", error.detail())))
+                }
+            }
+        });
+        let problems: Vec<_> = visits.buffered(CONCURRENT_VISITS).try_collect().await?;
+        for mut problem in problems.into_iter().flatten() {
+            pass.skipped += 1;
+            if pass.first_skipped.is_none() {
+                problem.truncate(problem.floor_char_boundary(PROJECTION_ERROR_BYTES));
+                tracing::warn!(projection = options.name, problem = %Sanitized(&problem), "backfill skips a stored state");
+                pass.first_skipped = Some(problem);
+            }
+        }
+        Ok(pass)
+    }
+
+    async fn visit(&self, store: &dyn Store, id: &EntityId) -> Result<(), StoreError> {
+        let Definition { options, handler } = &*self.definition;
+        for _ in 0..ATTEMPTS {
+            let Some(row) = bounded(inspectable(store)?.read(id)).await? else {
+                return Ok(());
+            };
+            let data = match backfill::compare(store, id, &row).await? {
+                LatestEvent::Matches | LatestEvent::IsNewer => return Ok(()),
+                LatestEvent::Unrecordable(error) => return Err(error),
+                LatestEvent::Lacks(data) => data,
+            };
+            // An event that does not decode would stop its slice, in every projection of the kind.
+            let event = Event {
+                entity: id.clone(),
+                number: row.last_event + 1,
+                position: 0,
+                time: 0,
+                data,
+            };
+            let decoded = options.guard(|| handler.check(&self.system, &event)).await;
+            decoded.map_err(|failure| rejected(failure.message))?;
+            if backfill::append(&self.system, options.durable, id, &row, event.data).await? {
+                return Ok(());
+            }
+        }
+        Err(rejected("each attempt to write its event conflicts"))
+    }
+}
