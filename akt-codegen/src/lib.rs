@@ -95,6 +95,10 @@ fn finish_actor(
                 let example = parse::durable::IDEMPOTENCY_TTL;
                 validate::actor::is_a_duration(example, ttl, &mut diagnostics);
             }
+            if let Some(model::actor::MaxAge::Limited(age)) = &durable.idempotency_max_age {
+                let example = parse::durable::IDEMPOTENCY_MAX_AGE;
+                validate::actor::is_a_duration(example, age, &mut diagnostics);
+            }
             validate::message::stored_state(&mut durable.state, &mut diagnostics);
             parse::durable::without_helpers(&item)
         }

@@ -7,7 +7,7 @@ use syn::spanned::Spanned;
 use super::actor::duration;
 use super::message::named;
 use super::{generics, index};
-use crate::model::actor::{Actor, Durable, Kind};
+use crate::model::actor::{Actor, Durable, Kind, MaxAge};
 use crate::span::at;
 
 /// Returns the `ActorSpec` item that makes the engine load and save the actor.
@@ -88,8 +88,6 @@ fn options(durable: &Durable) -> TokenStream {
     let flags = [
         ("records_changes", durable.records_changes),
         ("has_idempotency_window", has_window),
-        ("check_arguments", durable.check_arguments),
-        ("discards_on_error", durable.discards_on_error),
         ("has_complete_history", durable.has_complete_history),
         ("has_transient_fields", !durable.transient.is_empty()),
     ];
@@ -101,13 +99,27 @@ fn options(durable: &Durable) -> TokenStream {
         quote!(__options.#name = #value;)
     });
     let ttl = durable.idempotency_ttl.as_ref().and_then(duration);
-    let ttl =
-        ttl.map(|ttl| quote!(__options.idempotency_ttl = ::core::option::Option::Some(#ttl);));
+    let max_age = match &durable.idempotency_max_age {
+        Some(MaxAge::Limited(age)) => duration(age),
+        Some(MaxAge::Forever) => Some(quote!(::core::time::Duration::MAX)),
+        None => None,
+    };
+    let switch = |is_on: Option<bool>| is_on.map(|is_on| quote!(#is_on));
+    let optional = [
+        ("idempotency_ttl", ttl),
+        ("idempotency_max_age", max_age),
+        ("check_arguments", switch(durable.check_arguments)),
+        ("discards_on_error", switch(durable.discards_on_error)),
+    ];
+    let optional = optional.into_iter().filter_map(|(name, value)| {
+        let name = format_ident!("{name}");
+        value.map(|value| quote!(__options.#name = ::core::option::Option::Some(#value);))
+    });
     quote! {
         #collections
         __options.has_events = #has_events;
         #(__options.#flags = true;)*
         #(#numbers)*
-        #ttl
+        #(#optional)*
     }
 }

@@ -30,6 +30,12 @@ pub(crate) struct Actor {
     pub(crate) durable: Option<Box<Durable>>,
 }
 
+/// The value of `idempotency_max_age`.
+pub(crate) enum MaxAge {
+    Limited(DurationLit),
+    Forever,
+}
+
 /// The `durable` option.
 pub(crate) struct Durable {
     pub(crate) events: Option<Type>,
@@ -38,8 +44,10 @@ pub(crate) struct Durable {
     /// The fields of `DurableOptions` that were set.
     pub(crate) numbers: Vec<(&'static str, u64)>,
     pub(crate) idempotency_ttl: Option<DurationLit>,
-    pub(crate) check_arguments: bool,
-    pub(crate) discards_on_error: bool,
+    pub(crate) idempotency_max_age: Option<MaxAge>,
+    /// `None` leaves the choice to the system's defaults.
+    pub(crate) check_arguments: Option<bool>,
+    pub(crate) discards_on_error: Option<bool>,
     pub(crate) has_complete_history: bool,
     pub(crate) transient: Vec<super::message::Field>,
     /// The struct without its transient fields. It is stored as this message would be.

@@ -8,7 +8,7 @@ use proc_macro2::{Delimiter, Group, Ident, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::parse::{Parse, Parser};
 use syn::punctuated::Punctuated;
-use syn::{LitInt, LitStr, Path, Token, Type};
+use syn::{LitBool, LitInt, LitStr, Path, Token, Type};
 
 use crate::diagnostic::{Code, Diagnostics, nearest};
 
@@ -93,6 +93,22 @@ impl Options {
             bad_value(&entry, "does not take a value", key, diagnostics);
         }
         true
+    }
+
+    /// `check_arguments`, or `check_arguments = false`. Returns `None` if the option is absent.
+    pub(crate) fn switch(&mut self, key: &str, diagnostics: &mut Diagnostics) -> Option<bool> {
+        let entry = self.take(key)?;
+        if matches!(entry.value, Value::Flag) {
+            return Some(true);
+        }
+        let literal = entry
+            .assigned()
+            .and_then(|value| syn::parse2::<LitBool>(value.clone()).ok());
+        if literal.is_none() {
+            let example = format!("{key} = false");
+            bad_value(&entry, "expects `true` or `false`", &example, diagnostics);
+        }
+        literal.map(|literal| literal.value)
     }
 
     /// Takes a flag and returns its token.

@@ -8,7 +8,7 @@ use super::args::{Entry, Options, Spec, bad_value};
 use super::attributes::strip_named;
 use super::message;
 use crate::diagnostic::{Code, Diagnostics};
-use crate::model::actor::Durable;
+use crate::model::actor::{Durable, MaxAge};
 use crate::model::message::{Shape, Writer};
 
 const DURABLE: Spec = Spec {
@@ -22,6 +22,7 @@ const DURABLE: Spec = Spec {
         "changes",
         "idempotency_window",
         "idempotency_ttl",
+        "idempotency_max_age",
         "check_arguments",
         "discard_on_error",
         "version",
@@ -31,8 +32,9 @@ const DURABLE: Spec = Spec {
     foreign: &[],
 };
 
-/// The example in diagnostics.
+/// The examples in diagnostics.
 pub(crate) const IDEMPOTENCY_TTL: &str = "idempotency_ttl = \"1h\"";
+pub(crate) const IDEMPOTENCY_MAX_AGE: &str = "idempotency_max_age = \"720h\"";
 
 /// The numeric options, with their minimum and whether they need `events`.
 const NUMBERS: [(&str, u64, bool); 4] = [
@@ -69,8 +71,14 @@ pub(crate) fn durable(
     let idempotency_ttl = options
         .string("idempotency_ttl", IDEMPOTENCY_TTL, diagnostics)
         .map(period);
-    let check_arguments = options.flag("check_arguments", diagnostics);
-    let discards_on_error = options.flag("discard_on_error", diagnostics);
+    let idempotency_max_age = options
+        .string("idempotency_max_age", IDEMPOTENCY_MAX_AGE, diagnostics)
+        .map(|text| match text.value().as_str() {
+            "forever" => MaxAge::Forever,
+            _ => MaxAge::Limited(period(text)),
+        });
+    let check_arguments = options.switch("check_arguments", diagnostics);
+    let discards_on_error = options.switch("discard_on_error", diagnostics);
     if !has_events {
         report_without_events(&options, "complete_history", diagnostics);
     }
@@ -104,6 +112,7 @@ pub(crate) fn durable(
         indexes: super::index::of_fields(&data.fields, diagnostics),
         numbers,
         idempotency_ttl,
+        idempotency_max_age,
         check_arguments,
         discards_on_error,
         has_complete_history,

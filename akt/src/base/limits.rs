@@ -883,6 +883,10 @@ pub const IDEMPOTENCY_WINDOW: u64 = 1024;
 /// Default time for which an entity remembers an idempotency key outside its window.
 pub const IDEMPOTENCY_TTL: Duration = Duration::from_hours(1);
 
+/// Default age at which an idempotency key is deleted, even if it is in the window.
+#[cfg(feature = "persistence")]
+pub(crate) const IDEMPOTENCY_MAX_AGE: Duration = Duration::from_hours(30 * 24);
+
 /// How long keys stay in the store after they have left a window that has no time limit.
 pub const IDEMPOTENCY_SWEEP_DELAY: Duration = Duration::from_mins(5);
 
@@ -1024,7 +1028,8 @@ pub const REPAIR_STOP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum number of records that one write of a purge deletes.
 pub const PURGE_RECORDS: usize = 16_384;
 
-/// How often the keys of a kind with `expire_after` are read per lifetime.
+/// How often the keys of a kind with `expire_after` are read per lifetime, and idempotency keys
+/// per maximum age.
 pub const EXPIRY_SWEEPS: u32 = 8;
 
 /// How long one request migrates grains, or counts or erases dropped fields, before it returns a cursor.

@@ -1,4 +1,5 @@
-//! Reports a handler that changes the state and then returns `Err`, because the change is committed.
+//! Reports a handler that changes the state and then returns `Err`, if the change is committed or if
+//! undoing it needs a new instance of the actor.
 
 use std::num::NonZeroU32;
 
@@ -39,7 +40,20 @@ pub(super) fn report(actor: &AnyRef, method: &str) {
         tracing::warn!(
             handler,
             "a handler changed the state and returned `Err`, which does not undo the change; validate \
-             first, set `durable(discard_on_error)`, or mark it `#[handler(commit_on_error)]`"
+             first, select `Defaults::V2` or `durable(discard_on_error)`, or mark it \
+             `#[handler(commit_on_error)]`"
+        );
+    }
+}
+
+pub(super) fn report_rebuild(actor: &AnyRef) {
+    let kind = actor.type_name();
+    let services = actor.base().services();
+    if services.is_first_warning("rebuild after error", kind) {
+        tracing::warn!(
+            kind,
+            "a handler made changes and returned `Err`, so its actor is rebuilt to undo them, which stops \
+             its children; validate first, or add an `#[on(abort)]` hook that repairs the transient fields"
         );
     }
 }

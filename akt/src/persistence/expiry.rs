@@ -13,7 +13,7 @@ use futures_util::future::{join, select};
 
 use super::format;
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
-use super::key_record::{KeyPages, KeyRecord, Retention, latest_key};
+use super::key_record::{Retention, latest_key, remove_keys};
 use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
 use super::store::{DueBy, EntityId, IndexedStore, Record, RecordId};
@@ -266,9 +266,8 @@ async fn run_tasks(store: &dyn IndexedStore, tasks: &[Record], now: u64) -> Resu
     bounded(store.remove(tasks.to_vec())).await
 }
 
-/// Deletes the keys that the entity already treats as unknown, so it needs no fence. The count only
-/// grows, which makes an outdated one safe. If the entity reuses a key meanwhile, its data changes
-/// and `remove` spares it.
+/// Deletes the keys that the entity already treats as unknown. The count only grows while the entity
+/// has keys, which makes an outdated one safe.
 async fn delete_keys(
     store: &dyn IndexedStore,
     entity: &EntityId,
@@ -281,15 +280,7 @@ async fn delete_keys(
     let count = latest.number + 1;
     // A later release of the program may keep keys for longer than the one that wrote the task.
     let retention = latest.retention.unwrap_or(retention);
-    let mut pages = KeyPages::new(store, entity);
-    while let Some(mut page) = pages.next().await? {
-        page.retain(|record| {
-            KeyRecord::decode(&record.data).is_ok_and(|key| !retention.keeps(&key, count, now))
-        });
-        if !page.is_empty() {
-            bounded(store.remove(page)).await?;
-        }
-    }
+    remove_keys(store, entity, &|key| !retention.keeps(key, count, now)).await?;
     Ok(())
 }
 

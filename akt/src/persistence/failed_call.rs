@@ -22,7 +22,7 @@ static FIELDS: Arguments = Arguments::new(&[
     "error",
 ]);
 
-/// A reminder or durable send whose handler returned `Err`. The handler's changes were committed.
+/// A reminder or durable send whose handler returned `Err`.
 /// A call that was undone because its unique value is taken is reported in the same way, with only an
 /// [error text](Self::error_text).
 ///

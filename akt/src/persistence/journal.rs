@@ -29,7 +29,7 @@ use crate::actor::admission::Admission;
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES, STORE_TIMEOUT,
 };
-use crate::base::ordered::OrderedMap;
+use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::time::{self, Pulse};
 use crate::dispatch::Handle;
 use crate::system::ActorSystem;
@@ -53,6 +53,8 @@ pub(crate) struct Journal {
     pub(crate) pulse: Arc<Pulse>,
     /// Starts the task that deletes expired records.
     pub(super) expiry: Once,
+    /// The types of durable actors whose [key sweeps](super::key_sweep) have started.
+    pub(super) swept_actors: RwLock<OrderedSet<Arc<str>>>,
     pub(super) restore_detector: RestoreDetector,
     pub(super) rename_checks: RenameChecks,
     pub(crate) sharing: Sharing,
@@ -201,6 +203,7 @@ impl Journal {
                 grains: OnceLock::new(),
                 pulse: Arc::default(),
                 expiry: Once::new(),
+                swept_actors: RwLock::default(),
                 restore_detector: RestoreDetector::default(),
                 rename_checks: RenameChecks::default(),
                 sharing: Sharing::default(),

@@ -19,6 +19,7 @@ const TIME: &str = "akt.time";
 const ARGUMENTS: &str = "akt.arguments";
 const CODECS: &str = "akt.codecs";
 const RETENTION: &str = "akt.retention";
+const HAS_MAX_AGE: &str = "akt.has_max_age";
 
 /// Carries the notes of a key without a reply: an empty variant that no reply type has. A node of
 /// version 0.1.1 passes it on, and the caller gets a decoding error instead of `ReplyNotSent`.
@@ -36,6 +37,8 @@ pub(super) struct KeyRecord {
     pub(super) arguments: Option<Digest>,
     /// The entity's settings at that time.
     pub(super) retention: Option<Retention>,
+    /// Its kind had a [maximum age](super::key_sweep) for keys at that time.
+    pub(super) has_max_age: bool,
     pub(super) reply: Option<Bytes>,
     /// It belongs to a transaction, and a kind has been [renamed](renamed_keys) since.
     pub(super) precedes_rename: bool,
@@ -63,6 +66,7 @@ impl KeyRecord {
         let codecs = self.arguments.as_ref().and_then(Digest::coded_to_bytes);
         let codecs = codecs.map(|bytes| format::note(&bytes));
         let renamed = self.precedes_rename.then(|| format::note(&true));
+        let has_max_age = self.has_max_age.then(|| format::note(&true));
         let mut notes = vec![
             Field {
                 names: TIME,
@@ -83,6 +87,10 @@ impl KeyRecord {
         }));
         notes.extend(renamed.as_deref().map(|value| Field {
             names: renamed_keys::NOTE,
+            value,
+        }));
+        notes.extend(has_max_age.as_deref().map(|value| Field {
+            names: HAS_MAX_AGE,
             value,
         }));
         let reply = Composite::result(self.reply.as_deref().unwrap_or(NO_REPLY));
@@ -108,15 +116,16 @@ impl KeyRecord {
         let retention: Option<StoredRetention> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, RETENTION));
-        let precedes_rename = noted
-            .as_ref()
-            .is_some_and(|noted| noted.field(renamed_keys::NOTE).is_some());
+        let has_note = |name| noted.as_ref().is_some_and(|it| it.field(name).is_some());
+        let precedes_rename = has_note(renamed_keys::NOTE);
+        let has_max_age = has_note(HAS_MAX_AGE);
         let has_reply = noted.is_none_or(|noted| noted.variant != Some(NO_REPLY_VARIANT));
         Ok(Self {
             number,
             time,
             arguments: arguments.and_then(|bytes| Digest::from_bytes(&bytes, codecs.as_deref())),
             retention: retention.map(Retention::from_stored),
+            has_max_age,
             reply: reply.filter(|_| has_reply),
             precedes_rename,
         })
@@ -126,7 +135,7 @@ impl KeyRecord {
 /// How long an entity remembers its keys.
 #[derive(Clone, Copy)]
 pub(super) struct Retention {
-    /// The number of latest keys, which are kept at any age.
+    /// The number of latest keys, which are kept up to the kind's [maximum age](super::key_sweep).
     pub(super) window: u64,
     /// The age in milliseconds up to which the others are kept.
     pub(super) ttl: u64,
@@ -192,7 +201,27 @@ impl<'a> KeyPages<'a> {
     }
 }
 
-/// Returns how many keyed calls an entity has handled. Its latest key is never deleted.
+/// Deletes the expired keys of an entity, and returns their number. This needs no fence: if the entity
+/// reuses a key meanwhile, its data changes and `remove` spares it.
+pub(super) async fn remove_keys(
+    store: &dyn IndexedStore,
+    entity: &EntityId,
+    is_expired: &(dyn Fn(&KeyRecord) -> bool + Sync),
+) -> Result<usize, StoreError> {
+    let mut removed = 0;
+    let mut pages = KeyPages::new(store, entity);
+    while let Some(mut page) = pages.next().await? {
+        page.retain(|record| KeyRecord::decode(&record.data).is_ok_and(|key| is_expired(&key)));
+        if !page.is_empty() {
+            removed += page.len();
+            bounded(store.remove(page)).await?;
+        }
+    }
+    Ok(removed)
+}
+
+/// Returns the number that follows those of an entity's stored keys. That is how many keyed calls it
+/// has handled, unless its latest key has reached the maximum age.
 pub(super) async fn key_count(
     store: &dyn IndexedStore,
     entity: &EntityId,

@@ -23,13 +23,15 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// call gets the stored reply.
     ///
     /// Keys have 1 to 256 bytes and are scoped to the entity and the handler. By default, an entity
-    /// remembers its last 1,024 keys and all that are younger than an hour. The call is serialized,
-    /// so the target must be a grain or a `remote` actor.
+    /// remembers its last 1,024 keys and all that are younger than an hour. With
+    /// [`Defaults::V2`](crate::Defaults::V2), it keeps none for much longer than 30 days. The call is
+    /// serialized, so the target must be a grain or a `remote` actor.
     ///
-    /// Reusing a key with other arguments is logged. See [`KeyedCall::check_arguments`].
+    /// Reusing a key with other arguments fails with `Defaults::V2`, and is otherwise logged. See
+    /// [`KeyedCall::check_arguments`].
     ///
-    /// Expired keys are deleted at about 1.5 times the TTL, or within about five minutes if the kind sets only a
-    /// window.
+    /// Keys that have left the window are deleted at about 1.5 times the TTL, or within about five minutes if the
+    /// kind sets only a window. The others are deleted at 1 to about 1.2 times their maximum age.
     pub fn idempotency_key(self, key: impl AsRef<[u8]>) -> KeyedCall<P, T, E> {
         let (actor, message, reply) = self.into_all();
         let target = Keyed {
@@ -58,7 +60,8 @@ impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, 
     /// Fails the call with [`StoreErrorKind::KeyReused`](super::StoreErrorKind::KeyReused) if the
     /// key was first used with other arguments, instead of returning that call's reply.
     ///
-    /// `durable(check_arguments)` does this for all calls to a kind.
+    /// `durable(check_arguments)` does this for all calls to a kind, and
+    /// [`Defaults::V2`](crate::Defaults::V2) does it for all kinds without `check_arguments = false`.
     ///
     /// Arguments are compared by value. The order of a list matters, unless it is behind a codec together with a
     /// hash map. That of a map or set does not. If a deploy changed the types, or the fields of a `json` or `cbor`

@@ -44,6 +44,7 @@ pub(crate) mod index;
 pub(crate) mod journal;
 pub(crate) mod key_alias;
 mod key_record;
+pub(crate) mod key_sweep;
 mod keyed;
 pub(crate) mod listing;
 mod measures;

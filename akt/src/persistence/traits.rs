@@ -72,8 +72,10 @@ pub struct DurableOptions {
     /// Whether `idempotency_window` was given.
     pub has_idempotency_window: bool,
     pub idempotency_ttl: Option<Duration>,
-    pub check_arguments: bool,
-    pub discards_on_error: bool,
+    /// `Duration::MAX` keeps keys forever. Here and below, `None` leaves the choice to the defaults.
+    pub idempotency_max_age: Option<Duration>,
+    pub check_arguments: Option<bool>,
+    pub discards_on_error: Option<bool>,
     pub has_transient_fields: bool,
 }
 
@@ -92,8 +94,9 @@ impl DurableOptions {
         idempotency_window: limits::IDEMPOTENCY_WINDOW,
         has_idempotency_window: false,
         idempotency_ttl: None,
-        check_arguments: false,
-        discards_on_error: false,
+        idempotency_max_age: None,
+        check_arguments: None,
+        discards_on_error: None,
         has_transient_fields: false,
     };
 }
@@ -106,7 +109,7 @@ pub const fn durability<A: Durable>() -> Option<Durability<A>> {
         describe: A::describe_stored,
         options: const { &A::OPTIONS },
         has_transient_fields: A::OPTIONS.has_transient_fields,
-        discards_on_error: A::OPTIONS.discards_on_error,
+        declares_discard: matches!(A::OPTIONS.discards_on_error, Some(true)),
         open: |actor, methods, previous| {
             Ok(Entity::new(
                 actor,
@@ -156,7 +159,8 @@ impl<A: Actor> Ctx<A> {
     /// Deletes the stored state and events when the handler returns, and resets the stored fields
     /// to their initial values.
     ///
-    /// Reminders, durable sends and idempotency keys are not affected.
+    /// Reminders and durable sends are not affected. Idempotency keys and their replies remain until
+    /// they expire.
     pub fn delete_state(&mut self)
     where
         A: Durable,

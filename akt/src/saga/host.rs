@@ -45,7 +45,13 @@ const REMINDER: &str = "wake";
 const EXPIRY_REMINDER: &str = "expire";
 
 /// Each kind is renamed to its [`Saga::NAME`].
-#[grain(key = String, name = "akt.Saga", idle = "10s", durable)]
+// The host commits its journal along with a refusal, and its keys last as long as the saga does.
+#[grain(
+    key = String,
+    name = "akt.Saga",
+    idle = "10s",
+    durable(discard_on_error = false, idempotency_max_age = "forever")
+)]
 pub struct Host<S: Saga> {
     state: State,
     /// The steps of a saga that has ended, if its kind has a [`Saga::RETENTION`].

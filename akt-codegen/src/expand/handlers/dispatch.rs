@@ -84,7 +84,7 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let send = match handler.reply {
         Reply::Nothing | Reply::Plain(_) => quote!(#disarm __reply.send(#answer);),
         _ if handler.dispatch_options.commits_on_error => {
-            quote!(__errors.reply_and_commit::<Self, _, _>(__reply, #answer);)
+            quote!(__errors.reply_and_commit(__reply, #answer);)
         }
         Reply::Sides { .. } | Reply::Alias(_) => quote!(__errors.reply(__reply, #answer);),
     };

@@ -326,9 +326,15 @@ fn gating(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
         let variant = &handler.variant;
         quote!(#conditions #protocol::#variant { __reply, .. } => #value,)
     };
-    let gated = handlers
-        .iter()
-        .map(|handler| arm(handler, quote!(#akt::SplitProbe(__reply).gate(__ticket))));
+    let gated = handlers.iter().map(|handler| {
+        // `gate` also lets an error in the reply discard the handler's changes.
+        let method = if handler.dispatch_options.commits_on_error {
+            quote!(hold)
+        } else {
+            quote!(gate)
+        };
+        arm(handler, quote!(#akt::SplitProbe(__reply).#method(__ticket)))
+    });
     let readers = handlers
         .iter()
         .filter(|handler| !handler.method.is_mutable())

@@ -1,4 +1,4 @@
-//! Reports a handler's `Err` to the gate, for `durable(discard_on_error)`.
+//! Reports a handler's `Err` to the gate, if that discards the handler's changes.
 //!
 //! Every result passes through the call's reply, however the call has arrived and however the
 //! handler replies. So even a tell gets a reply here.
@@ -81,7 +81,11 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for ErrorWatch<T, E> 
 /// needs no borrow of the probe, so rustc prefers it to the inherent one.
 impl<T: Send + 'static, E: Send + 'static> NotGated for SplitProbe<'_, Result<T, E>, Infallible> {
     fn gate(mut self, ticket: &Ticket) {
-        self.hold(ticket);
+        SplitProbe::hold(&mut self, ticket);
         watch(self.0, ticket, Result::is_err);
+    }
+
+    fn hold(mut self, ticket: &Ticket) {
+        SplitProbe::hold(&mut self, ticket);
     }
 }

@@ -89,8 +89,11 @@ pub(crate) trait OutputGate: Any + Send + Sync {
     /// call has come in an envelope, whose reply the gate already holds.
     fn open_reply(&self) -> Option<HeldReply>;
 
-    /// With `discard_on_error`, lets an error discard the running step, and returns `true` unless a
-    /// transaction does that. It must precede [`begin`](Gate::begin).
+    /// Returns `true` if a handler's `Err` discards its changes, unless it has `commit_on_error`.
+    fn discards_on_error(&self) -> bool;
+
+    /// If errors [discard](Self::discards_on_error), lets one discard the running step, and returns `true`
+    /// unless a transaction does that. It must precede [`begin`](Gate::begin).
     fn allow_discard(&self) -> bool;
 
     /// Fails if the running step is part of a transaction, and so must not wait for a recipient. That

@@ -74,7 +74,8 @@ pub struct Durability<A> {
     #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) options: &'static (dyn Any + Send + Sync),
     pub(crate) has_transient_fields: bool,
-    pub(crate) discards_on_error: bool,
+    /// The type itself asks for `discard_on_error`, whatever the system's defaults.
+    pub(crate) declares_discard: bool,
 }
 
 /// The types that a durable actor stores, for its schema lock and the schema check.
@@ -191,6 +192,9 @@ pub(crate) enum Access {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Transient {
     Rebuild,
+    /// Like `Rebuild`, but the handler has left the cell's timers, waits and children as they were. So
+    /// the gate may keep the fields if it has nothing to undo either.
+    RebuildIfUndone,
     Keep,
 }
 

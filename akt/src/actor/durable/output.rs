@@ -226,7 +226,8 @@ impl<T: Send + 'static, E: Send + 'static> SplitProbe<'_, T, E> {
         }
     }
 
-    pub(super) fn hold(&mut self, ticket: &Ticket) {
+    /// Like [`gate`](Self::gate), but an error in the reply never discards the step.
+    pub fn hold(&mut self, ticket: &Ticket) {
         if self.0.is_some()
             && let Some(held) = ticket.gate.open_reply()
         {

@@ -21,10 +21,13 @@ impl<P: Protocol + Send> DeferProbe<P> {
 }
 
 /// The probes' fallback for types that are not `Send`, which no actor can receive. Without the
-/// `persistence` feature, it is also the only `gate`.
+/// `persistence` feature, it is also the only `gate` and `hold`.
 pub trait NotGated: Sized {
     /// Does nothing.
     fn gate(self, _: &Ticket) {}
+
+    /// Does nothing.
+    fn hold(self, _: &Ticket) {}
 
     /// Returns the message.
     #[allow(clippy::missing_errors_doc, reason = "always fails")]

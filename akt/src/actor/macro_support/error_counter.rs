@@ -2,7 +2,6 @@
 //!
 //! Generated code names the method, so that an actor need not store which one it is running.
 
-use crate::actor::Actor;
 use crate::actor::cell::current;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::reply::Reply;
@@ -31,14 +30,7 @@ impl ErrorCounter {
     }
 
     /// Like [`reply`](Self::reply), for a handler with `commit_on_error`.
-    pub fn reply_and_commit<A: Actor, T, E>(self, reply: Reply<T, E>, result: Result<T, E>) {
-        #[cfg(feature = "persistence")]
-        const {
-            assert!(
-                !matches!(A::DURABILITY, Some(durability) if durability.discards_on_error),
-                "`commit_on_error` cannot override `discard_on_error`; return the failure inside `Ok`"
-            );
-        }
+    pub fn reply_and_commit<T, E>(self, reply: Reply<T, E>, result: Result<T, E>) {
         if result.is_err() {
             note_error(self.0, reply.is_tell());
         }

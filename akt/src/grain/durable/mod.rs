@@ -46,6 +46,7 @@ use crate::persistence::data::StoredKind;
 use crate::persistence::entity::transaction::{Part, Resolution};
 use crate::persistence::format::{Envelope, is_internal_kind};
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
+use crate::persistence::key_sweep::KeySweep;
 use crate::persistence::store::{EntityId, Write};
 use crate::persistence::task::TaskEvent;
 use crate::persistence::task_failure::Policy;
@@ -151,6 +152,9 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
 fn maintenance(service: &Arc<Service>) -> Vec<BoxFuture<'static, ()>> {
     let mut jobs = Runner::of(Arc::clone(service)).background_jobs();
     for kind in stored_kinds(service) {
+        if let Some(sweep) = KeySweep::of(&kind.system, kind.types.name(), kind.types.options()) {
+            jobs.push(Box::pin(sweep.run()));
+        }
         if let Some(lifetime) = kind.types.expiry().lifetime {
             jobs.push(Box::pin(kind.expire(lifetime)));
         }

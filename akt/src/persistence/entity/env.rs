@@ -11,6 +11,7 @@ use crate::base::time;
 use crate::persistence::DurableOptions;
 use crate::persistence::index::build_request;
 use crate::persistence::journal::{Journal, unix_millis};
+use crate::persistence::key_sweep;
 use crate::persistence::restore::Confirmed;
 use crate::persistence::store::{EntityId, IndexId, Loaded, Write};
 use crate::system::ActorSystem;
@@ -141,6 +142,7 @@ impl Env {
             id: &self.id,
             options: self.options,
             is_indexed: self.journal.is_indexed(),
+            expires_keys: key_sweep::max_age(&self.system, self.options).is_some(),
             now: self.now(),
         }
     }

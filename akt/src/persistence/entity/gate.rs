@@ -13,6 +13,7 @@ use super::calls::tasks::warn_of_repeated_task;
 use super::driver::in_system;
 use super::driver::load::{rebuild, recover};
 use super::driver::lookup::start_lookup;
+use super::fields::undo::{Discard, is_unchanged};
 use super::proto::Encoded;
 use super::transaction::Part;
 use super::{Entity, calls};
@@ -27,6 +28,7 @@ use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
 use crate::base::time;
 use crate::dispatch::task;
+use crate::persistence::committed_error;
 
 impl Gate for Entity {
     fn load(
@@ -175,9 +177,24 @@ impl Gate for Entity {
     fn undo(&self, fields: &mut dyn StoredState, transient: Transient) -> Undone {
         let mut core = self.core();
         let undo = core.begin_undo();
-        if transient == Transient::Rebuild
-            && let Some(needed) = undo.and_then(|undo| self.codec().needs_new_instance(undo))
+        if transient != Transient::Keep
+            && let Some(undo) = undo
+            && let Some(needed) = self.codec().needs_new_instance(undo)
         {
+            // A kind that has not asked for discards need not have a hook. Most of its errors come
+            // before any change, and must not cost it its children and transient fields.
+            if undo.discard == Discard::None || self.options.discards_on_error.is_some() {
+                return needed;
+            }
+            let saved = undo.fields_if_nothing_else_changed();
+            drop(core);
+            if transient == Transient::RebuildIfUndone
+                && saved.is_some_and(|saved| is_unchanged(fields, &saved))
+            {
+                self.core().finish_undo(Undone::Unchanged);
+                return Undone::Unchanged;
+            }
+            committed_error::report_rebuild(&self.actor);
             return needed;
         }
         let undo = core.take_undo();
@@ -224,7 +241,7 @@ impl OutputGate for Entity {
     fn open_reply(&self) -> Option<HeldReply> {
         let mut claim = ClaimOutcome::default();
         // A kind with neither needs no lock.
-        if self.options.discards_on_error || self.options.has_unique_index() {
+        if self.discards_on_error() || self.options.has_unique_index() {
             let mut core = self.core();
             if core.is_from_envelope() {
                 return None;
@@ -235,8 +252,13 @@ impl OutputGate for Entity {
         Some(HeldReply { claim, open })
     }
 
+    fn discards_on_error(&self) -> bool {
+        let declared = self.options.discards_on_error;
+        declared.unwrap_or_else(|| self.system.switches().discards_on_error)
+    }
+
     fn allow_discard(&self) -> bool {
-        self.options.discards_on_error && self.core().allow_discard()
+        self.discards_on_error() && self.core().allow_discard()
     }
 
     fn check_wait(&self) -> Result<(), AskFault> {

@@ -99,7 +99,9 @@ impl Turn {
         let has_continued = self
             .session()
             .is_some_and(|session| std::mem::take(&mut session.has_continued));
+        let mut is_cell_unchanged = false;
         if let Some(savepoint) = &savepoint {
+            is_cell_unchanged = !self.has_changed_since(savepoint);
             self.restore_behavior_and_timers(savepoint);
             self.restore_waits_and_stash(savepoint);
             for child in self.base().children() {
@@ -115,6 +117,8 @@ impl Turn {
             .is_some_and(|durable| durable.has_abort_hook);
         let transient = if has_hook {
             Transient::Keep
+        } else if is_cell_unchanged {
+            Transient::RebuildIfUndone
         } else {
             Transient::Rebuild
         };
@@ -184,7 +188,16 @@ impl Turn {
         let Some(savepoint) = self.session().and_then(|session| session.savepoint.take()) else {
             return false;
         };
-        let has_changed = self.extras().last_id != savepoint.last_id
+        let has_changed = self.has_changed_since(&savepoint);
+        let is_transaction = savepoint.stage == Stage::Transaction;
+        if let Some(session) = self.session() {
+            session.savepoint = Some(savepoint);
+        }
+        is_transaction && has_changed
+    }
+
+    fn has_changed_since(&mut self, savepoint: &Savepoint) -> bool {
+        self.extras().last_id != savepoint.last_id
             || self.behavior() != savepoint.behavior
             || self.base().child_count() != savepoint.children.len()
             || self.work_if_any().is_some_and(|work| {
@@ -194,12 +207,7 @@ impl Turn {
                         .as_ref()
                         .is_some_and(|waits| !waits.is_empty())
                     || work.stash.len() != savepoint.stashed.len()
-            });
-        let is_transaction = savepoint.stage == Stage::Transaction;
-        if let Some(session) = self.session() {
-            session.savepoint = Some(savepoint);
-        }
-        is_transaction && has_changed
+            })
     }
 
     pub(super) fn behavior(&mut self) -> Behavior {

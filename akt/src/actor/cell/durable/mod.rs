@@ -396,7 +396,7 @@ impl Turn {
         if !is_gated {
             self.enter_told();
         }
-        let wraps_reply = !is_gated || durability.discards_on_error;
+        let wraps_reply = !is_gated || ticket.gate.discards_on_error();
         let is_read_only = (durability.admit)(message, wraps_reply.then_some(&ticket));
         let access = if message.signal().is_some() {
             Access::Hook

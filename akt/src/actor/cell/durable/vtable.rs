@@ -13,7 +13,6 @@ use crate::actor::{Actor, HandlerOptions, InboundCall, Protocol, WireProtocol};
 pub(in crate::actor::cell) struct DurableVTable {
     pub(super) open: Open,
     pub(super) has_abort_hook: bool,
-    pub(super) discards_on_error: bool,
     pub(super) methods: MethodTable,
     pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
     /// Makes the reply wait for the step, if one is given. Returns whether the handler takes `&self`.
@@ -26,15 +25,15 @@ impl DurableVTable {
         let Some(durability) = A::DURABILITY else {
             return None;
         };
-        // Otherwise, each error would stop the children and run the start hooks again.
+        // The option promises to undo all of a handler, so each error would stop the children and run
+        // the start hooks again.
         assert!(
-            !durability.discards_on_error || !durability.has_transient_fields || A::HAS_ABORT,
+            !durability.declares_discard || !durability.has_transient_fields || A::HAS_ABORT,
             "`discard_on_error` cannot restore `#[transient]` fields; add an `#[on(abort)]` hook that repairs them"
         );
         Some(Self {
             open: durability.open,
             has_abort_hook: A::HAS_ABORT,
-            discards_on_error: durability.discards_on_error,
             methods: MethodTable::of::<A::Protocol>(),
             stored: stored::<A>,
             admit: admit::<A::Protocol>,

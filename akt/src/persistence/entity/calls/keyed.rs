@@ -13,7 +13,7 @@ use crate::base::text::Sanitized;
 use crate::persistence::digest::Digest;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key};
-use crate::persistence::format::rejected;
+use crate::persistence::format::{SAGA_KEY_PREFIX, rejected};
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 pub(super) fn admit_keyed(
@@ -104,13 +104,18 @@ fn refuse_keyed(entity: &Entity, call: InboundCall, error: StoreError) {
     call.refuse(AskFault::Store(error));
 }
 
-/// Reports that a key came with other arguments. Fails if the kind or the call asks for that.
+/// Reports that a key came with other arguments. Fails if the call, the kind or the defaults ask for that.
 fn key_reused(entity: &Entity, key: &Key, checks_arguments: bool) -> Result<(), StoreError> {
     let method = key.handler.name;
     entity
         .system
         .count(Measure::KEY_REUSE, entity.actor.type_name(), 1);
-    if checks_arguments || entity.options.check_arguments {
+    // A saga repeats a call to learn its outcome, with the arguments that its current code computes.
+    // After a refusal, it could not tell whether the call has taken effect.
+    let is_checked_by_default = entity.system.switches().checks_key_arguments
+        && !key.text.starts_with(SAGA_KEY_PREFIX.as_bytes());
+    let declared = entity.options.check_arguments;
+    if checks_arguments || declared.unwrap_or(is_checked_by_default) {
         let detail = format!("`{method}` has already handled this key");
         return Err(entity.named(&StoreError::new(StoreErrorKind::KeyReused, detail)));
     }

@@ -13,8 +13,8 @@ use self::tasks::admit_report;
 use super::Entity;
 use super::proto::{DueToken, ReplyStep};
 use super::transaction::join::admit_transaction;
-use crate::actor::durable::StepNumber;
 use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
+use crate::actor::durable::{OutputGate, StepNumber};
 use crate::actor::remoting::transport::SAVE;
 use crate::actor::{AskFault, InboundCall, ReplySink, Ticket};
 use crate::persistence::format::{Envelope, MALFORMED_ENVELOPE, named_call};
@@ -93,7 +93,7 @@ pub(super) fn open(
     mut envelope: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
-    if entity.options.discards_on_error {
+    if entity.discards_on_error() {
         entity.core().note_envelope();
     }
     match Envelope::decode(&envelope) {

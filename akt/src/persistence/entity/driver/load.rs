@@ -14,6 +14,7 @@ use crate::persistence::event_reader::EventReader;
 use crate::persistence::format;
 use crate::persistence::index::index_store;
 use crate::persistence::journal::{Connection, bounded, inspectable, superseded, unavailable};
+use crate::persistence::key_sweep;
 use crate::persistence::restore::Confirmed;
 use crate::persistence::store::{Activation, KeyId, Record, Store, Write};
 
@@ -88,6 +89,10 @@ pub(crate) async fn recover(
             .set(entity.journal.share_initial(&entity.id.kind, initial));
     }
     let connection = entity.journal.connect().await?;
+    // The grain service sweeps the kinds of grains, but nothing lists the types of durable actors.
+    if owner.is_none() {
+        key_sweep::start(&entity.system, &entity.id.kind, entity.options);
+    }
     let admitted = async {
         if let Some(grains) = entity.journal.grains.get()
             && owner.is_some()

@@ -88,7 +88,10 @@ impl FieldCodec<'_> {
         if !draft.events.is_empty() {
             draft.baseline.indexed = self.indexed_values(fields, draft.counts.last);
         }
-        if let Some(method) = draft.failed_handler {
+        // A kind with `discard_on_error = false` has declared that it means this.
+        if let Some(method) = draft.failed_handler
+            && self.env.options.discards_on_error.is_none()
+        {
             let hash = self.carried.lock().hash;
             if !draft.events.is_empty()
                 || draft.deleted_after.is_some()

@@ -1,5 +1,7 @@
 //! Takes the changes of an aborted transaction or a lost claim out of the stored fields.
 
+use bytes::Bytes;
+
 use super::FieldCodec;
 use crate::actor::durable::Undone;
 use crate::actor::{StoreError, StoredState};
@@ -14,6 +16,22 @@ pub(crate) struct Undo {
     fields: Option<StateCopy>,
     carried: Carried,
     cause: ChangedBy,
+    pub(crate) discard: Discard,
+}
+
+/// What a handler's `Err` has discarded, besides any changes to the fields.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Discard {
+    /// The step is undone by a transaction or a lost claim, if at all.
+    None,
+    OnlyFields,
+    /// Events, records, messages or the deletion of the state.
+    Effects,
+}
+
+/// Compares the fields with a copy. This encodes them, which runs user code.
+pub(crate) fn is_unchanged(fields: &dyn StoredState, saved: &Bytes) -> bool {
+    format::copy_state(fields).is_ok_and(|copy| copy.encoded == *saved)
 }
 
 impl Undo {
@@ -26,6 +44,7 @@ impl Undo {
             fields,
             carried,
             cause,
+            discard: Discard::None,
         })
     }
 
@@ -34,8 +53,17 @@ impl Undo {
         let Some(mut earlier) = earlier else {
             return later;
         };
-        earlier.cause = later.map_or(earlier.cause, |it| it.cause.max(earlier.cause));
+        if let Some(later) = later {
+            earlier.cause = earlier.cause.max(later.cause);
+            earlier.discard = Discard::None;
+        }
         Some(earlier)
+    }
+
+    /// Returns the copy of the fields, if a failed handler can have changed nothing but them.
+    pub(crate) fn fields_if_nothing_else_changed(&self) -> Option<Bytes> {
+        let copy = self.fields.as_ref()?;
+        (self.discard == Discard::OnlyFields).then(|| copy.encoded.clone())
     }
 
     pub(crate) fn size(&self) -> usize {

@@ -211,6 +211,7 @@ impl Core {
             time: Some(time),
             arguments,
             retention: Some(retention),
+            has_max_age: cx.expires_keys,
             reply,
             precedes_rename: false,
         };

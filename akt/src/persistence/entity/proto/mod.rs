@@ -92,7 +92,7 @@ enum Phase {
 /// Why a step cannot simply join the next write.
 #[derive(Clone, Copy)]
 enum Ending {
-    /// Its handler returned `Err` under `discard_on_error`. It waits for the earlier steps, because
+    /// Its handler returned an `Err` that discards it. It waits for the earlier steps, because
     /// the undo also drops the entries that collections have yet to see committed.
     Discard,
     /// It claims a unique value. The store may refuse that, so it is written alone.
@@ -149,6 +149,8 @@ pub(crate) struct Context<'a> {
     pub(crate) options: &'static DurableOptions,
     /// The store can look records up, and delete expired ones.
     pub(crate) is_indexed: bool,
+    /// The kind's idempotency keys have a maximum age.
+    pub(crate) expires_keys: bool,
     /// In Unix milliseconds.
     pub(crate) now: u64,
 }

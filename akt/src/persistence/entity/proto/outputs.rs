@@ -42,6 +42,12 @@ impl Outputs {
         self.held.is_empty() && !self.is_releasing
     }
 
+    /// Returns `true` if undoing `step` would drop an output.
+    pub(super) fn has_undoable(&self, step: StepNumber) -> bool {
+        let mut held = self.held.iter();
+        held.any(|held| held.step == step && held.is_undoable)
+    }
+
     /// Makes the outputs of `step` fail.
     pub(super) fn abort(&mut self, step: StepNumber, fault: &AskFault) {
         for held in self.held.iter_mut().filter(|held| held.step == step) {

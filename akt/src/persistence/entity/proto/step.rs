@@ -19,7 +19,7 @@ use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES};
 use crate::persistence::DurableOptions;
 use crate::persistence::entity::fields::indexes::IndexedValues;
-use crate::persistence::entity::fields::undo::Undo;
+use crate::persistence::entity::fields::undo::{Discard, Undo};
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::Record;
 
@@ -390,6 +390,17 @@ impl Core {
                 let kept = self.step.call_changes.take().unwrap_or_default();
                 let dropped = std::mem::replace(&mut self.step.changes, *kept);
                 self.inbox.reread_reminders(&dropped);
+                // Every change adds to the size, even one that replaces or deletes a record.
+                let has_effects = dropped.bytes() != self.step.changes.bytes()
+                    || self.step.deleted_after.is_some()
+                    || self.outputs.has_undoable(self.current());
+                if let Some(undo) = &mut self.step.baseline.undo {
+                    undo.discard = if has_effects {
+                        Discard::Effects
+                    } else {
+                        Discard::OnlyFields
+                    };
+                }
                 // Only a write shows that the error was not decided on a stale state.
                 if access == Access::Write {
                     self.force_write();

@@ -345,6 +345,7 @@ impl<'a> World<'a> {
                     id: &self.id,
                     options: &DurableOptions::DEFAULT,
                     is_indexed: true,
+                    expires_keys: false,
                     now: 0,
                 };
                 if core.admit_key(&cx, &self.key).unwrap().is_some() {

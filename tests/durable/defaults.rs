@@ -1,0 +1,310 @@
+//! The defaults decide what an `Err` and a reused key do, unless the kind or the handler does.
+
+use akt::Defaults;
+use akt::persistence::DurableMap;
+use akt::saga::{Saga, SagaCtx, SagaSignal};
+use akt_tests::support::Warnings;
+
+use crate::durable::fixtures::*;
+
+const COMMITTED: &str = "changed the state and returned `Err`";
+const REBUILT: &str = "is rebuilt to undo them";
+
+macro_rules! counter {
+    ($name:ident, $($option:tt)*) => {
+        #[grain(key = u64, durable($($option)*))]
+        #[derive(Default)]
+        struct $name {
+            count: u64,
+        }
+
+        #[handlers]
+        impl $name {
+            #[handler]
+            pub fn add(&mut self, amount: u64) -> u64 {
+                self.count += amount;
+                self.count
+            }
+
+            #[handler]
+            pub fn fail(&mut self) -> Result<(), String> {
+                self.count += 1;
+                Err("no".to_owned())
+            }
+
+            #[handler(commit_on_error)]
+            pub fn count_failure(&mut self) -> Result<(), String> {
+                self.count += 10;
+                Err("no".to_owned())
+            }
+
+            #[handler(commit_on_error)]
+            pub fn count_aliased_failure(&mut self) -> Aliased<()> {
+                self.count_failure()
+            }
+
+            #[handler(commit_on_error)]
+            pub fn count_sent_failure(&mut self, reply: Reply<(), String>) {
+                reply.send(self.count_failure());
+            }
+        }
+    };
+}
+
+counter!(Plain,);
+counter!(Safe, discard_on_error, check_arguments = true);
+counter!(Lenient, discard_on_error = false, check_arguments = false);
+
+/// What a kind has done with an error and with a reused key.
+#[derive(Debug, PartialEq)]
+struct Observed {
+    discards: bool,
+    warns: bool,
+    refuses: bool,
+}
+
+macro_rules! observe {
+    ($kind:ident, $defaults:expr) => {{
+        let warnings = Warnings::capture();
+        let store = MemoryStore::new();
+        let host = || builder(store.clone()).defaults($defaults).grain::<$kind>();
+        let node = host().start().await.unwrap();
+        let counter = node.grain::<$kind>(1);
+        counter.fail().await.unwrap_err();
+        counter.fail().idempotency_key("k").await.unwrap_err();
+        counter.count_failure().await.unwrap_err();
+        counter.count_aliased_failure().await.unwrap().unwrap_err();
+        let keyed = counter.count_sent_failure().idempotency_key("k");
+        keyed.await.unwrap_err();
+        // A transaction aborts under every setting.
+        let other = node.grain::<$kind>(2);
+        let calls = (counter.count_failure(), other.add(1));
+        drop(node.transaction(calls).await.unwrap_err());
+        node.shutdown().await;
+
+        let node = host().start().await.unwrap();
+        let counter = node.grain::<$kind>(1);
+        let count = counter.add(0).idempotency_key("k").await.unwrap();
+        assert!(matches!(count, 30 | 32), "{count}");
+        assert_eq!(counter.add(0).idempotency_key("k").await, Ok(count));
+        let checked = counter.add(5).idempotency_key("k").check_arguments();
+        assert_eq!(kind(checked.await), KeyReused);
+        let reused = counter.add(5).idempotency_key("k").await;
+        let refuses = reused != Ok(count);
+        if refuses {
+            assert_eq!(kind(reused), KeyReused);
+        }
+        Observed {
+            discards: count == 30,
+            warns: warnings.take().contains(COMMITTED),
+            refuses,
+        }
+    }};
+}
+
+#[tokio::test(start_paused = true)]
+async fn handler_overrides_its_kind_and_the_kind_overrides_the_defaults() {
+    const SAFE: Observed = Observed {
+        discards: true,
+        warns: false,
+        refuses: true,
+    };
+    const LENIENT: Observed = Observed {
+        discards: false,
+        warns: false,
+        refuses: false,
+    };
+    let undeclared = Observed {
+        warns: true,
+        ..LENIENT
+    };
+    for (defaults, plain) in [(Defaults::V1, undeclared), (Defaults::V2, SAFE)] {
+        assert_eq!(observe!(Plain, defaults), plain);
+        assert_eq!(observe!(Safe, defaults), SAFE);
+        assert_eq!(observe!(Lenient, defaults), LENIENT);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn events_are_discarded_without_a_rebuild() {
+    let builder = builder(MemoryStore::new()).defaults(Defaults::V2);
+    let node = builder.grain::<Account>().start().await.unwrap();
+    let account = node.grain::<Account>("a".into());
+    account.emit(vec![Change::Deposited(5)]).await.unwrap();
+    account.deposit_and_err().await.unwrap_err();
+    assert_eq!(account.read().await, Ok((5, 1)));
+}
+
+/// It has transient fields, and no hook to repair them.
+#[grain(key = u64, name = "defaults.Desk", durable)]
+#[derive(Default)]
+struct Desk {
+    papers: u64,
+    drawers: DurableMap<u8, u8>,
+    #[transient]
+    is_touched: bool,
+}
+
+#[handlers]
+impl Desk {
+    #[handler]
+    pub async fn prepare(&mut self) {
+        self.drawers.insert(0, 0).await;
+    }
+
+    #[handler]
+    pub async fn fail(&mut self, change: String, ctx: &mut Ctx<Self>) -> Result<(), String> {
+        self.is_touched = true;
+        match change.as_str() {
+            "field" => self.papers += 1,
+            "entry" => _ = self.drawers.insert(0, 1).await,
+            "deletion" => ctx.delete_state(),
+            "timer" => _ = ctx.timer("t").after(secs(1), |me| me.file()),
+            "reminder" => _ = ctx.reminder("r").once(secs(1), |me| me.file()),
+            "tell" => ctx.this().file().tell().unwrap(),
+            _ => _ = self.drawers.get(&0).await,
+        }
+        Err(change)
+    }
+
+    #[handler]
+    pub fn fail_later(&self, ctx: &mut Ctx<Self>) {
+        ctx.send_durable(ctx.grain::<Self>(1).fail("nothing".to_owned()));
+    }
+
+    #[handler]
+    pub fn file(&mut self) {
+        self.papers += 1;
+    }
+
+    #[handler]
+    pub async fn is_touched(&self, ctx: &Ctx<Self>) -> bool {
+        let drawer = self.drawers.get(&0).await;
+        assert_eq!((self.papers, drawer, ctx.restarts()), (0, Some(0), 0));
+        self.is_touched
+    }
+}
+
+async fn prepared_desk() -> (Node, DeskRef) {
+    let builder = builder(MemoryStore::new()).defaults(Defaults::V2);
+    let node = builder.grain::<Desk>().start().await.unwrap();
+    let desk = node.grain::<Desk>(1);
+    desk.prepare().await.unwrap();
+    (node, desk)
+}
+
+#[tokio::test(start_paused = true)]
+async fn transient_fields_are_rebuilt_if_a_change_is_undone() {
+    let warnings = Warnings::capture();
+    for change in ["field", "entry", "deletion", "timer", "reminder", "tell"] {
+        let (_node, desk) = prepared_desk().await;
+        for _ in 0..2 {
+            let error = AskError::Handler(change.to_owned());
+            assert_eq!(desk.fail(change.to_owned()).await, Err(error));
+        }
+        pass(3).await;
+        assert_eq!(desk.is_touched().await, Ok(false), "{change}");
+        assert_eq!(warnings.take().matches(REBUILT).count(), 1, "{change}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn error_before_any_change_keeps_the_transient_fields() {
+    let warnings = Warnings::capture();
+    for delivery in ["ask", "tell", "keyed", "durable"] {
+        let (_node, desk) = prepared_desk().await;
+        let call = desk.fail("nothing".to_owned());
+        match delivery {
+            "ask" => drop(call.await.unwrap_err()),
+            "tell" => call.tell().unwrap(),
+            "keyed" => drop(call.idempotency_key("k").await.unwrap_err()),
+            _ => desk.fail_later().await.unwrap(),
+        }
+        pass(3).await;
+        assert_eq!(desk.is_touched().await, Ok(true), "{delivery}");
+        assert!(!warnings.take().contains(REBUILT), "{delivery}");
+    }
+}
+
+#[actor(durable)]
+#[derive(Default)]
+struct Tally {
+    count: u64,
+    #[transient]
+    cached: u64,
+}
+
+#[handlers]
+impl Tally {
+    #[on(start)]
+    fn start(&mut self) {
+        self.cached = self.count;
+    }
+
+    /// Fails above 10, after the change.
+    #[handler]
+    pub fn add(&mut self, amount: u64) -> Result<u64, u64> {
+        self.count += amount;
+        self.cached += amount;
+        if self.count > 10 {
+            return Err(self.cached);
+        }
+        Ok(self.cached)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn actor_without_a_factory_survives_a_discard() {
+    let builder = builder(MemoryStore::new()).defaults(Defaults::V2);
+    let node = builder.start().await.unwrap();
+    let tally = node.system().spawn(Tally::default()).name("tally");
+    let tally = tally.await.unwrap();
+    assert_eq!(tally.add(3).await, Ok(3));
+    // No supervision limit counts these.
+    for _ in 0..20 {
+        assert_eq!(tally.add(20).await, Err(AskError::Handler(23)));
+    }
+    assert_eq!(tally.add(1).await, Ok(4));
+}
+
+#[message]
+struct Vote(u64);
+
+impl SagaSignal for Vote {
+    const NAME: &'static str = "vote";
+}
+
+#[message]
+struct Poll;
+
+impl Saga for Poll {
+    const NAME: &'static str = "defaults.Poll";
+    type Output = u64;
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<u64, String> {
+        Ok(ctx.receive::<Vote>().await.0 + ctx.receive::<Vote>().await.0)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn key_of_a_signal_is_checked_but_not_that_of_a_sagas_call() {
+    let builder = builder(MemoryStore::new()).defaults(Defaults::V2);
+    let node = builder.grain::<Plain>().saga::<Poll>();
+    let node = node.start().await.unwrap();
+    let poll = node.saga::<Poll>("a");
+    poll.start(Poll).await.unwrap();
+    let vote = async |value, key| poll.signal(Vote(value)).idempotency_key(key).await;
+    vote(1, "first").await.unwrap();
+    vote(1, "first").await.unwrap();
+    assert_eq!(kind(vote(2, "first").await), KeyReused);
+    vote(10, "second").await.unwrap();
+    assert_eq!(poll.result().await, Ok(11));
+
+    // A deploy has changed the arguments of a call that a saga must repeat.
+    let counter = node.grain::<Plain>(1);
+    for amount in [1, 2] {
+        let call = counter.add(amount);
+        assert_eq!(call.idempotency_key("akt.saga/1").await, Ok(1));
+    }
+}
