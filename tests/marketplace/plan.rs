@@ -30,6 +30,9 @@ features! {
     // A seed chooses the next two groups last, so they do not affect its other choices.
     CATALOG: [Catalog, CatalogExpiry]
     LIVE: [Tasks, Views]
+    // A seed chooses these after everything else. The first release has `Defaults::V2` with
+    // `DefaultsV2`. With `NewDefaults`, the later releases have the other version.
+    DEFAULTS: [DefaultsV2, NewDefaults]
     FAULTS: [
         Deploy, Crash, Outage, Pause, Partition, BrokenLink, PacketLoss, StoreCut, LostAcks, Restore,
         KeyStoreCut, ClockJump,
@@ -118,6 +121,12 @@ impl Plan {
         }
         if plan.features.contains(&Feature::Sagas) {
             plan.add_similar_ids(&mut random);
+        }
+        if random.below(2) == 0 {
+            plan.features.insert(Feature::DefaultsV2);
+        }
+        if plan.features.contains(&Feature::Deploy) && random.below(3) > 0 {
+            plan.features.insert(Feature::NewDefaults);
         }
         plan
     }
