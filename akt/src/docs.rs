@@ -1,4 +1,4 @@
-//! Layer 14: the list of macro [`errors`], and pointers to the manual.
+//! The list of macro [`errors`], and pointers to the manual.
 //!
 //! The manual is in the `docs` directory of the repository, starting at `docs/README.md`.
 

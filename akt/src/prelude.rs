@@ -1,4 +1,4 @@
-//! Layer 14: common imports for defining and using actors.
+//! Common imports for defining and using actors.
 //!
 //! ```
 //! use akt::prelude::*;

@@ -1,4 +1,4 @@
-//! Layer 14: support for generated code. Not public API; it may change in any release.
+//! Support for generated code. Not public API; it may change in any release.
 
 #[cfg(not(feature = "cluster"))]
 mod no_grain;

@@ -1,4 +1,4 @@
-//! Layer 11: the admin server, with health checks, Prometheus metrics, a JSON API and, with the
+//! The admin server, with health checks, Prometheus metrics, a JSON API and, with the
 //! feature `dashboard`, a web page.
 //!
 //! ```no_run

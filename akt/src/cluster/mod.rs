@@ -1,4 +1,4 @@
-//! Layer 7: cluster membership, failure detection and grain placement.
+//! Cluster membership, failure detection and grain placement.
 //!
 //! ```text
 //!  gossip over QUIC ─▶ observations ─▶ proto::View ─▶ members, events, placement ─▶ readers

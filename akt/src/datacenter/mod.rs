@@ -1,4 +1,4 @@
-//! Layer 9: independent clusters that find each other through a control plane.
+//! Independent clusters that find each other through a control plane.
 //!
 //! Configure a node with [`DatacenterConfig`], and use it through [`Datacenters`].
 //! `docs/multi-datacenter.md` is the manual.

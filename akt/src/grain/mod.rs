@@ -1,4 +1,4 @@
-//! Layer 8: grains, or virtual actors. A grain is addressed by kind and key, and activated by its
+//! Grains, or virtual actors. A grain is addressed by kind and key, and activated by its
 //! first message.
 //!
 //! Start a [`Node`](crate::Node) that hosts the kind, then call grains with

@@ -1,4 +1,4 @@
-//! Layer 11: an HTTP API and its OpenAPI document, generated from `#[handler(http)]`.
+//! An HTTP API and its OpenAPI document, generated from `#[handler(http)]`.
 //!
 //! ```no_run
 //! use akt::Node;

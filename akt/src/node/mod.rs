@@ -1,4 +1,4 @@
-//! Layer 12: [`Node`], which starts an actor system, remoting, membership and grains in one step.
+//! Starts an actor system, remoting, membership and grains in one step, as a [`Node`].
 
 #[cfg(feature = "admin")]
 mod admin;

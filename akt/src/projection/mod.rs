@@ -1,4 +1,4 @@
-//! Layer 9: queries, projections and publishers, which read the events of durable grains.
+//! Queries, projections and publishers, which read the events of durable grains.
 //!
 //! The events of a kind are partitioned into 64 slices by key, and each has a position in its slice.
 //! A [`Projection`] stores how far it has read each slice, and the nodes that run it divide the

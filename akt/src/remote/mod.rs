@@ -1,4 +1,4 @@
-//! Layer 6: typed references across processes.
+//! Calls to actors in other processes, through the same typed references.
 //!
 //! ```text
 //!  AccountRef::deposit(5) ─▶ RemoteActor ─▶ thread-local buffer ──▶ Peer (association, lanes) ─▶ lane writer ─▶ QUIC

@@ -1,4 +1,4 @@
-//! Layer 9: sagas, which are workflows that survive crashes and undo their steps when they fail.
+//! Sagas, which are workflows that survive crashes and undo their steps when they fail.
 //!
 //! A saga is an `async fn` that awaits steps through a [`SagaCtx`]. The manual's sagas chapter
 //! describes the guarantees.

@@ -1,4 +1,4 @@
-//! Layer 10: metrics of all subsystems, and distributed traces.
+//! Metrics of all subsystems, and distributed traces.
 //!
 //! | Task | See |
 //! |---|---|
