@@ -105,7 +105,7 @@ fn first_visit() {
         400
     );
     assert_eq!(status("POST /api/Room/missing/join", "{}"), 404);
-    let ask = |headers: &[&str]| send(address, "POST /rooms/general/ask", headers, r#""why?""#);
+    let ask = |headers: &[&str]| send(address, "POST /api/rooms/general/ask", headers, r#""why?""#);
     assert_eq!(ask(&[JSON]).unwrap().status, 401);
     let long_key = format!("Idempotency-Key: {}", "k".repeat(300));
     let headers = ["Authorization: Bearer bob", JSON, long_key.as_str()];
@@ -133,7 +133,7 @@ fn credits_run_out() {
         let create = format!("/api/Room/r{question}/create");
         let name = format!(r#"{{"name":"r{question}"}}"#);
         assert_eq!(post(&create, 0, &name), 204);
-        let ask = format!("/rooms/r{question}/ask");
+        let ask = format!("/api/rooms/r{question}/ask");
         // The repeat is free.
         for _ in 0..2 {
             assert_eq!(post(&ask, question, r#""why?""#), 204);
@@ -141,7 +141,7 @@ fn credits_run_out() {
     }
     // The first refusal must not leave the assistant busy, which would be a 409.
     for question in 20..22 {
-        assert_eq!(post("/rooms/a/ask", question, r#""why?""#), 402);
+        assert_eq!(post("/api/rooms/a/ask", question, r#""why?""#), 402);
     }
 }
 

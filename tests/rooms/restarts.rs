@@ -149,7 +149,15 @@ impl Chat {
         let key = format!("Idempotency-Key: {}", self.posts.len());
         let headers = ["Authorization: Bearer bob", JSON, key.as_str()];
         let address = self.cluster.nginx.address;
-        let ask = || send(address, "POST /rooms/general/ask", &headers, r#""refused""#).unwrap();
+        let ask = || {
+            send(
+                address,
+                "POST /api/rooms/general/ask",
+                &headers,
+                r#""refused""#,
+            )
+            .unwrap()
+        };
         eventually(ask, |response| response.status < 502).status
     }
 

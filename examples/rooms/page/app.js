@@ -186,7 +186,7 @@ class OpenRoom {
     $("#scroll").scrollTop = 0;
     // The client retries either call with one idempotency key, so it posts and charges only once.
     const options = { timeout: RETRY_MS };
-    const ask = () => api.post(`/rooms/${encodeURIComponent(this.id)}/ask`, text, options);
+    const ask = () => api.post(`rooms/${encodeURIComponent(this.id)}/ask`, text, options);
     const post = () => this.room.post({ text }, options);
     // One at a time, so that a post cannot overtake one that is being retried.
     const sent = this.lastSend.then(isQuestion ? ask : post).then(throwIfRefused);
@@ -214,7 +214,7 @@ async function signIn() {
  * @returns {Promise<void>}
  */
 async function listRooms() {
-  const response = await fetch("/rooms").catch(() => null);
+  const response = await fetch("/api/rooms").catch(() => null);
   const rooms = response?.ok && (await response.json().catch(() => null));
   if (!rooms) return;
   const list = element("div", { id: "rooms" });
