@@ -5,8 +5,9 @@ mod stock;
 use std::env;
 use std::error::Error;
 
-use akt::Node;
 use akt::http::Api;
+use akt::node::NodeBuilder;
+use akt::{Defaults, Node};
 use axum::Router;
 use axum::response::Html;
 use axum::routing::get;
@@ -14,13 +15,21 @@ use tokio::net::TcpListener;
 
 use crate::stock::Stock;
 
+/// The version of akt's default behaviors, for the service and its tests.
+const DEFAULTS: Defaults = Defaults::V2;
+
+/// Registers the service's grains, sagas and tasks.
+fn builder() -> NodeBuilder {
+    Node::builder("service").defaults(DEFAULTS).grain::<Stock>()
+}
+
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     // Shows `info` and above, unless `RUST_LOG` is set.
     tracing_subscriber::fmt::init();
 
     let address = env::var("HTTP_LISTEN").unwrap_or_else(|_| "127.0.0.1:3000".to_owned());
-    let node = Node::builder("service").grain::<Stock>().start().await?;
+    let node = builder().start().await?;
     let api = Api::new(node.system()).grain::<Stock>();
     // `public` lets anyone call the API. Replace it with `authorize` before you listen beyond loopback.
     let api = api.websocket().client().public();
@@ -32,4 +41,11 @@ async fn main() -> Result<(), Box<dyn Error>> {
     // On SIGTERM or Ctrl-C, this finishes the requests in progress and hands off the node's grains.
     node.serve(listener, app).await?;
     Ok(())
+}
+
+/// Fails when the calls or the stored types of a registered kind change, so that the change gets a review.
+#[tokio::test]
+async fn schema_is_unchanged() {
+    let lock = builder().schema_lock().await.unwrap();
+    lock.check("contracts.txt").unwrap();
 }
