@@ -11,6 +11,9 @@ mod getting_started {}
 #[doc = include_str!("../../docs/coming-from-rust-actors.md")]
 mod coming_from_rust_actors {}
 
+#[doc = include_str!("../../docs/defaults.md")]
+mod defaults {}
+
 #[doc = include_str!("../../docs/messaging.md")]
 mod messaging {}
 
