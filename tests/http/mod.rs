@@ -6,6 +6,7 @@ mod client;
 mod connections;
 mod cors;
 mod defaults;
+mod deploys;
 mod errors;
 mod events;
 #[cfg(target_os = "linux")]

@@ -10,6 +10,7 @@ mod consistency;
 mod control;
 mod crashes;
 mod data_dir;
+mod deploys;
 mod disk;
 mod durable;
 mod handoff;

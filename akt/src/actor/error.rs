@@ -11,7 +11,10 @@ use std::time::Duration;
 
 use crate::actor::spawn::naming::WireNameTaken;
 use crate::actor::store_error::StoreError;
-use crate::wire::{EncodeError, KeyError};
+use crate::wire::{EncodeError, KeyError, MethodId};
+
+/// Starts the text with which every release refuses a call to a handler that it lacks. It must never change.
+const UNKNOWN_HANDLER: &str = "the actor has no method ";
 
 /// The reason a message was not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -108,6 +111,10 @@ pub enum SendFault {
         "the grain or its node is overloaded, and the message was not handled; retry with backoff"
     )]
     Overloaded,
+    /// The call sets an argument that its host does not know, so the handler did not run. This ends when
+    /// a deploy has upgraded the host. See [`Defaults`](crate::Defaults).
+    #[error("the call sets an argument that its host does not know; retry after the deploy: {0}")]
+    UnknownArgument(Arc<str>),
 }
 
 /// The reason a router rejected a message.
@@ -126,6 +133,10 @@ pub enum NotRouted {
 }
 
 impl SendFault {
+    pub(crate) fn unknown_argument(handler: &str, argument: &str) -> Self {
+        Self::UnknownArgument(format!("`{handler}` has no argument `{argument}`").into())
+    }
+
     /// Returns `true` if the mailbox or send queue was full, so waiting can help.
     #[must_use]
     pub fn is_full(&self) -> bool {
@@ -151,6 +162,7 @@ impl SendFault {
             | Self::DatacenterUnreachable(_)
             | Self::DatacenterTableStale
             | Self::Overloaded
+            | Self::UnknownArgument(_)
             | Self::Backpressure => true,
             Self::Store(error) => error.is_transient(),
             Self::LocalOnly
@@ -289,7 +301,7 @@ pub enum AskError<E = Infallible> {
     Decode(Arc<str>),
     /// The message was not sent, for another reason.
     NotSent(SendFault),
-    /// The other node refused, for a reason that this version does not know.
+    /// The other node has no such handler, or refused for a reason that this version does not know.
     Refused(Arc<str>),
     /// The message was not handled because the named state does not accept it.
     Rejected(Arc<str>),
@@ -322,7 +334,20 @@ impl<E> AskError<E> {
                 | Self::Incompatible { .. }
                 | Self::NotSent(_)
                 | Self::Rejected(_)
-        )
+        ) || self.is_unknown_handler()
+    }
+
+    /// Returns `true` if the host has no such handler, as while a deploy adds one.
+    ///
+    /// Released hosts send no other sign than the text, and released programs expect `Refused`.
+    pub(crate) fn is_unknown_handler(&self) -> bool {
+        matches!(self, Self::Refused(why) if why.starts_with(UNKNOWN_HANDLER))
+    }
+
+    /// Returns `true` if the host does not know an argument that the call sets.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn is_unknown_argument(&self) -> bool {
+        matches!(self, Self::NotSent(SendFault::UnknownArgument(_)))
     }
 
     /// Returns `true` if a retry may succeed. Use [`not_delivered`](Self::not_delivered) to check
@@ -336,7 +361,8 @@ impl<E> AskError<E> {
     /// | `Rejected` | Yes; the state may change |
     /// | `NotSent` | See [`SendFault::is_transient`] |
     /// | `Handler` | No; it is the reply |
-    /// | `Incompatible`, `Decode`, `Refused`, `Deadlock` | No; a retry runs the same code |
+    /// | `Refused` | Only if the host has no such handler, which a deploy may be adding |
+    /// | `Incompatible`, `Decode`, `Deadlock` | No; a retry runs the same code |
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
@@ -351,10 +377,10 @@ impl<E> AskError<E> {
             Self::NotSent(fault) => fault.is_transient(),
             Self::ForwardFailed(fault) => fault.is_transient(),
             Self::Store(error) => error.is_transient(),
+            Self::Refused(_) => self.is_unknown_handler(),
             Self::Handler(_)
             | Self::Incompatible { .. }
             | Self::Decode(_)
-            | Self::Refused(_)
             | Self::ReplyNotSent(_)
             | Self::Deadlock(_) => false,
         }
@@ -474,6 +500,11 @@ Self::Store(error) => write!(f, "{error}"),
 }
 
 impl AskFault {
+    pub(crate) fn unknown_handler(method: MethodId) -> Self {
+        let why = format!("{UNKNOWN_HANDLER}`{method:?}`: run the same version on both nodes");
+        Self::Refused(why.into())
+    }
+
     pub(crate) fn reply_not_sent(why: impl fmt::Display) -> Self {
         Self::ReplyNotSent(why.to_string().into())
     }

@@ -5,28 +5,34 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::actor::cell::services::Owner;
-use crate::actor::{CallInfo, InboundCall, SendFault, StopKind};
+use crate::actor::remoting::transport::{ENVELOPE, READ_EVENTS, SUBSCRIBE};
+use crate::actor::{AskFault, CallInfo, InboundCall, SendFault, StopKind};
 use crate::grain::activation::Parcel;
 use crate::grain::activity::is_permitted;
 use crate::grain::delivery::{Rejection, Returned};
 use crate::grain::entry::Entry;
 use crate::grain::host::Host;
+use crate::grain::keep_alive;
 use crate::remote::{LocalGrain, OperationError, ReturnedCall};
 use crate::wire::KeyBytes;
 
 impl Host {
     /// Returns `false` if the call comes from outside the cluster, and its handler is private or the
-    /// policy refuses it.
+    /// policy refuses it. A member's generated HTTP route cannot call a private handler either.
     pub(super) fn permits(&self, key: &[u8], call: &InboundCall) -> bool {
+        // Only a member with another release can have a route for it.
+        if call.is_from_route() && self.is_private(call) {
+            let kind = self.name.text;
+            if self.router.system().is_first_warning("private route", kind) {
+                tracing::warn!(
+                    kind,
+                    "refusing calls from another node's HTTP route, because the handler is private here"
+                );
+            }
+            return false;
+        }
         // A view whose reads are refused retries them for as long as it can subscribe.
-        if !call.outsider.is_internal()
-            && let Some(name) = super::live::subscribed_method(call)
-            && self
-                .vtable
-                .private
-                .iter()
-                .any(|own| own.method.name == name)
-        {
+        if !call.outsider.is_internal() && call.is_subscription() && self.is_private(call) {
             return false;
         }
         let describe = |caller, method| {
@@ -39,6 +45,26 @@ impl Host {
         };
         let remote = self.router.remote();
         remote.is_none_or(|remote| remote.permits(call, self.vtable.private, describe))
+    }
+
+    /// Returns `true` if the call is for a private handler, or subscribes to one.
+    fn is_private(&self, call: &InboundCall) -> bool {
+        let private = self.vtable.private;
+        match super::live::subscribed_method(call) {
+            Some(name) => private.iter().any(|own| own.method.name == name),
+            None => call.is_for(private),
+        }
+    }
+
+    /// Refuses a call that is not [permitted](Self::permits). A policy cannot decide about a handler that
+    /// this release lacks, so that refusal is not final.
+    fn deny(&self, key: &[u8], call: InboundCall) {
+        let method = call.keyed_method().unwrap_or(call.method);
+        let is_reserved = [ENVELOPE, READ_EVENTS, SUBSCRIBE, keep_alive::METHOD].contains(&method);
+        if call.sink.is_some() && !is_reserved && (self.vtable.method_name)(method).is_none() {
+            return call.refuse(AskFault::unknown_handler(method));
+        }
+        self.refuse_call(key, SendFault::Unauthorized, call);
     }
 
     /// Returns the text of a key for a policy, or `None` if the key is invalid or its text ambiguous.
@@ -62,7 +88,7 @@ impl Host {
             return None;
         }
         if !self.permits(key, &call) {
-            self.refuse_call(key, SendFault::Unauthorized, call);
+            self.deny(key, call);
             return None;
         }
         if self.refuses_call(key, &call) {
@@ -199,7 +225,7 @@ impl LocalGrain for CachedEntry {
         self.host.router.coordinator.sync();
         // The policy depends on the method and the caller, so it applies to every call.
         if !self.host.permits(key, &call) {
-            self.host.refuse_call(key, SendFault::Unauthorized, call);
+            self.host.deny(key, call);
             return Ok(());
         }
         self.host.offer_call(&self.entry, key, call)

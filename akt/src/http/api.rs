@@ -104,7 +104,7 @@ impl Api {
             }
             if method.is_watchable {
                 kind.views
-                    .insert(method.method.name.into(), View::new(&method));
+                    .insert(method.method.name.into(), View::new::<G>(&method));
             }
         }
         self

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
@@ -88,19 +89,15 @@ fn send<G: Grain>(
 ) -> Result<oneshot::Receiver<Outcome>, Problem> {
     let (sink, outcome) = reply_channel(read);
     // Decoding here refuses bad input before any activation, with or without a key.
-    let decode = |sink| {
-        let call = named_call(method.id, invocation.input.clone(), sink);
-        G::Protocol::decode(call)
-            .map_err(|rejected| Problem::bad_arguments(method.name, rejected.into_fault()))
-    };
+    let input = invocation.input.clone();
     let message = match &invocation.idempotency_key {
-        None => decode(sink)?,
+        None => decode::<G>(method, input, sink)?,
         Some(key) => {
-            drop(decode(None)?);
+            let arguments = encode_arguments::<G>(method, input)?;
             let envelope = Envelope::Keyed {
                 method: method.id,
                 key: key.text.clone().into(),
-                body: key_alias::attach(&invocation.input, key.alias.as_deref()),
+                body: key_alias::attach(&arguments, key.alias.as_deref()),
                 checks_arguments: true,
             };
             G::Protocol::from_inbound(Box::new(envelope.into_call(sink)))
@@ -108,6 +105,23 @@ fn send<G: Grain>(
     };
     deliver::<G>(message, invocation)?;
     Ok(outcome)
+}
+
+/// Encodes parsed arguments as a typed call does, which also records the ones that are set.
+pub(super) fn encode_arguments<G: Grain>(method: &Method, input: Bytes) -> Result<Bytes, Problem> {
+    let mut loopback = Loopback::new(Encoding::Named);
+    let encoded = decode::<G>(method, input, None)?.encode(&mut loopback);
+    encoded.map_err(|unsent| AskFault::from(unsent.fault))?;
+    Ok(loopback.into_call().body.clone())
+}
+
+fn decode<G: Grain>(
+    method: &Method,
+    input: Bytes,
+    sink: Option<Box<dyn ReplySink>>,
+) -> Result<G::Protocol, Problem> {
+    G::Protocol::decode(named_call(method.id, input, sink))
+        .map_err(|rejected| Problem::bad_arguments(method.name, rejected.into_fault()))
 }
 
 /// Asks the grain's `#[on(call)]` hook whether the caller may read its events. Only a reply permits it.
@@ -127,7 +141,7 @@ fn deliver<G: Grain>(message: G::Protocol, invocation: &Invocation) -> Result<()
     let budget = TimeBudget::until(time::later(time::now(), invocation.timeout));
     let budget = budget.in_context(Some(&invocation.context));
     let deliver = || grain.as_actor_ref().deliver(message);
-    let context = invocation.context.clone();
+    let context = invocation.context.clone().for_route();
     let sent = context.enter(|| TimeBudget::scope(Some(budget), deliver));
     sent.map_err(|unsent| AskFault::from(unsent.fault).into())
 }

@@ -353,6 +353,7 @@ impl Problem {
                 StoreErrorKind::OutcomeUnknown => Class::OUTCOME_UNKNOWN,
                 _ => return Self::internal(fault),
             },
+            _ if fault.is_unknown_handler() => Class::NOT_DELIVERED,
             AskFault::Incompatible { .. } | AskFault::Decode(_) | AskFault::Refused(_) => {
                 return Self::internal(fault).mark_incompatible();
             }

@@ -60,6 +60,7 @@ pub struct ClientBuilder {
     name: String,
     contacts: Vec<String>,
     defaults: Defaults,
+    refuses_unknown_arguments: Option<bool>,
     remote: RemoteBuilder,
     balancing: Balancing,
 }
@@ -69,6 +70,12 @@ impl ClientBuilder {
     /// should select the latest.
     pub fn defaults(mut self, defaults: Defaults) -> Self {
         self.defaults = defaults;
+        self
+    }
+
+    /// See [`ActorSystemBuilder::refuse_unknown_arguments`](crate::system::ActorSystemBuilder::refuse_unknown_arguments).
+    pub fn refuse_unknown_arguments(mut self, is_enabled: bool) -> Self {
+        self.refuses_unknown_arguments = Some(is_enabled);
         self
     }
 
@@ -126,9 +133,11 @@ impl ClientBuilder {
                     format!("{:?}: expected one or more host:port", self.contacts),
                 ));
             }
-            let system = ActorSystem::builder(self.name)
-                .defaults(self.defaults)
-                .start()?;
+            let mut system = ActorSystem::builder(self.name).defaults(self.defaults);
+            if let Some(is_enabled) = self.refuses_unknown_arguments {
+                system = system.refuse_unknown_arguments(is_enabled);
+            }
+            let system = system.start()?;
             let mut guard = ShutdownOnDrop(Some(&system));
             let remote = self.remote.client().start(&system).await?;
             let dials: Vec<_> = self
@@ -157,6 +166,7 @@ impl Client {
             name,
             contacts: Vec::new(),
             defaults: Defaults::default(),
+            refuses_unknown_arguments: None,
             balancing: Balancing::default(),
         }
     }

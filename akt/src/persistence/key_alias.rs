@@ -22,7 +22,7 @@ pub(crate) fn attach(arguments: &Bytes, alias: Option<&str>) -> Bytes {
             names: NOTE,
             value: &value,
         };
-        Some(Composite::parse(arguments)?.with_notes(&[field]))
+        Some(Composite::parse(arguments)?.with_call_notes(&[field]))
     });
     noted.map_or_else(|| arguments.clone(), Bytes::from)
 }

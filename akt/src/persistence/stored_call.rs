@@ -22,6 +22,13 @@ const REQUEST: MethodId = MethodId::of("akt.durable.request");
 /// The method of a stored call that wraps another, together with its [`Callback`].
 const WITH_CALLBACK: MethodId = MethodId::of("akt.durable.with_callback");
 
+/// The method of a stored call that wraps another, which may be a wrapper too, to keep it from
+/// version 0.1.4. That version would skip an argument that it does not know.
+const CHECKED: MethodId = MethodId::of("akt.durable.checked");
+
+/// The body of [`CHECKED`] is an argument list, so that version 0.1.4 can count its postponements in it.
+static CHECKED_ARGUMENTS: Arguments = Arguments::new(&["method", "body"]);
+
 const SENT: &str = "akt.sent";
 const FAILURES: &str = "akt.failures";
 const TICK: &str = "akt.tick";
@@ -37,6 +44,8 @@ pub(crate) struct StoredCall {
     pub(crate) body: Bytes,
     pub(crate) repeat: Repeat,
     pub(crate) reply_to: ReplyTo,
+    /// Only a host that checks for unknown arguments may handle it.
+    pub(crate) needs_argument_check: bool,
     /// The sender's clock when it made a durable send. Version 0.1.1 does not record it.
     pub(crate) sent: Option<u64>,
     /// How often the call was postponed since it was last handled.
@@ -144,6 +153,7 @@ impl StoredCall {
             body,
             repeat: Repeat::Never,
             reply_to: ReplyTo::Nobody,
+            needs_argument_check: false,
             sent: None,
             failures: 0,
             tick: None,
@@ -224,6 +234,14 @@ impl StoredCall {
                 method = WITH_CALLBACK;
             }
         }
+        if self.needs_argument_check {
+            let wrapped = (method.0, body);
+            let mut list = AlignedBuffer::new();
+            let encoded = wrapped.encode_named(Some(&CHECKED_ARGUMENTS), &mut list);
+            encoded.map_err(rejected)?;
+            body = list.into_bytes();
+            method = CHECKED;
+        }
         let record = match self.repeat {
             Repeat::Never => (method.0, body, None, None),
             Repeat::Every { millis } => (method.0, body, Some(millis), None),
@@ -252,14 +270,22 @@ impl StoredCall {
                 })
             })
             .collect();
-        let body = Composite::parse(&self.body).map(|body| body.with_notes(&notes));
+        let body = Composite::parse(&self.body).map(|body| body.with_call_notes(&notes));
         let body = body.ok_or_else(|| rejected("the call's arguments are malformed"))?;
         Ok(body.into())
     }
 
     pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {
         let (method, body, millis, cron): (_, Bytes, _, _) = format::decode(stored)?;
+        let needs_argument_check = MethodId(method) == CHECKED;
+        let (method, body) = if needs_argument_check {
+            <(u32, Bytes)>::decode_named(&body, Some(&CHECKED_ARGUMENTS))
+                .map_err(|error| error.to_string())?
+        } else {
+            (method, body)
+        };
         let mut call = Self::unwrap(MethodId(method), body)?;
+        call.needs_argument_check = needs_argument_check;
         call.repeat = match (cron, millis) {
             (Some((expression, zone)), _) => Repeat::Cron { expression, zone },
             (None, Some(millis)) => Repeat::Every { millis },

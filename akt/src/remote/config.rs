@@ -39,6 +39,7 @@ pub struct RemoteBuilder {
     options: Options,
     hooks: Hooks,
     is_client: bool,
+    features: u64,
 }
 
 /// The user's extensions.
@@ -74,6 +75,7 @@ impl RemoteBuilder {
                 boundary: None,
             },
             is_client: false,
+            features: FEATURES,
         }
     }
 
@@ -165,7 +167,16 @@ impl RemoteBuilder {
         self
     }
 
-    /// Sets the timeout for remote asks. Defaults to
+    /// Makes peers treat this node like version 0.1.4, which skips unknown arguments. Only for akt's tests.
+    #[doc(hidden)]
+    #[cfg(feature = "testkit")]
+    pub fn __announce_no_argument_check(mut self) -> Self {
+        self.features &= !crate::remote::proto::handshake::CHECKS_ARGUMENTS;
+        self
+    }
+
+    /// Sets the timeout for remote asks, and under [`Defaults::V2`](crate::Defaults::V2) also the default
+    /// for asks to a grain on this node. Defaults to
     /// [`REMOTE_ASK_TIMEOUT`](crate::base::limits::REMOTE_ASK_TIMEOUT).
     ///
     /// [`Call::timeout`](crate::actor::Call::timeout) can shorten this timeout but not extend it.
@@ -322,7 +333,7 @@ impl RemoteBuilder {
         }
         let hello = Hello {
             versions: VERSIONS,
-            features: FEATURES,
+            features: self.features,
             format: format_id(),
             node: NodeId {
                 addr,

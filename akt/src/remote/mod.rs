@@ -55,6 +55,8 @@ pub(crate) use call::recent_grain::{LocalGrain, ReturnedCall};
 #[cfg(feature = "cluster")]
 pub(crate) use call::sender::NodeSender;
 pub(crate) use call::service::Request;
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) use compat::arguments::indirect as indirect_arguments;
 pub use config::RemoteBuilder;
 pub use error::ResolveError;
 pub use error::{LookupError, RemoteError};

@@ -148,7 +148,8 @@ impl KeyedAction {
             attempt.may_have_run = may_have_run_before || is_uncertain;
             // If the grain is not durable, the step's policy must limit the retries. That is safe
             // for any grain until a call may have run.
-            let follows_policy = self.is_of_unknown_kind && !attempt.may_have_run;
+            let follows_policy =
+                self.is_of_unknown_kind && !attempt.may_have_run && !fault.is_unknown_argument();
             if !fault.is_transient() || follows_policy {
                 break;
             }

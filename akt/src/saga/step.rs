@@ -18,6 +18,7 @@ use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
 use crate::actor::{ActorRef, AskFault, Call, SendFault, StoreError, StoreErrorKind, WireProtocol};
 use crate::base::text::Sanitized;
+use crate::base::time;
 use crate::grain::Grains;
 use crate::grain::transaction::Begin;
 use crate::persistence::format::{self, named_call};
@@ -25,6 +26,9 @@ use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{CallFailure, StoredCall};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KindId, MethodId, Wire, may_show_redacted, stable_id};
+
+/// The pause between asks to a host that does not know one of their arguments yet.
+const UPGRADE_RETRY: Duration = Duration::from_secs(5);
 
 pub(super) struct Step {
     /// Compared with the journal. It leaves out the arguments, which are compared by value.
@@ -198,16 +202,19 @@ impl Step {
             policy: StepPolicy::new(),
             occurrence: 0,
             is_fallible: false,
-            action: match target.durable_kind() {
-                Some(name) => Action::Send(EntityId::new(name, key), Box::new(call)),
-                None if target.is_foreign_durable() || is_of_unknown_kind => {
+            action: match (
+                target.durable_kind(),
+                call.guard_arguments::<P>(system, kind),
+            ) {
+                (Some(name), call) => Action::Send(EntityId::new(name, key), Box::new(call)),
+                (None, call) if target.is_foreign_durable() || is_of_unknown_kind => {
                     Action::Keyed(Box::new(KeyedAction {
                         grains: Grains::of(system),
                         request: KeyedRequest::Call { kind, key, call },
                         is_of_unknown_kind,
                     }))
                 }
-                None => Action::Task(ask(system, kind, key, call)),
+                (None, call) => Action::Task(ask(system, kind, key, call)),
             },
             check: |result| {
                 let result = format::decode::<Result<T, E>>(result)?;
@@ -362,7 +369,8 @@ fn ask(system: &ActorSystem, kind: KindId, key: Vec<u8>, call: StoredCall) -> Ta
     })
 }
 
-/// Asks a grain once, without an idempotency key.
+/// Asks a grain without an idempotency key. While its host does not know an argument, the ask is
+/// repeated until the step times out.
 pub(super) async fn ask_plainly(
     grains: Option<&Grains>,
     kind: KindId,
@@ -370,6 +378,11 @@ pub(super) async fn ask_plainly(
     call: &StoredCall,
 ) -> Result<Bytes, AskFault> {
     let grains = grains.ok_or(SendFault::NoGrains)?;
-    let call = named_call(call.method, call.body.clone(), None);
-    grains.ask_encoded(kind, key, call).await
+    loop {
+        let call = named_call(call.method, call.body.clone(), None);
+        match grains.ask_encoded(kind, key, call).await {
+            Err(fault) if fault.is_unknown_argument() => time::sleep(UPGRADE_RETRY).await,
+            reply => return reply,
+        }
+    }
 }

@@ -53,6 +53,9 @@ pub struct ActorSystemBuilder {
     deadlines: Vec<(Phase, Duration)>,
     extensions: Vec<Extend>,
     eviction: Option<Eviction>,
+    /// These two override the switches of the same names, whenever the defaults are selected.
+    times_out_local_grain_asks: Option<bool>,
+    refuses_unknown_arguments: Option<bool>,
 }
 
 /// The settings that the builder passes to `Core`.
@@ -114,6 +117,8 @@ impl ActorSystemBuilder {
             deadlines: Vec::new(),
             extensions: Vec::new(),
             eviction: None,
+            times_out_local_grain_asks: None,
+            refuses_unknown_arguments: None,
         }
     }
 
@@ -121,6 +126,23 @@ impl ActorSystemBuilder {
     /// should select the latest.
     pub fn defaults(mut self, defaults: Defaults) -> Self {
         self.settings.switches = defaults.switches();
+        self
+    }
+
+    /// Sets whether an ask to a grain on this node has the timeout of a remote ask, unless the call or the
+    /// handler has its own. Defaults to `true` from [`Defaults::V2`] on.
+    pub fn time_out_local_grain_asks(mut self, is_enabled: bool) -> Self {
+        self.times_out_local_grain_asks = Some(is_enabled);
+        self
+    }
+
+    /// Sets whether a call fails with [`UnknownArgument`](crate::actor::SendFault::UnknownArgument) if it
+    /// sets an argument that its host does not know. Defaults to `true` from [`Defaults::V2`] on.
+    ///
+    /// The call is refused if its caller or its host has this setting. Otherwise, the handler runs
+    /// without the argument, and the host logs a warning.
+    pub fn refuse_unknown_arguments(mut self, is_enabled: bool) -> Self {
+        self.refuses_unknown_arguments = Some(is_enabled);
         self
     }
 
@@ -405,6 +427,12 @@ impl ActorSystemBuilder {
             return Err(SystemError::NameInvalid(self.name));
         }
         let mut settings = self.settings;
+        if let Some(is_enabled) = self.times_out_local_grain_asks {
+            settings.switches.times_out_local_grain_asks = is_enabled;
+        }
+        if let Some(is_enabled) = self.refuses_unknown_arguments {
+            settings.switches.refuses_unknown_arguments = is_enabled;
+        }
         settings.phases.add(self.phases)?;
         for (phase, deadline) in &self.deadlines {
             settings.phases.set_deadline(phase, *deadline)?;

@@ -85,7 +85,10 @@ impl Method {
             id,
             name,
             aliases: &[],
-            arguments,
+            arguments: Arguments {
+                is_of_handler: true,
+                ..arguments
+            },
             idempotent: false,
             is_private: false,
         }

@@ -49,6 +49,7 @@ pub(crate) use key::UNKNOWN_KEY_FIELDS;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
 #[cfg(feature = "persistence")]
 pub(crate) use named::FieldUsage;
+pub(crate) use named::SetArguments;
 pub(crate) use named::differences;
 #[cfg(feature = "persistence")]
 pub(crate) use named::inspect;

@@ -15,6 +15,7 @@ use core::{
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 
+use crate::wire::named::ArgumentWriter;
 use crate::wire::{
     HashKey, NamedError, NamedReader, NamedWriter, OrdKey, Schema, SchemaWriter, part_of,
 };
@@ -403,9 +404,10 @@ macro_rules! tuples {
                     $(out.value($part);)+
                     return;
                 };
-                let mut names = arguments.names.iter();
                 out.structure(ARGUMENTS, |parts| {
-                    $(parts.part(names.next().copied().unwrap_or_default(), $part, part_of());)+
+                    let mut writer = ArgumentWriter::new(parts, arguments);
+                    $(writer.write($part);)+
+                    writer.finish();
                 });
             }
 

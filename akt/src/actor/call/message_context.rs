@@ -51,6 +51,9 @@ pub struct MessageContext {
     expiry: Option<Instant>,
     /// The origin of this message. It does not propagate.
     caller: Caller,
+    /// A generated HTTP route has made this call. It does not propagate.
+    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
+    is_from_route: bool,
 }
 
 impl Default for MessageContext {
@@ -339,7 +342,22 @@ impl MessageContext {
             inner,
             expiry: None,
             caller: Caller::INTERNAL,
+            is_from_route: false,
         }
+    }
+
+    /// Marks a call of a generated HTTP route, which a host refuses if its own handler is private.
+    #[cfg(feature = "remote")]
+    pub(crate) fn for_route(self) -> Self {
+        Self {
+            is_from_route: true,
+            ..self
+        }
+    }
+
+    #[cfg(feature = "remote")]
+    pub(crate) fn is_from_route(&self) -> bool {
+        self.is_from_route
     }
 
     /// Makes the calls that are sent in this context come from `caller`, for

@@ -22,6 +22,7 @@ use crate::actor::remoting::name::WireName;
 use crate::actor::remoting::private::PrivateMethod;
 use crate::actor::remoting::signature::{MethodTypes, Signature};
 use crate::actor::remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
+use crate::actor::remoting::unknown_argument::UnknownArgument;
 use crate::actor::reply::{Handover, Reply, ReplyPort, unhandled_reason};
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::text::Sanitized;
@@ -372,12 +373,19 @@ pub(crate) fn decode_inbound<A: Actor>(call: InboundCall, ctx: &Ctx<A>) -> Optio
 
 /// Decodes a remote call for `actor` into `message`. Returns `false` if it was rejected or dropped.
 pub(crate) fn decode_into(message: &mut dyn AnyMessage, call: InboundCall, actor: &Base) -> bool {
-    let Some(call) = call.unless_obsolete() else {
+    let Some(mut call) = call.unless_obsolete() else {
         return false;
     };
     let method = call.method;
     let told = call.sink.is_none();
-    let Err(rejected) = message.decode(call) else {
+    call.checks_arguments = true;
+    let decoded = message
+        .decode(call)
+        .or_else(|mut rejected| match rejected.undecided.take() {
+            Some(unknown) => unknown.decide(rejected, message, actor),
+            None => Err(rejected),
+        });
+    let Err(rejected) = decoded else {
         return true;
     };
     if told {
@@ -522,24 +530,25 @@ impl InboundCall {
     ///
     /// # Errors
     /// Fails on a schema mismatch or invalid arguments.
-    pub fn open<R, A, T, E>(
-        mut self,
-        method: &'static Method,
-    ) -> Result<(A, Reply<T, E>), RejectedCall>
+    pub fn open<R, A, T, E>(self, method: &'static Method) -> Result<(A, Reply<T, E>), RejectedCall>
     where
         R: Codec<A> + Codec<Result<T, E>>,
         T: Send + 'static,
         E: Send + 'static,
     {
+        let mut call = match self.form {
+            Encoding::Archived => self,
+            Encoding::Named => self.check_arguments(method)?,
+        };
         let ours = method_fingerprint::<R, A, T, E>(method);
-        let form = self.form;
+        let form = call.form;
         let types = const { &MethodTypes::of::<R, A, Result<T, E>>() };
-        if form == Encoding::Archived && ours != self.fingerprint {
-            return Err(self.undecodable(Signature { method, types }, ours, None));
+        if form == Encoding::Archived && ours != call.fingerprint {
+            return Err(call.undecodable(Signature { method, types }, ours, None));
         }
-        match <R as Codec<A>>::open(&self.body, form, &method.arguments) {
-            Ok(arguments) => Ok((arguments, self.take_reply::<R, T, E>())),
-            Err(error) => Err(self.undecodable(Signature { method, types }, ours, Some(error))),
+        match <R as Codec<A>>::open(&call.body, form, &method.arguments) {
+            Ok(arguments) => Ok((arguments, call.take_reply::<R, T, E>())),
+            Err(error) => Err(call.undecodable(Signature { method, types }, ours, Some(error))),
         }
     }
 
@@ -581,24 +590,23 @@ impl InboundCall {
             sink: self.sink.take(),
             fault,
             expected: Some(expected),
+            undecided: None,
         }
     }
 
     /// Rejects a call to an unknown method.
     #[must_use]
     pub fn unknown_method(mut self) -> RejectedCall {
-        let why = if self.is_envelope() {
-            "an idempotency key requires a durable actor".to_owned()
+        let fault = if self.is_envelope() {
+            AskFault::Refused("an idempotency key requires a durable actor".into())
         } else {
-            format!(
-                "the actor has no method `{:?}`: run the same version on both nodes",
-                self.method
-            )
+            AskFault::unknown_handler(self.method)
         };
         RejectedCall {
             sink: self.sink.take(),
-            fault: AskFault::Refused(why.into()),
+            fault,
             expected: None,
+            undecided: None,
         }
     }
 
@@ -608,6 +616,7 @@ impl InboundCall {
             sink: self.sink.take(),
             fault,
             expected: None,
+            undecided: None,
         }
         .reject();
     }
@@ -615,14 +624,25 @@ impl InboundCall {
 
 /// A remote call that cannot be handled, with the fault to send.
 pub struct RejectedCall {
-    sink: Option<Box<dyn ReplySink>>,
+    pub(super) sink: Option<Box<dyn ReplySink>>,
     fault: AskFault,
     /// Set if the method exists, but the arguments do not fit.
     #[allow(dead_code, reason = "only the schema check reads it")]
     pub(crate) expected: Option<Signature>,
+    /// Holds the call, if the actor may still handle it without one of its arguments.
+    undecided: Option<Box<UnknownArgument>>,
 }
 
 impl RejectedCall {
+    pub(super) fn undecided(fault: SendFault, unknown: UnknownArgument) -> Self {
+        Self {
+            sink: None,
+            fault: fault.into(),
+            expected: None,
+            undecided: Some(Box::new(unknown)),
+        }
+    }
+
     /// Returns the fault instead of sending it.
     #[cfg(any(feature = "http", all(feature = "cluster", feature = "persistence")))]
     pub(crate) fn into_fault(self) -> AskFault {

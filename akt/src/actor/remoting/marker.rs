@@ -23,6 +23,7 @@ impl InboundCall {
             deadline: Some(time::now()),
             when_full: WhenFull::Reject,
             outsider: Caller::INTERNAL,
+            checks_arguments: false,
             extras: None,
         }
     }

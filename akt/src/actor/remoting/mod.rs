@@ -9,3 +9,4 @@ pub(super) mod name;
 pub(super) mod private;
 pub(crate) mod signature;
 pub(crate) mod transport;
+mod unknown_argument;

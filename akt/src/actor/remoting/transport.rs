@@ -16,7 +16,7 @@ use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
 pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
 /// Takes the place of a handler in the envelope that asks the call hook about reading a grain's events.
 /// Version 0.1.2 does not know it, and so refuses.
-#[cfg(feature = "persistence")]
+#[cfg(any(feature = "cluster", feature = "persistence"))]
 pub(crate) const READ_EVENTS: MethodId = MethodId::of("akt.events");
 /// The method of a call that subscribes to a grain's changes or broadcasts.
 #[cfg(any(feature = "cluster", feature = "persistence"))]
@@ -152,6 +152,8 @@ pub struct InboundCall {
     pub(crate) when_full: WhenFull,
     /// The client or foreign node that made the call. It is internal for a member's own call.
     pub(crate) outsider: Caller,
+    /// Set when the call is decoded for its handler, and not just to be inspected.
+    pub(crate) checks_arguments: bool,
     pub(crate) extras: Option<Box<CallExtras>>,
 }
 
@@ -251,20 +253,40 @@ impl InboundCall {
             deadline: None,
             when_full: WhenFull::Reject,
             outsider: Caller::INTERNAL,
+            checks_arguments: false,
             extras: None,
         };
         if self.is_envelope() {
             copy.method = self.keyed_method()?;
-            // After the tag and the method come the lengths of the key and of a transaction's plan,
-            // then those two, and then the arguments.
-            let mut rest = self.body.get(1 + size_of::<u32>()..)?;
-            let mut skipped = usize::from(rest.try_get_u16().ok()?);
-            if self.is_transaction() {
-                skipped = skipped.checked_add(rest.try_get_u32().ok()?.try_into().ok()?)?;
-            }
-            copy.body = self.body.slice_ref(rest.get(skipped..)?);
+            copy.body = self.body.slice_ref(self.arguments()?);
         }
         Some(copy)
+    }
+
+    /// Returns the end of the body that holds a handler's arguments, or `None` for an envelope without a call.
+    pub(crate) fn arguments(&self) -> Option<&[u8]> {
+        if !self.is_envelope() {
+            return Some(&self.body);
+        }
+        self.keyed_method()?;
+        // After the tag and the method come the lengths of the key and of a transaction's plan,
+        // then those two, and then the arguments.
+        let mut rest = self.body.get(1 + size_of::<u32>()..)?;
+        let mut skipped = usize::from(rest.try_get_u16().ok()?);
+        if self.is_transaction() {
+            skipped = skipped.checked_add(rest.try_get_u32().ok()?.try_into().ok()?)?;
+        }
+        rest.get(skipped..)
+    }
+
+    /// Returns `true` if a generated HTTP route has made the call.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn is_from_route(&self) -> bool {
+        let context = self
+            .extras
+            .as_ref()
+            .and_then(|extras| extras.context.as_ref());
+        context.is_some_and(MessageContext::is_from_route)
     }
 
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]

@@ -16,16 +16,43 @@ use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{Callback, Repeat, ReplyTo, StoredCall};
 use crate::persistence::{Durable, FailedCall};
-use crate::system::SystemExt;
+use crate::remote::indirect_arguments;
+use crate::system::{ActorSystem, SystemExt};
+use crate::wire::KindId;
+
+impl StoredCall {
+    /// Keeps the hosts of `kind` from handling this call of `P` without an argument that it sets.
+    pub(crate) fn guard_arguments<P: WireProtocol>(
+        mut self,
+        system: &ActorSystem,
+        kind: KindId,
+    ) -> Self {
+        indirect_arguments::declare(system, P::name(), P::methods, &mut self.body);
+        // This is not set for every call, because a rollback to version 0.1.4 would then stall them all.
+        self.needs_argument_check =
+            indirect_arguments::check_hosts(system, kind, &self.body).is_err();
+        self
+    }
+}
+
+/// Returns the call to store for a grain of this kind.
+fn stored<P: WireProtocol>(
+    system: &ActorSystem,
+    kind: &str,
+    message: P,
+) -> Result<StoredCall, StoreError> {
+    Ok(StoredCall::of(message)?.guard_arguments::<P>(system, KindId::of(kind)))
+}
 
 /// Returns the recipient of a durable send, and the call to store.
 fn addressed<P: WireProtocol, T, E>(
+    system: &ActorSystem,
     call: Call<'_, P, T, E>,
 ) -> Result<(EntityId, StoredCall), StoreError> {
     let (target, message) = call.into_parts();
     match (target.durable_kind(), target.address()) {
         (Some(kind), Some(Address::Grain { key, .. })) => {
-            Ok((EntityId::new(kind, key), StoredCall::of(message)?))
+            Ok((EntityId::new(kind, key), stored(system, kind, message)?))
         }
         _ if target.is_foreign_durable() || target.is_of_unknown_kind() => Err(rejected(format!(
             "`send_durable` cannot reach {}: its home is another datacenter with a store of its \
@@ -55,7 +82,8 @@ impl<A: Actor> Ctx<A> {
     where
         A: Durable,
     {
-        self.entity().send(addressed(call));
+        let system = self.system();
+        self.entity().send(addressed(&system, call));
     }
 
     /// Like [`send_durable`](Self::send_durable), but if the recipient returns `Err`, this grain gets
@@ -72,8 +100,9 @@ impl<A: Actor> Ctx<A> {
     {
         let entity = self.entity();
         let (_, on_error) = on_error(&self.this()).into_parts();
-        entity.send(addressed(call).and_then(|(to, mut call)| {
-            let on_error = StoredCall::of(on_error)?;
+        let system = self.system();
+        entity.send(addressed(&system, call).and_then(|(to, mut call)| {
+            let on_error = stored(&system, &entity.id.kind, on_error)?;
             call.reply_to = ReplyTo::Callback(Callback {
                 sender: entity.id.clone(),
                 method: on_error.method,
@@ -190,14 +219,15 @@ impl<G: Actor> ReminderSetup<'_, G> {
     ) {
         let entity = self.ctx.entity();
         let (_, message) = call(&self.ctx.this()).into_parts();
-        let stored = if is_reserved(&self.ctx.system(), &entity.id.kind, self.name) {
+        let system = self.ctx.system();
+        let call = if is_reserved(&system, &entity.id.kind, self.name) {
             Err(rejected(
                 "reminder names that start with `akt.task/` are reserved for tasks",
             ))
         } else {
-            StoredCall::of(message)
+            stored(&system, &entity.id.kind, message)
         };
-        set_reminder(&entity, self.name, stored, schedule);
+        set_reminder(&entity, self.name, call, schedule);
     }
 }
 

@@ -31,6 +31,8 @@ pub(crate) struct Target {
     /// What the policy and the hook see.
     pub(super) method: Arc<str>,
     caller: Caller,
+    /// A generated HTTP route subscribes.
+    is_from_route: bool,
 }
 
 impl Target {
@@ -61,7 +63,16 @@ impl Target {
             key: key.into(),
             method: method.into(),
             caller,
+            is_from_route: false,
         })
+    }
+
+    #[cfg(feature = "http")]
+    pub(crate) fn for_route(self) -> Self {
+        Self {
+            is_from_route: true,
+            ..self
+        }
     }
 
     pub(super) fn with_caller(self, caller: Caller) -> Self {
@@ -85,8 +96,11 @@ impl Target {
         call.body = body;
         call.sink = Some(Box::new(Waiter(sender)));
         call.deadline = Some(time::later(time::now(), CALL_TIMEOUT));
-        call.extras.get_or_insert_default().context =
-            Some(MessageContext::of_caller(self.caller.clone()));
+        let mut context = MessageContext::of_caller(self.caller.clone());
+        if self.is_from_route {
+            context = context.for_route();
+        }
+        call.extras.get_or_insert_default().context = Some(context);
         match &via {
             Via::Member(service) => {
                 if let Some(call) = service.call(via.node(), self.kind, &self.key, call) {

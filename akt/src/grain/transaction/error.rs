@@ -68,6 +68,7 @@ impl<E> TransactionError<E> {
     /// Returns the error of a transaction that is known to be aborted, after a fault of this call.
     pub(super) fn aborted(index: Option<usize>, fault: AskFault) -> Self {
         match fault {
+            fault if fault.is_unknown_handler() => Self::Aborted { index, fault },
             AskFault::Refused(reason) => Self::Unsupported(reason),
             // A released node without transactions refuses the envelope with this text. It sends no
             // other sign, so only the text tells that from a call with undecodable arguments.

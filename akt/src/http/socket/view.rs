@@ -21,7 +21,8 @@ use crate::actor::{AskFault, Caller};
 use crate::base::limits::socket::STALE_AFTER;
 use crate::base::time;
 use crate::dispatch::task;
-use crate::grain::live;
+use crate::grain::{Grain, live};
+use crate::http::grain::encode_arguments;
 use crate::http::method::{HttpMethod, ReadReply};
 use crate::http::problem::Problem;
 use crate::wire::Method;
@@ -40,6 +41,7 @@ struct ReaderHandle {
 /// A handler that is marked `http(watch)`.
 pub(in crate::http) struct View {
     method: &'static Method,
+    encode_arguments: fn(&Method, Bytes) -> Result<Bytes, Problem>,
     read: ReadReply,
     readers: Readers,
 }
@@ -63,9 +65,10 @@ impl Hash for Key {
 }
 
 impl View {
-    pub(in crate::http) fn new(handler: &HttpMethod) -> Self {
+    pub(in crate::http) fn new<G: Grain>(handler: &HttpMethod) -> Self {
         Self {
             method: handler.method,
+            encode_arguments: encode_arguments::<G>,
             read: handler.read,
             readers: Readers::default(),
         }
@@ -77,6 +80,7 @@ impl View {
         arguments: Bytes,
     ) -> Result<Follower, Problem> {
         let target = route.target()?;
+        let encoded = (self.encode_arguments)(self.method, arguments.clone())?;
         let key = Key {
             grain: route.call.key().to_owned(),
             arguments,
@@ -96,7 +100,7 @@ impl View {
         let (joins, joining) = mpsc::channel(MAX_JOINING);
         let refresh = Arc::default();
         let slot = Slot::new(&route, &refresh);
-        let view = live::Reader::new(target, self.method.id, key.arguments.clone());
+        let view = live::Reader::new(target, self.method.id, encoded);
         let handle = ReaderHandle {
             changes: changes.clone(),
             joins,

@@ -115,12 +115,20 @@ pub(in crate::remote) struct Body {
     /// Describes that HTTP client. Versions before 0.1.5 neither send nor read this.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) client: Option<Client>,
+    /// A generated HTTP route has made the call. Versions before 0.1.5 neither send nor read this.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_from_route: bool,
     headers: Headers,
 }
 
 impl Body {
     fn has_context(&self) -> bool {
         self.deadline.or(self.expiry).is_some() || !self.headers.is_empty()
+    }
+
+    /// In version 0.1.4, only a generated route has a requester, and no requester has a client.
+    fn is_from_route(&self) -> bool {
+        self.is_from_route || (self.has_requester && self.client.is_none())
     }
 
     /// Sets the origin of a call from a peer with these permissions. Only a member is believed, and a
@@ -173,10 +181,11 @@ impl Peer {
             outsider: outsider.credentials().cloned(),
             has_requester: context.requester().is_some(),
             client: context.requester().map(|it| it.arrival().client),
+            is_from_route: context.is_from_route(),
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
-        let has_origin = body.caller.is_some() || body.outsider.is_some();
+        let has_origin = body.caller.is_some() || body.outsider.is_some() || body.is_from_route;
         if body.has_context() || has_origin || body.sequence.is_some() || epoch.is_some() {
             let body = cbor::encode(&body);
             let limit = limits::REMOTE_CONTEXT_BYTES;
@@ -215,6 +224,10 @@ impl Peer {
             *context = Some(context.take().unwrap_or_default().for_delivery());
         }
         body.set_origin(call, permissions);
+        if body.is_from_route() {
+            let context = &mut call.extras.get_or_insert_default().context;
+            *context = Some(context.take().unwrap_or_default().for_route());
+        }
         Ok(body)
     }
 }

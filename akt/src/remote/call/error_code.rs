@@ -23,6 +23,8 @@ const BACKPRESSURE: u32 = 14;
 /// In the header's `fingerprint`, refines [`BACKPRESSURE`]. Version 0.1.1 would take a new code for
 /// a permanent error.
 const OVERLOADED: u32 = 1;
+/// Refines [`BACKPRESSURE`] in the same way, so that it stays transient on version 0.1.4.
+const UNKNOWN_ARGUMENT: u32 = 2;
 const REFUSED: u32 = 15;
 const NO_GRAINS: u32 = 16;
 const NO_SUCH_GRAIN_KIND: u32 = 17;
@@ -156,6 +158,10 @@ fn send_code(fault: &SendFault, header: &mut Header, text: &mut Arc<str>) -> u32
             header.fingerprint = OVERLOADED;
             BACKPRESSURE
         }
+        SendFault::UnknownArgument(why) => {
+            header.fingerprint = UNKNOWN_ARGUMENT;
+            with_text(text, why, BACKPRESSURE)
+        }
         SendFault::NoGrains => NO_GRAINS,
         SendFault::NoSuchGrainKind => NO_SUCH_GRAIN_KIND,
         SendFault::GrainMoving => GRAIN_MOVING,
@@ -234,6 +240,9 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         LOCAL_ONLY => AskFault::NotSent(SendFault::LocalOnly),
         NOT_REMOTE => AskFault::NotSent(SendFault::NotRemote),
         BACKPRESSURE if fingerprint == OVERLOADED => SendFault::Overloaded.into(),
+        BACKPRESSURE if fingerprint == UNKNOWN_ARGUMENT => {
+            SendFault::UnknownArgument(text()).into()
+        }
         BACKPRESSURE => AskFault::NotSent(SendFault::Backpressure),
         NO_GRAINS => AskFault::NotSent(SendFault::NoGrains),
         NO_SUCH_GRAIN_KIND => AskFault::NotSent(SendFault::NoSuchGrainKind),

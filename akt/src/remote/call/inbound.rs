@@ -165,6 +165,7 @@ impl Inbound {
                 WhenFull::Reject
             },
             outsider: self.caller.identity.clone(),
+            checks_arguments: false,
             extras: None,
         };
         if let Some(context) = context {

@@ -33,8 +33,11 @@ pub(crate) const EXTENDED: u64 = 4;
 pub(crate) const LZ4: u64 = 8;
 /// The node decompresses Zstandard.
 pub(crate) const ZSTD: u64 = 16;
+/// The node refuses a strict call that sets an argument which it does not know.
+pub(crate) const CHECKS_ARGUMENTS: u64 = 32;
 /// The optional features of this build, one bit each. A peer's unknown bits are ignored.
-pub(crate) const FEATURES: u64 = GRAIN_CONTROL | REPLY_FAULTS | EXTENDED | LZ4 | ZSTD;
+pub(crate) const FEATURES: u64 =
+    GRAIN_CONTROL | REPLY_FAULTS | EXTENDED | LZ4 | ZSTD | CHECKS_ARGUMENTS;
 
 /// The reason a node refused a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

@@ -8,6 +8,7 @@ use core::time::Duration;
 use std::collections::BTreeSet;
 
 use super::names::{REDACTED, agree, meet, present};
+use super::set_arguments::SET_ARGUMENTS;
 use super::value::{Cursor, write_count};
 pub(crate) use super::value::{Field, Record as Composite};
 use super::{DEPTH, METADATA_PREFIX, Tag};
@@ -42,6 +43,13 @@ impl<'a> Composite<'a> {
     pub(crate) fn field(&self, name: &str) -> Option<&'a [u8]> {
         let field = self.fields.iter().find(|field| field.names == name)?;
         Some(field.value)
+    }
+
+    /// Encodes a call's arguments with these notes. It keeps only the one that says which are set.
+    pub(crate) fn with_call_notes(&self, notes: &[Field<'_>]) -> Vec<u8> {
+        let own = self.fields.iter();
+        let kept = own.filter(|field| field.names == SET_ARGUMENTS);
+        self.with_notes(&kept.chain(notes).copied().collect::<Vec<_>>())
     }
 
     /// Encodes the value with these notes instead of the ones that it has.

@@ -37,11 +37,12 @@ pub(crate) mod json;
 mod names;
 mod part;
 mod reader;
+mod set_arguments;
 #[cfg(test)]
 mod tests;
 #[cfg(feature = "persistence")]
 mod unknown;
-#[cfg(feature = "persistence")]
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 mod value;
 mod writer;
 
@@ -54,6 +55,7 @@ pub(crate) use dropped::FieldUsage;
 pub use part::{Part, Storable, part_by, part_of, stored_part_of};
 pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};
+pub(crate) use set_arguments::{ArgumentWriter, SetArguments};
 #[cfg(feature = "persistence")]
 pub(crate) use unknown::{UnknownFields, read_noting_missing};
 #[cfg(feature = "persistence")]
@@ -63,6 +65,7 @@ pub(crate) use value::{read_metadata, write_with_metadata};
 pub use writer::{NamedWriter, PartWriter};
 
 use crate::base::limits::WIRE_DEPTH;
+use crate::wire::Schema;
 
 /// The nesting limit. A recursive type uses up to three levels for each one that rkyv counts: the
 /// struct, its list and the element.
@@ -155,6 +158,8 @@ pub struct Arguments {
     /// A hash of the current names, which alone distinguish two arguments of the same type.
     pub(crate) fingerprint: u64,
     pub(super) default: DefaultArgument,
+    /// `false` for the fields of a stored state, which are named in the same way.
+    pub(super) is_of_handler: bool,
 }
 
 /// Returns the default of the named argument, if it has one.
@@ -168,6 +173,7 @@ impl Arguments {
             names,
             fingerprint: names::fingerprint(names),
             default: |_| None,
+            is_of_handler: false,
         }
     }
 
@@ -180,6 +186,12 @@ impl Arguments {
 }
 
 impl Arguments {
+    /// Returns the value that an argument gets if a call omits it.
+    fn default_of<T: Schema>(&self, names: &str) -> Option<T> {
+        let declared = (self.default)(names).and_then(|default| default.downcast::<T>().ok());
+        declared.map(|default| *default).or_else(T::missing)
+    }
+
     /// Returns the current and former names of the argument at `index`.
     #[cfg(feature = "http")]
     pub(crate) fn names_at(&self, index: usize) -> Option<&'static str> {

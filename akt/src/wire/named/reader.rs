@@ -713,10 +713,8 @@ impl<'a> NamedParts<'a> {
             return self.read(part, T::take).map_err(|error| error.within(name));
         }
         self.note_missing(name);
-        let default = (arguments.default)(name).and_then(|default| default.downcast::<T>().ok());
-        default
-            .map(|default| *default)
-            .or_else(T::missing)
+        arguments
+            .default_of(name)
             .ok_or_else(|| NamedError::missing(name))
     }
 

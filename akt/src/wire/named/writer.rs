@@ -339,6 +339,20 @@ impl PartWriter<'_, '_> {
         self.write(name, |out| (part.put)(value, out));
     }
 
+    pub(super) fn purpose(&self) -> Purpose {
+        self.out.purpose()
+    }
+
+    /// Returns the offset at which the value of the next field will begin, if it has this name.
+    pub(super) fn value_offset(&self, name: &str) -> usize {
+        self.out.out.pos() + size_of::<u16>() + name.len() + size_of::<u32>()
+    }
+
+    /// Returns the bytes from `offset` on, unless they exceed the buffer's limit.
+    pub(super) fn written_from(&self, offset: usize) -> Option<&[u8]> {
+        self.out.out.as_slice().get(offset..self.out.out.pos())
+    }
+
     pub(crate) fn write(&mut self, name: &str, write: impl FnOnce(&mut NamedWriter<'_>)) {
         if self
             .out

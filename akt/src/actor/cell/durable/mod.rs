@@ -442,7 +442,11 @@ impl Turn {
         if authorization != Authorization::Refused {
             message.set_inbound(envelope);
         } else if envelope.sink.is_some() {
-            envelope.refuse(SendFault::Unauthorized.into());
+            let fault = match envelope.keyed_method() {
+                Some(keyed) if method.is_none() => AskFault::unknown_handler(keyed),
+                _ => SendFault::Unauthorized.into(),
+            };
+            envelope.refuse(fault);
         } else {
             self.note_refused(method.unwrap_or("<remote>"));
         }

@@ -111,15 +111,19 @@ fn open_due(
     if is_accepted && let Some(field) = differences.first_unknown() {
         warn_of_unknown_field(entity, call.method, field);
     }
-    // A sender that gets a response decides itself whether to retry.
-    if !is_accepted && !matches!(call.reply_to, ReplyTo::Requester(_)) {
-        let refusal = entity
-            .core()
-            .due_call(step)
-            .and_then(|call| call.refusal.take());
-        return Err(refusal.unwrap_or_else(|| "no handler accepts the call".to_owned()));
+    if is_accepted {
+        return Ok(next);
     }
-    Ok(next)
+    let refusal = entity
+        .core()
+        .due_call(step)
+        .and_then(|call| call.refusal.take());
+    match (refusal, call.reply_to) {
+        (Some(refusal), _) => Err(refusal),
+        // A sender that has got a response decides itself whether to retry.
+        (None, ReplyTo::Requester(_)) => Ok(next),
+        (None, _) => Err("no handler accepts the call".to_owned()),
+    }
 }
 
 /// Warns once for each handler. A field that a later release has added cannot be told from one that this
@@ -237,6 +241,14 @@ impl ReplySink for Responder {
 
     fn fault(self: Box<Self>, fault: AskFault) {
         let step = &self.tracker.step;
+        // The call waits for an upgraded host, since a deploy can outlast the sender's retries.
+        if fault.is_unknown_argument()
+            && let Some(call) = step.entity.core().due_call(step.number)
+            && call.reply == ReplyUse::Held
+        {
+            call.refusal = Some(fault.to_string());
+            return;
+        }
         let reply = step
             .entity
             .core()

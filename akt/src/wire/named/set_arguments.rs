@@ -1,0 +1,168 @@
+//! Records which arguments a call sets, so that a host can tell whether it may skip an unknown one.
+//!
+//! Only the caller knows the default of a new argument, and only the host knows which arguments its
+//! handler has. So the caller appends a note to the argument list, which every release skips, and the
+//! host compares the note with its own names.
+//!
+//! ```text
+//! note = required:u16 optional:u16 is_strict:u8      one bit for each position in the list
+//! ```
+
+use super::names::{meet, present};
+use super::value::Record;
+use super::{Arguments, NamedWriter, PartWriter, Tag, part_of};
+use crate::wire::{AlignedBuffer, Purpose, Schema};
+
+/// The name of the note.
+pub(super) const SET_ARGUMENTS: &str = "akt.set";
+
+/// The tag and the length of the note's value.
+const HEAD: [u8; 5] = [Tag::Bytes as u8, 5, 0, 0, 0];
+
+/// The length after which a name is cut off in an error, since a peer has chosen it.
+const NAME_BYTES: usize = 64;
+
+/// The positions of the arguments that a call sets.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Positions {
+    /// Those without a default.
+    required: u16,
+    /// Those whose value differs from their default.
+    optional: u16,
+}
+
+/// Writes an argument list, and then its note.
+pub(crate) struct ArgumentWriter<'p, 'w, 'a> {
+    parts: &'p mut PartWriter<'w, 'a>,
+    arguments: &'static Arguments,
+    position: usize,
+    set: Positions,
+}
+
+impl<'p, 'w, 'a> ArgumentWriter<'p, 'w, 'a> {
+    pub(crate) fn new(parts: &'p mut PartWriter<'w, 'a>, arguments: &'static Arguments) -> Self {
+        Self {
+            parts,
+            arguments,
+            position: 0,
+            set: Positions::default(),
+        }
+    }
+
+    /// Writes the next argument.
+    pub(crate) fn write<T: Schema>(&mut self, value: &T) {
+        let names = self.arguments.names.get(self.position).copied();
+        let names = names.unwrap_or_default();
+        let start = self.parts.value_offset(names);
+        self.parts.part(names, value, part_of());
+
+        if self.has_note() {
+            match self.arguments.default_of::<T>(names) {
+                Some(default) => self.note_optional(start, &|out| default.put(out)),
+                None => self.note_required(),
+            }
+        }
+        self.position += 1;
+    }
+
+    /// A comparison must give the same bytes as in earlier releases.
+    fn has_note(&self) -> bool {
+        self.arguments.is_of_handler && !matches!(self.parts.purpose(), Purpose::Comparison(_))
+    }
+
+    /// A new argument needs a default, so a stored call that outlives a required one has met a release
+    /// that removed it. That call must not wait.
+    fn note_required(&mut self) {
+        if self.parts.purpose() == Purpose::Transfer {
+            self.set.required |= 1 << self.position;
+        }
+    }
+
+    /// Compares encodings, because an argument need not implement `PartialEq`. The value is not encoded
+    /// again, which would take a stream a second time.
+    fn note_optional(&mut self, start: usize, write_default: &dyn Fn(&mut NamedWriter<'_>)) {
+        let mut default = AlignedBuffer::new().with_purpose(self.parts.purpose());
+        write_default(&mut NamedWriter::new(&mut default, None));
+        if self.parts.written_from(start) != Some(default.as_slice()) {
+            self.set.optional |= 1 << self.position;
+        }
+    }
+
+    /// Appends the note, unless the call sets nothing.
+    pub(crate) fn finish(self) {
+        if self.set == Positions::default() {
+            return;
+        }
+        self.parts.write(SET_ARGUMENTS, |out| {
+            out.raw(&HEAD);
+            out.raw(&self.set.required.to_le_bytes());
+            out.raw(&self.set.optional.to_le_bytes());
+            out.raw(&[u8::from(false)]);
+        });
+    }
+}
+
+/// The arguments that an encoded call sets.
+pub(crate) struct SetArguments<'a> {
+    list: Record<'a>,
+    set: Positions,
+    /// The caller wants a refusal, whatever the host's own setting is.
+    pub(crate) is_strict: bool,
+    /// Where `is_strict` is in the encoded list.
+    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
+    strict_offset: usize,
+}
+
+impl<'a> SetArguments<'a> {
+    /// Returns `None` if the call sets nothing, is malformed, or was encoded before version 0.1.5.
+    pub(crate) fn read(encoded: &'a [u8]) -> Option<Self> {
+        let list = Record::parse(encoded)?;
+        let mut fields = list.fields.iter();
+        let note = fields.rfind(|field| field.names == SET_ARGUMENTS)?.value;
+        let (required, rest) = note.strip_prefix(&HEAD)?.split_first_chunk()?;
+        let (optional, strict) = rest.split_first_chunk()?;
+        Some(Self {
+            list,
+            set: Positions {
+                required: u16::from_le_bytes(*required),
+                optional: u16::from_le_bytes(*optional),
+            },
+            is_strict: *strict.first()? != 0,
+            strict_offset: strict.as_ptr().addr() - encoded.as_ptr().addr(),
+        })
+    }
+
+    /// Makes every host that reads the note refuse the call if it lacks one of the arguments.
+    #[cfg(feature = "remote")]
+    pub(crate) fn make_strict(encoded: &mut [u8]) {
+        let offset = SetArguments::read(encoded).map(|set| set.strict_offset);
+        if let Some(flag) = offset.and_then(|offset| encoded.get_mut(offset)) {
+            *flag = u8::from(true);
+        }
+    }
+
+    /// Returns the name of an argument that is set, and that is not one of `known`.
+    pub(crate) fn first_unknown(&self, known: &Arguments) -> Option<&'a str> {
+        let mut set = self.names(self.set.required | self.set.optional);
+        let unknown = set.find(|names| !known.names.iter().any(|known| meet(known, names)));
+        unknown.map(shown)
+    }
+
+    /// Returns the name of an argument that has a default, and another value. Only such an argument can
+    /// have been added by a compatible release.
+    #[cfg(feature = "remote")]
+    pub(crate) fn first_optional(&self) -> Option<&'a str> {
+        self.names(self.set.optional).next().map(shown)
+    }
+
+    fn names(&self, positions: u16) -> impl Iterator<Item = &'a str> {
+        let fields = (0..u16::BITS).zip(&self.list.fields);
+        let set = fields.filter(move |(position, _)| positions & (1 << position) != 0);
+        set.map(|(_, field)| field.names)
+    }
+}
+
+fn shown(names: &str) -> &str {
+    let name = present(names);
+    name.split_at(name.floor_char_boundary(NAME_BYTES)).0
+}

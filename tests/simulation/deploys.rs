@@ -1,0 +1,548 @@
+//! Calls from an upgraded node to hosts that lack a new argument or a new handler.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use akt::actor::SendFault;
+use akt::grain::TransactionError;
+use akt::node::NodeBuilder;
+use akt::persistence::store::{EntityId, RecordId, Store};
+use akt::prelude::*;
+use akt::saga::{Saga, SagaCtx};
+use akt::testkit::sim::Simulation;
+use akt::wire::MethodId;
+use akt::{Defaults, Node};
+use akt_tests::support::Warnings;
+
+use crate::simulation::SECOND;
+
+const KEYS: u64 = 18;
+
+/// The placement of the keys depends on it, and each test needs some on both releases.
+const SEED: u64 = 1;
+
+#[message(name = "Totals")]
+#[derive(Debug, Default, Clone, Copy, PartialEq)]
+pub struct Totals {
+    charges: u64,
+    dry_runs: u64,
+}
+
+impl Totals {
+    fn count(&mut self, is_dry_run: bool) {
+        self.dry_runs += u64::from(is_dry_run);
+        self.charges += u64::from(!is_dry_run);
+    }
+}
+
+/// Declares a durable grain and another one, with what both releases have.
+macro_rules! release {
+    ({ $($handlers:tt)* } { $($durable:tt)* }) => {
+        #[grain(key = u64, name = "Card", durable)]
+        #[derive(Default)]
+        pub struct Card {
+            totals: Totals,
+        }
+
+        #[handlers]
+        impl Card {
+            /// With a hook, a host must name the handler of a keyed call before it opens the call.
+            #[on(call)]
+            fn check(&self, _call: &akt::actor::CallInfo) -> bool {
+                true
+            }
+
+            #[handler]
+            pub fn totals(&self) -> Totals {
+                self.totals
+            }
+
+            $($handlers)*
+            $($durable)*
+        }
+
+        #[grain(key = u64, name = "Meter")]
+        #[derive(Default)]
+        pub struct Meter {
+            totals: Totals,
+        }
+
+        #[handlers]
+        impl Meter {
+            $($handlers)*
+        }
+    };
+}
+
+mod old {
+    use super::*;
+
+    release! {
+        {
+            #[handler]
+            pub fn charge(&mut self, _amount: u64, _memo: Option<String>) -> Totals {
+                self.totals.count(false);
+                self.totals
+            }
+        } {}
+    }
+}
+
+mod new {
+    use super::*;
+
+    release! {
+        {
+            #[handler]
+            pub fn charge(
+                &mut self,
+                _amount: u64,
+                _memo: Option<String>,
+                #[default(false)] dry_run: bool,
+            ) -> Totals {
+                self.totals.count(dry_run);
+                self.totals
+            }
+        } {
+            #[handler]
+            pub fn refund(&mut self) {}
+
+            #[handler]
+            pub fn charge_other(&mut self, to: u64, dry_run: bool, ctx: &mut Ctx<Self>) {
+                let card = ctx.grain::<Self>(to);
+                ctx.send_durable(card.charge(1, None, dry_run));
+            }
+
+            #[handler]
+            pub fn remind(&mut self, dry_run: bool, ctx: &mut Ctx<Self>) {
+                ctx.reminder("charge").once(60 * SECOND, |card| card.charge(1, None, dry_run));
+            }
+        }
+    }
+}
+
+use new::{Card, Meter};
+
+/// A dry run, made by each kind of step.
+#[message]
+enum Rehearsal {
+    Durable(u64),
+    InMemory(u64),
+    Transaction(u64, u64),
+}
+
+impl Saga for Rehearsal {
+    const NAME: &'static str = "Rehearsal";
+    const ATTEMPTS: u32 = 2;
+    type Output = Totals;
+    type Error = String;
+
+    async fn run(self, ctx: &mut SagaCtx) -> Result<Totals, String> {
+        Ok(match self {
+            Self::Durable(key) => {
+                let card = ctx.grain::<Card>(key);
+                ctx.call(card.charge(1, None, true)).await
+            }
+            Self::InMemory(key) => {
+                let meter = ctx.grain::<Meter>(key);
+                ctx.call(meter.charge(1, None, true)).await
+            }
+            Self::Transaction(first, second) => {
+                let first = ctx.grain::<Card>(first);
+                let second = ctx.grain::<Card>(second);
+                let calls = (first.totals(), second.charge(1, None, true));
+                ctx.transaction(calls)
+                    .await
+                    .map_err(|error| error.to_string())?
+                    .1
+            }
+        })
+    }
+}
+
+/// How a node treats unknown arguments.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Setting {
+    V1,
+    V2,
+    V1ButRefusing,
+    V2ButLenient,
+    /// Its peers take it for a node with akt 0.1.4.
+    Released,
+}
+
+impl Setting {
+    fn apply(self, node: NodeBuilder) -> NodeBuilder {
+        match self {
+            Self::V1 => node,
+            Self::V2 => node.defaults(Defaults::V2),
+            Self::V1ButRefusing => node.system(|system| system.refuse_unknown_arguments(true)),
+            Self::V2ButLenient => node
+                .system(|system| system.refuse_unknown_arguments(false))
+                .defaults(Defaults::V2),
+            Self::Released => node.remote(|remote| remote.__announce_no_argument_check()),
+        }
+    }
+}
+
+/// Three nodes, of which the first runs the new release.
+struct Deploy {
+    sim: Simulation,
+    upgraded: Arc<AtomicUsize>,
+    /// The keys whose cards are on the first node, and those on the others.
+    on_new: Vec<u64>,
+    on_old: Vec<u64>,
+}
+
+impl Deploy {
+    fn start(caller: Setting, hosts: Setting) -> Self {
+        let upgraded = Arc::new(AtomicUsize::new(1));
+        let count = Arc::clone(&upgraded);
+        let mut sim = Simulation::new(SEED, 3, move |index, node| {
+            if index >= count.load(Ordering::Relaxed) {
+                return hosts.apply(node).grain::<old::Card>().grain::<old::Meter>();
+            }
+            let node = caller.apply(node).grain::<Card>().grain::<Meter>();
+            node.saga::<Rehearsal>()
+        });
+        sim.start_all();
+        let mut deploy = Self {
+            sim,
+            upgraded,
+            on_new: Vec::new(),
+            on_old: Vec::new(),
+        };
+        deploy.sim.run_for(5 * SECOND);
+        for key in 0..KEYS {
+            match deploy.run(move |node| async move { node.grain::<Card>(key).refund().await }) {
+                Ok(()) => deploy.on_new.push(key),
+                Err(_) => deploy.on_old.push(key),
+            }
+        }
+        assert!(
+            deploy.on_new.len() >= 2 && deploy.on_old.len() >= 6,
+            "{:?}",
+            deploy.on_new
+        );
+        deploy
+    }
+
+    fn run<F: Future<Output: Send + 'static> + Send>(
+        &mut self,
+        work: impl FnOnce(Node) -> F + Send + 'static,
+    ) -> F::Output {
+        self.sim.run_on(0, work)
+    }
+
+    fn finish(&mut self) {
+        for node in 1..3 {
+            self.sim.shutdown(node);
+            self.upgraded.store(node + 1, Ordering::Relaxed);
+            self.sim.start_all();
+        }
+        self.sim.run_for(5 * SECOND);
+    }
+
+    fn totals(&mut self, key: u64) -> Totals {
+        self.run(move |node| async move { node.grain::<Card>(key).totals().await.unwrap() })
+    }
+
+    /// Counts the stored calls behind the reserved method that makes akt 0.1.4 postpone them.
+    fn hidden_from_released(&mut self) -> usize {
+        let store = self.sim.store(0).clone();
+        let records = self.run(|_| async move {
+            let first = RecordId {
+                entity: EntityId::new("Card", Vec::new()),
+                name: "".into(),
+            };
+            let store = store.inspectable().unwrap();
+            store.scheduled(&first, 99).await.unwrap()
+        });
+        let method = MethodId::of("akt.durable.checked").0.to_le_bytes();
+        let is_hidden = |data: &[u8]| data.windows(method.len()).any(|bytes| bytes == method);
+        records
+            .iter()
+            .filter(|record| is_hidden(&record.data))
+            .count()
+    }
+
+    fn call(&mut self, way: Way, key: u64, dry_run: bool) -> Result<(), AskError> {
+        let near = self.on_new[0];
+        let far = self.on_old[0];
+        self.run(move |node| way.charge(node, key, Partners { near, far }, dry_run))
+    }
+}
+
+/// The other cards of transactions. The first is on the new release, and the second on the old one.
+struct Partners {
+    near: u64,
+    far: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Way {
+    Ask,
+    Tell,
+    Keyed,
+    TransactionWithNewHost,
+    TransactionWithOldHost,
+}
+
+impl Way {
+    const ALL: [Self; 5] = [
+        Self::Ask,
+        Self::Tell,
+        Self::Keyed,
+        Self::TransactionWithNewHost,
+        Self::TransactionWithOldHost,
+    ];
+
+    async fn charge(
+        self,
+        node: Node,
+        key: u64,
+        partners: Partners,
+        dry_run: bool,
+    ) -> Result<(), AskError> {
+        let card = node.grain::<Card>(key);
+        let call = card.charge(1, None, dry_run);
+        let partner = match self {
+            Self::Ask => return call.await.map(drop),
+            Self::Tell => return call.tell().map_err(|error| error.fault().clone().into()),
+            Self::Keyed => return call.idempotency_key(dry_run.to_string()).await.map(drop),
+            Self::TransactionWithNewHost => node.grain::<Card>(partners.near),
+            Self::TransactionWithOldHost => node.grain::<Card>(partners.far),
+        };
+        let transaction = node.transaction((partner.totals(), call));
+        match transaction
+            .idempotency_key(format!("{self:?} {dry_run}"))
+            .await
+        {
+            Ok(_) => Ok(()),
+            Err(TransactionError::Aborted {
+                index: Some(1),
+                fault,
+            }) => Err(fault),
+            Err(other) => panic!("{other:?}"),
+        }
+    }
+}
+
+fn totals(charges: u64, dry_runs: u64) -> Totals {
+    Totals { charges, dry_runs }
+}
+
+#[track_caller]
+fn assert_unknown_argument(result: &Result<(), AskError>, case: &str) {
+    let Err(error @ AskError::NotSent(SendFault::UnknownArgument(reason))) = result else {
+        panic!("{case}: {result:?}");
+    };
+    assert!(error.is_transient() && error.not_delivered(), "{case}");
+    assert!(reason.contains("`dry_run`"), "{case}: {reason}");
+}
+
+#[test]
+fn call_that_sets_an_unknown_argument_is_refused_until_the_deploy_ends() {
+    use Setting::{Released, V1, V1ButRefusing, V2};
+    for (caller, hosts) in [(V2, V2), (V1ButRefusing, V1), (V1, V2), (V2, Released)] {
+        let mut deploy = Deploy::start(caller, hosts);
+        let key = deploy.on_old[1];
+        let ways = Way::ALL.len() as u64;
+        for way in Way::ALL {
+            let case = format!("{caller:?} to {hosts:?}, {way:?}");
+            let result = deploy.call(way, key, true);
+            // Otherwise the host refuses the tell, which is a dead letter there.
+            if way != Way::Tell || hosts == Released {
+                assert_unknown_argument(&result, &case);
+            }
+            assert_eq!(deploy.call(way, key, false), Ok(()), "{case}");
+        }
+        assert_eq!(
+            deploy.totals(key),
+            totals(ways, 0),
+            "{caller:?} to {hosts:?}"
+        );
+        assert_eq!(deploy.call(Way::Ask, deploy.on_new[1], true), Ok(()));
+
+        // The retries use the same idempotency keys.
+        deploy.finish();
+        for way in Way::ALL {
+            assert_eq!(deploy.call(way, key, true), Ok(()), "{way:?}");
+        }
+        assert_eq!(
+            deploy.totals(key),
+            totals(ways, ways),
+            "{caller:?} to {hosts:?}"
+        );
+    }
+}
+
+#[test]
+fn without_the_setting_each_node_warns_once() {
+    use Setting::{Released, V1, V2ButLenient};
+    for (caller, hosts) in [(V1, V1), (V2ButLenient, V2ButLenient), (V1, Released)] {
+        let mut deploy = Deploy::start(caller, hosts);
+        let key = deploy.on_old[1];
+        let warnings = Warnings::capture();
+        deploy.call(Way::Ask, key, false).unwrap();
+        assert!(!warnings.take().contains("dry_run"));
+
+        for way in Way::ALL {
+            assert_eq!(deploy.call(way, key, true), Ok(()), "{way:?}");
+        }
+        assert_eq!(deploy.totals(key), totals(1 + Way::ALL.len() as u64, 0));
+        let logged = warnings.take();
+        assert_eq!(
+            logged.matches("handling calls without").count(),
+            1,
+            "{logged}"
+        );
+        let by_caller = logged.matches("skips this argument").count();
+        assert_eq!(by_caller, usize::from(hosts == Released), "{logged}");
+    }
+}
+
+#[test]
+fn host_accepts_an_optional_argument_that_it_knows() {
+    let mut deploy = Deploy::start(Setting::V2, Setting::V1);
+    let key = deploy.on_old[0];
+    deploy.run(move |node| async move {
+        let card = node.grain::<Card>(key);
+        let charge = || card.charge(1, Some("lunch".to_owned()), false);
+        assert_eq!(charge().await, Ok(totals(1, 0)));
+        assert_eq!(charge().idempotency_key("k").await, Ok(totals(2, 0)));
+    });
+}
+
+#[test]
+fn released_host_with_the_same_handlers_gets_every_call() {
+    let mut sim = Simulation::new(SEED, 3, |index, node| {
+        let setting = if index == 0 {
+            Setting::V2
+        } else {
+            Setting::Released
+        };
+        setting.apply(node).grain::<Card>()
+    });
+    sim.start_all();
+    sim.run_on(0, |node| async move {
+        for key in 0..KEYS {
+            let card = node.grain::<Card>(key);
+            let other = node.grain::<Card>(KEYS + key);
+            let dry_run = || card.charge(1, None, true);
+            dry_run().await.unwrap();
+            dry_run().idempotency_key("k").await.unwrap();
+            let both = node.transaction((dry_run(), other.charge(1, None, true)));
+            assert_eq!(both.await, Ok((totals(0, 3), totals(0, 1))));
+        }
+    });
+}
+
+#[test]
+fn stored_calls_wait_for_an_upgraded_host() {
+    use Setting::{Released, V1, V2};
+    for (caller, hosts) in [(V2, V1), (V1, V2), (V2, Released)] {
+        let case = format!("{caller:?} to {hosts:?}");
+        let mut deploy = Deploy::start(caller, hosts);
+        let [sender, partner, ..] = deploy.on_new[..] else {
+            unreachable!()
+        };
+        let [sent, sent_default, stepped, in_transaction, ..] = deploy.on_old[..] else {
+            unreachable!()
+        };
+        let meters = (0..6).map(|key| (format!("meter {key}"), Rehearsal::InMemory(key)));
+        let mut sagas = BTreeMap::from_iter(meters);
+        sagas.insert("step".to_owned(), Rehearsal::Durable(stepped));
+        let transaction = Rehearsal::Transaction(partner, in_transaction);
+        sagas.insert("transaction".to_owned(), transaction);
+        let ids: Vec<_> = sagas.keys().cloned().collect();
+        deploy.run(move |node| async move {
+            let card = node.grain::<Card>(sender);
+            card.charge_other(sent, true).await.unwrap();
+            card.charge_other(sent_default, false).await.unwrap();
+            for (id, input) in sagas {
+                node.saga::<Rehearsal>(id).start(input).await.unwrap();
+            }
+        });
+
+        // A step's own retries would have ended by now.
+        deploy.sim.set_step(SECOND / 50);
+        deploy.sim.run_for(10 * SECOND);
+        for key in [sent, stepped, in_transaction] {
+            assert_eq!(deploy.totals(key), totals(0, 0), "{case}");
+        }
+        assert_eq!(deploy.totals(sent_default), totals(1, 0), "{case}");
+        // Without such a host, the send and the step stay in the form that a rollback can handle.
+        let expected = if hosts == Released { 2 } else { 0 };
+        assert_eq!(deploy.hidden_from_released(), expected, "{case}");
+
+        deploy.finish();
+        deploy.sim.run_for(70 * SECOND);
+        for id in ids {
+            let saga = id.clone();
+            let result =
+                deploy.run(|node| async move { node.saga::<Rehearsal>(saga).result().await });
+            assert_eq!(result, Ok(totals(0, 1)), "{case}: {id}");
+        }
+        assert_eq!(deploy.totals(sent), totals(0, 1), "{case}");
+    }
+}
+
+#[test]
+fn reminder_waits_while_its_grain_is_on_an_older_host() {
+    let mut deploy = Deploy::start(Setting::V2, Setting::V1);
+    let [rehearsed, charged, ..] = deploy.on_new[..] else {
+        unreachable!()
+    };
+    deploy.run(move |node| async move {
+        node.grain::<Card>(rehearsed).remind(true).await.unwrap();
+        node.grain::<Card>(charged).remind(false).await.unwrap();
+    });
+    let on_old_release = |deploy: &mut Deploy, key| {
+        let read = move |node: Node| async move { node.grain::<old::Card>(key).totals().await };
+        deploy.sim.run_on(1, read).unwrap()
+    };
+
+    deploy.sim.shutdown(0);
+    deploy.sim.set_step(SECOND / 50);
+    deploy.sim.run_for(70 * SECOND);
+    assert_eq!(on_old_release(&mut deploy, rehearsed), totals(0, 0));
+    assert_eq!(on_old_release(&mut deploy, charged), totals(1, 0));
+
+    deploy.sim.start_all();
+    deploy.finish();
+    deploy.sim.run_for(70 * SECOND);
+    assert_eq!(deploy.totals(rehearsed), totals(0, 1));
+}
+
+#[test]
+fn call_to_a_new_handler_is_transient() {
+    let mut deploy = Deploy::start(Setting::V1, Setting::V1);
+    let near = deploy.on_new[0];
+    let far = deploy.on_old[0];
+    deploy.run(move |node| async move {
+        let near = node.grain::<Card>(near);
+        let far = node.grain::<Card>(far);
+        let transaction = node.transaction((near.refund(), far.refund())).await;
+        let Err(TransactionError::Aborted { fault, .. }) = transaction else {
+            panic!("{transaction:?}");
+        };
+        let plain = far.refund().await.unwrap_err();
+        let keyed = far.refund().idempotency_key("k").await.unwrap_err();
+        for error in [plain, keyed, fault] {
+            assert!(matches!(error, AskError::Refused(_)), "{error:?}");
+            assert!(error.is_transient() && error.not_delivered(), "{error}");
+        }
+
+        // No deploy ends this refusal.
+        let meter = node.grain::<Meter>(0);
+        let keyed = meter.charge(1, None, false).idempotency_key("k").await;
+        assert!(!keyed.unwrap_err().is_transient());
+    });
+    deploy.finish();
+    let retry = move |node: Node| async move {
+        node.grain::<Card>(far).refund().idempotency_key("k").await
+    };
+    assert_eq!(deploy.run(retry), Ok(()));
+}
