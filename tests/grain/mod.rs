@@ -6,3 +6,4 @@ mod eviction;
 mod failure;
 mod options;
 mod references;
+mod timeouts;

@@ -13,8 +13,9 @@ use once_cell::sync::OnceCell;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::grant::is_revoked;
 use crate::actor::refs::address::Address;
-use crate::actor::refs::target::{Activations, Relocatable};
+use crate::actor::refs::target::{Activations, DefaultTimeout, Relocatable};
 use crate::actor::{ActorPath, AnyRef, SendFault, StopKind, StopReason};
+use crate::base::limits::REMOTE_ASK_TIMEOUT;
 use crate::grain::client::{Gateway, Members};
 use crate::grain::delivery::Rejection;
 use crate::grain::entry::Entry;
@@ -24,7 +25,7 @@ use crate::grain::router::grain;
 use crate::grain::service::{Service, host_of};
 use crate::grain::subscription::subscribe;
 use crate::grain::vtable::{AnyKey, KindVTable};
-use crate::remote::{Locator, hash_of};
+use crate::remote::{Locator, Remote, hash_of};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KeyError};
 
@@ -370,6 +371,20 @@ impl Route {
             Some(owner) => owner.pace(grain(kind, bytes)),
             None => host.pace(None),
         }
+    }
+
+    /// Applies wherever the grain is, because it can move to this node while the ask waits.
+    pub(super) fn default_timeout(&self) -> Option<DefaultTimeout> {
+        let system = self.system();
+        if !system.switches().times_out_local_grain_asks {
+            return None;
+        }
+        let (host, _) = self.host_and_key().ok()?;
+        let remote = host.router.remote();
+        Some(DefaultTimeout {
+            limit: remote.map_or(REMOTE_ASK_TIMEOUT, Remote::ask_timeout),
+            runtime: system.runtime().clone(),
+        })
     }
 
     pub(super) fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {

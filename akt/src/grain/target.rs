@@ -7,7 +7,7 @@ use futures_core::future::BoxFuture;
 
 use crate::actor::cell::message::with_message;
 use crate::actor::refs::address::Address;
-use crate::actor::refs::target::{Activations, Relocatable};
+use crate::actor::refs::target::{Activations, DefaultTimeout, Relocatable};
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, Protocol, RefTarget, StopKind, StopReason, Unsent, Waiting,
     WireProtocol,
@@ -102,6 +102,10 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
 
     fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         self.route.home()
+    }
+
+    fn default_timeout(&self) -> Option<DefaultTimeout> {
+        self.route.default_timeout()
     }
 
     fn durable_kind(&self) -> Option<&'static str> {

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use super::format::{Envelope, check_idempotency_key};
 use super::key_alias;
 use crate::actor::cell::services::HomeServices;
-use crate::actor::refs::target::{Activations, OptionsSource};
+use crate::actor::refs::target::{Activations, DefaultTimeout, OptionsSource};
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, Ask, AskError, Call, RefTarget, Remoting, Reply, SendFault,
@@ -187,6 +187,10 @@ impl<P: WireProtocol + Send> RefTarget<P> for Keyed<P> {
 
     fn local_recipient(&self) -> Option<AnyRef> {
         self.actor.local_recipient()
+    }
+
+    fn default_timeout(&self) -> Option<DefaultTimeout> {
+        self.actor.default_timeout()
     }
 
     fn has_admission_control(&self) -> bool {

@@ -247,6 +247,10 @@ impl Remote {
         self.core.peer(addr).is_linked()
     }
 
+    pub(crate) fn ask_timeout(&self) -> Duration {
+        self.core.options.ask_timeout
+    }
+
     /// Returns `true` if the operating system chose the port.
     pub(crate) fn is_ephemeral(&self) -> bool {
         self.core.options.is_ephemeral

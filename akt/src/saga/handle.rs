@@ -115,7 +115,7 @@ impl<S: Saga> SagaRef<S> {
             } else {
                 self.host.result()
             };
-            match call.await {
+            match call.ask_without_default_timeout().await {
                 Err(fault) if fault.is_transient() => {
                     let terminated = time::within(STORE_RETRY, self.system.terminated());
                     if terminated.await.is_some() {

@@ -70,7 +70,7 @@ impl<T: Send + 'static> Source<T> {
         E: Debug + Display + Send + Sync + 'static,
     {
         let replies = stream::try_unfold((), move |()| {
-            let ask = call(&actor).into_future();
+            let ask = call(&actor).ask_without_default_timeout();
             async { ask.await.map(|reply| reply.map(|element| (element, ()))) }
         });
         Self::try_from_stream(replies).boxed()
@@ -118,7 +118,7 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
             mut target: impl FnMut(&T) -> R,
             mut call: impl FnMut(&R, T) -> Call<'_, P, U, E>,
         ) -> impl FnMut(T) -> Ask<U, E> {
-            move |element| call(&target(&element), element).into_future()
+            move |element| call(&target(&element), element).ask_without_default_timeout()
         }
         // Otherwise, the next ask could overtake one that is waiting for mailbox capacity.
         async fn sent<U: Send + 'static, E: Send + Sync + 'static>(

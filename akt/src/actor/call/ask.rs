@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use crate::actor::call::ask_state::AskState;
+use crate::actor::call::ask_state::{AskState, TimeLimit};
 use crate::actor::call::deadline::Deadline;
 use crate::actor::call::message_context::is_set;
 use crate::actor::cell::current::{self, Poller};
@@ -21,7 +21,7 @@ use crate::actor::error::{AskError, TellError};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
-use crate::base::time::{self, Instant};
+use crate::base::time;
 use crate::dispatch::{self, InlineTicket};
 
 /// A message that is ready to be sent. Await it to ask, or [`tell`](Call::tell) it.
@@ -128,7 +128,8 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// After `limit`, the ask fails with [`Timeout`](AskError::Timeout), but the message may still
     /// be handled. Nothing is sent until the call is awaited.
     ///
-    /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend.
+    /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend. For a grain on
+    /// this node, `limit` replaces the default timeout of [`Defaults::V2`](crate::Defaults::V2).
     ///
     /// A durable grain skips an ask that has timed out in its mailbox. Under overload, it refuses the
     /// ask earlier, with [`SendFault::Overloaded`](crate::actor::SendFault::Overloaded).
@@ -139,13 +140,19 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         TimedCall { call: self, limit }
     }
 
+    /// Asks without a grain's default timeout, for a stream, a long poll or a delivery that has no retry
+    /// for it.
+    pub(crate) fn ask_without_default_timeout(self) -> Ask<T, E> {
+        self.ask(TimeLimit::OfHandler)
+    }
+
     /// Sends the message and returns a future for the reply.
     #[inline]
-    fn ask(self) -> Ask<T, E> {
+    fn ask(self, limit: TimeLimit) -> Ask<T, E> {
         // An actor run inline would inherit the caller's message context.
         if const { P::INLINE } && self.message.is_inline() && !is_set() {
             let target = self.target;
-            let (mut ask, ticket) = dispatch::send_with_ticket(|| self.ask_within(None));
+            let (mut ask, ticket) = dispatch::send_with_ticket(|| self.ask_within(limit));
             match ticket {
                 Some(ticket) if target.is_taken_by(ticket) => ask.state.ticket = Some(ticket),
                 // The caller must not run any other actor that the delivery scheduled.
@@ -154,12 +161,12 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             }
             return ask;
         }
-        self.ask_within(None)
+        self.ask_within(limit)
     }
 
-    /// Sends the ask. The caller's own deadline, if it has one, replaces the method's timeout.
+    /// Sends the ask.
     #[inline]
-    pub(in crate::actor) fn ask_within(mut self, own_deadline: Option<Instant>) -> Ask<T, E> {
+    fn ask_within(mut self, limit: TimeLimit) -> Ask<T, E> {
         let (reply, receiver) = Reply::pair();
         if let Some(place) = (self.reply)(&mut self.message) {
             *place = reply;
@@ -168,7 +175,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
             receiver,
             state: AskState::default(),
         };
-        ask.state.send(self.target, self.message, own_deadline);
+        ask.state.send(self.target, self.message, limit);
         ask
     }
 }
@@ -188,7 +195,7 @@ impl<P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture for Ca
 
     #[inline]
     fn into_future(self) -> Ask<T, E> {
-        self.ask()
+        self.ask(TimeLimit::Default)
     }
 }
 
@@ -391,7 +398,7 @@ impl<P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
         TimedAsk {
             deadline: Deadline::new(deadline),
             // The timeout must fire even if the handler blocks its thread.
-            ask: self.call.ask_within(Some(deadline)),
+            ask: self.call.ask_within(TimeLimit::Until(deadline)),
             limit: self.limit,
         }
     }

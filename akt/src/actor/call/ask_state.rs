@@ -19,10 +19,21 @@ use crate::actor::durable::ticket::{Ticket, ungated};
 use crate::actor::error::{AskFault, Unsent};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
-use crate::actor::refs::target::Activations;
+use crate::actor::refs::target::{Activations, DefaultTimeout};
 use crate::actor::traits::Protocol;
 use crate::base::time::{self, Instant};
 use crate::dispatch::{self, InlineTicket, NextActor};
+
+/// What limits an ask, besides the deadline of its context.
+#[derive(Clone, Copy)]
+pub(super) enum TimeLimit {
+    /// The handler's timeout, or else the target's default.
+    Default,
+    /// Only the handler's timeout.
+    OfHandler,
+    /// The caller's own deadline, which the caller enforces.
+    Until(Instant),
+}
 
 #[derive(Default)]
 pub(super) struct AskState {
@@ -40,14 +51,18 @@ pub(super) struct AskState {
 }
 
 impl AskState {
-    /// Sends the message. The caller's own deadline, if it has one, replaces the method's timeout.
+    /// Sends the message.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn send<P: Protocol + Send>(
         &mut self,
         target: &ActorRef<P>,
         mut message: P,
-        own_deadline: Option<Instant>,
+        limit: TimeLimit,
     ) {
+        let own_deadline = match limit {
+            TimeLimit::Until(deadline) => Some(deadline),
+            TimeLimit::Default | TimeLimit::OfHandler => None,
+        };
         let inside = current::is_inside();
         let mut reentrant = false;
         if const { P::MANNERS || P::DECLARED } {
@@ -57,6 +72,13 @@ impl AskState {
             if options.timeout_ms > 0 && own_deadline.is_none() {
                 self.ends_after(Duration::from_millis(options.timeout_ms.into()));
             }
+        }
+        if cfg!(feature = "remote")
+            && matches!(limit, TimeLimit::Default)
+            && self.limit().is_none()
+            && let Some(default) = target.default_timeout()
+        {
+            self.set_default_timeout(default);
         }
         if cfg!(feature = "persistence")
             && (inside || own_deadline.is_some() || self.extras.is_some())
@@ -139,6 +161,12 @@ impl AskState {
         if extras.limit.as_ref().is_none_or(|before| end < before.at()) {
             extras.limit = Some(Deadline::new(end));
         }
+    }
+
+    #[inline(never)]
+    fn set_default_timeout(&mut self, default: DefaultTimeout) {
+        let end = time::later(time::now(), default.limit);
+        self.extras().limit = Some(Deadline::on_runtime(end, default.runtime));
     }
 
     /// Gives the ask a budget that ends at the earliest of its deadlines.

@@ -8,10 +8,14 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use crate::base::time::{self, Instant, Sleep};
+use crate::dispatch::task;
 
 pub(super) struct Deadline {
     at: Instant,
     timer: Option<Timer>,
+    /// Runs the timer instead of the runtime that polls it.
+    #[cfg_attr(akt_shuttle, allow(dead_code))]
+    runtime: Option<task::Handle>,
 }
 
 struct Timer {
@@ -23,7 +27,19 @@ struct Timer {
 impl Deadline {
     /// The timer is armed by the first poll.
     pub(super) fn new(at: Instant) -> Self {
-        Self { at, timer: None }
+        Self {
+            at,
+            timer: None,
+            runtime: None,
+        }
+    }
+
+    /// Like [`new`](Self::new), for a deadline that may be polled outside a runtime.
+    pub(super) fn on_runtime(at: Instant, runtime: task::Handle) -> Self {
+        Self {
+            runtime: Some(runtime),
+            ..Self::new(at)
+        }
     }
 
     pub(super) fn at(&self) -> Instant {
@@ -31,7 +47,11 @@ impl Deadline {
     }
 
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        let timer = self.timer.get_or_insert_with(|| Timer::new(self.at));
+        let timer = self.timer.get_or_insert_with(|| {
+            #[cfg(not(akt_shuttle))]
+            let _entered = self.runtime.as_ref().map(task::Handle::enter);
+            Timer::new(self.at)
+        });
         timer.sleep.as_mut().poll(cx)
     }
 }

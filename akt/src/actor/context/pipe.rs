@@ -220,6 +220,12 @@ impl<A: Actor> Ctx<A> {
         let (message, options) = target.options_of(message);
         let is_known = asked.is_some();
         let reentrant = options.reentrant;
+        let limit = target
+            .default_timeout()
+            .map(|default| match options.timeout_ms {
+                0 => default.limit,
+                millis => Duration::from_millis(millis.into()),
+            });
         let send = move |reply: Reply<T, E>, mut message: P| -> Sent {
             if let Some(slot) = place(&mut message) {
                 *slot = reply;
@@ -256,7 +262,7 @@ impl<A: Actor> Ctx<A> {
             send: Box::new(move |reply| send(reply, message)),
             asked,
             reentrant,
-            limit: None,
+            limit,
             exclusive: A::REENTRANCY == Reentrancy::Exclusive,
         }
     }

@@ -411,6 +411,10 @@ where
         self.actor.subscribe_grain()
     }
 
+    fn default_timeout(&self) -> Option<crate::actor::refs::target::DefaultTimeout> {
+        self.actor.default_timeout()
+    }
+
     fn has_admission_control(&self) -> bool {
         self.actor.has_admission_control()
     }

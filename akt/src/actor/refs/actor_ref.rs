@@ -36,7 +36,7 @@ use crate::actor::refs::any::{AnyRef, Counted};
 use crate::actor::refs::recipient::Recipient;
 use crate::actor::refs::target::Activations;
 use crate::actor::refs::target::Command;
-use crate::actor::refs::target::{OptionsSource, RefTarget, Relocatable, StopKind};
+use crate::actor::refs::target::{DefaultTimeout, OptionsSource, RefTarget, Relocatable, StopKind};
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
 use crate::dispatch::Home;
@@ -427,6 +427,15 @@ impl<P: Protocol> ActorRef<P> {
         match &self.target {
             Target::Port(port) if P::DECLARED => port.options_source(),
             Target::Port(_) | Target::Local(_) => OptionsSource::Own,
+        }
+    }
+
+    /// See [`RefTarget::default_timeout`].
+    #[inline]
+    pub(crate) fn default_timeout(&self) -> Option<DefaultTimeout> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => port.default_timeout(),
         }
     }
 

@@ -4,6 +4,7 @@ use std::any::{Any, TypeId};
 use std::future::{Future, ready};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 
@@ -16,6 +17,7 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
+use crate::dispatch::task;
 
 /// A send that waits for capacity, returned by [`RefTarget::deliver_waiting`].
 pub type Waiting<'a, P> = Pin<Box<dyn Future<Output = Result<(), Unsent<P>>> + Send + 'a>>;
@@ -29,6 +31,14 @@ pub enum OptionsSource<'a, P> {
     Of(fn(P) -> (P, HandlerOptions)),
     /// Only the timeouts are known.
     Within(&'a Timeouts),
+}
+
+/// The timeout of an ask for which neither the caller nor the handler has set one.
+#[derive(Debug)]
+pub struct DefaultTimeout {
+    pub(crate) limit: Duration,
+    /// Runs the timer. The caller has not asked for one, and so need not have a runtime.
+    pub(crate) runtime: task::Handle,
 }
 
 /// A message destination other than a local mailbox, such as a remote actor or one activated on
@@ -109,6 +119,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
     #[doc(hidden)]
     fn timeouts(&self) -> Timeouts {
         Timeouts::default()
+    }
+
+    /// Returns the default timeout of asks, if the target may be a grain on this node.
+    #[doc(hidden)]
+    fn default_timeout(&self) -> Option<DefaultTimeout> {
+        None
     }
 
     /// Returns the address of a remote or location-independent target.

@@ -95,7 +95,11 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
         }
         let call = Call::new(actor, P::wrap(message), P::reply);
         // New futures are first polled in insertion order, so they get mailbox capacity in order.
-        let ask = Contained::new(self.context.clone().enter(|| call.into_future()));
+        let ask = Contained::new(
+            self.context
+                .clone()
+                .enter(|| call.ask_without_default_timeout()),
+        );
         self.asks.push(Asked { key, ask });
     }
 

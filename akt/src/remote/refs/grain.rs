@@ -15,7 +15,7 @@ use xxhash_rust::const_xxh3::xxh3_64_with_seed;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::refs::address::Address;
-use crate::actor::refs::target::{OptionsSource, Relocatable};
+use crate::actor::refs::target::{DefaultTimeout, OptionsSource, Relocatable};
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, InboundCall, MessageContext, RefTarget, SendFault, StopKind, Unsent,
@@ -149,6 +149,18 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
         let (peer, key) = self.next_hop()?;
         peer.pace(key)
+    }
+
+    fn default_timeout(&self) -> Option<DefaultTimeout> {
+        let core = self.node.upgrade()?;
+        let system = core.system();
+        if !system.switches().times_out_local_grain_asks || is_named(self.kind, &self.key) {
+            return None;
+        }
+        Some(DefaultTimeout {
+            limit: core.options.ask_timeout,
+            runtime: system.runtime().clone(),
+        })
     }
 
     fn has_admission_control(&self) -> bool {
