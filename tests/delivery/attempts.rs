@@ -9,7 +9,7 @@ use akt::persistence::{Fault, MemoryStore, StoreError, StoreErrorKind};
 use akt::prelude::*;
 use akt::supervision::Restart;
 use akt_tests::support::{Latch, Log, Warnings, in_virtual_time, pass, quiet_planned_panics, soon};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{Depot, Plan, RETRY, depot, parcel};
 
@@ -101,6 +101,39 @@ async fn repaired_worker_gets_its_share_again() {
 }
 
 #[test]
+fn broken_worker_rejects_no_job_while_the_healthy_one_is_unreachable() {
+    let mut sim = akt::testkit::sim::Simulation::new(1, 2, |_, node| node);
+    sim.start_all();
+    let done = Log::default();
+    let log = done.clone();
+    let _fuse = sim.run_on(1, |node| async move {
+        fuse(node.system(), &log, Restart::default()).await
+    });
+    let addr = sim.addr(1);
+    let pool = sim.run_on(0, move |node| async move {
+        let pool = WorkPool::named("jobs").start(node.system()).await.unwrap();
+        let healthy = node.remote().unwrap().lookup::<Fuse>(addr, "fuse").await;
+        pool.add(&healthy.unwrap()).await.unwrap();
+        add_mill(node.system(), &pool, &Log::default(), |_| true).await;
+        pool
+    });
+
+    sim.run_for(SECOND);
+    sim.kill(1);
+    sim.run_for(30 * SECOND);
+    sim.run_on(0, move |node| async move {
+        for job in 1..=4 {
+            pool.send(job).await.unwrap();
+        }
+        sleep(10 * SECOND).await;
+        let replacement = fuse(node.system(), &done, Restart::default()).await;
+        pool.add(&replacement).await.unwrap();
+        assert_eq!(pool.flush().await, Ok(()));
+        assert_eq!(done.all().len(), 4);
+    });
+}
+
+#[test]
 fn retry_does_not_wait_for_a_hung_worker() {
     in_virtual_time(|system| async move {
         let latch = Latch::default();
@@ -120,6 +153,8 @@ fn retry_does_not_wait_for_a_hung_worker() {
     });
 }
 
+const ENDLESS_ORDER: u32 = 13;
+
 #[grain(key = u64, name = "delivery.OrderBook", durable)]
 #[derive(Default)]
 struct OrderBook {
@@ -133,6 +168,14 @@ impl OrderBook {
         if !self.orders.contains(&*order) {
             self.orders.push(*order);
         }
+    }
+
+    #[handler(message, timeout = "2s")]
+    pub async fn take_urgent(&mut self, order: Delivery<u32>) {
+        if *order == ENDLESS_ORDER {
+            sleep(HOUR).await;
+        }
+        self.orders.push(u64::from(*order));
     }
 
     #[handler]
@@ -176,6 +219,31 @@ async fn store_outage_costs_no_attempt() {
         );
         node.shutdown().await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn handler_timeout_rejects_for_a_hung_handler_but_not_for_a_hung_store() {
+    let store = MemoryStore::new();
+    let node = Node::builder("shop").read_env(false).handle_signals(false);
+    let node = node.store(store.clone()).grain::<OrderBook>();
+    let node = node.start().await.unwrap();
+    let book = node.grain::<OrderBook>(1);
+    // The write that is pending when the outage begins can outlast the first attempt.
+    let producer = Delivery::to(&book).attempts(2);
+    let producer = producer.start(node.system()).await.unwrap();
+    assert_eq!(book.orders().await, Ok(Vec::new()));
+
+    store.inject(Fault::Unreachable);
+    producer.send(1_u32).await.unwrap();
+    sleep(90 * SECOND).await;
+    store.heal();
+    assert_eq!(producer.flush().await, Ok(()));
+
+    let producer = Delivery::to(&book).attempts(1);
+    let producer = producer.start(node.system()).await.unwrap();
+    let sent = Instant::now();
+    producer.send_confirmed(ENDLESS_ORDER).await.unwrap_err();
+    assert_eq!(sent.elapsed().as_secs(), 30);
 }
 
 /// Panics on every fifth message.
@@ -256,6 +324,42 @@ fn panicking_messages_use_up_no_restarts_on_another_node() {
         let fuse = node.remote().unwrap().lookup::<Fuse>(addr, "fuse").await;
         assert_survives_panics(node.system(), &fuse.unwrap(), &done, 1).await;
     });
+}
+
+/// Sends 50 messages on which the consumer panics, and expects it to stop long before the last.
+async fn assert_stops_when_every_message_panics(system: &ActorSystem, fuse: &FuseRef) {
+    let rejected = Log::default();
+    let log = rejected.clone();
+    let producer = Delivery::to(fuse).retry(RETRY);
+    let producer = producer.on_rejected(move |_| log.add("rejected"));
+    let producer = producer.start(system).await.unwrap();
+    for load in 1..=50_u64 {
+        producer.send(5 * load).await.unwrap();
+    }
+    assert_eq!(producer.flush().await, Err(DeliveryFault::ConsumerStopped));
+    assert!(rejected.all().len() <= 10, "{:?}", rejected.all());
+}
+
+#[test]
+fn consumer_that_panics_on_every_message_uses_up_its_restarts() {
+    quiet_planned_panics();
+    for consumer_node in [0, 1] {
+        let mut sim = akt::testkit::sim::Simulation::new(1, 2, |_, node| node);
+        sim.start_all();
+        let fuse = sim.run_on(consumer_node, |node| async move {
+            fuse(node.system(), &Log::default(), Restart::limit(3, HOUR)).await
+        });
+        let addr = sim.addr(1);
+        sim.run_on(0, move |node| async move {
+            let fuse = if consumer_node == 0 {
+                fuse
+            } else {
+                let found = node.remote().unwrap().lookup::<Fuse>(addr, "fuse").await;
+                found.unwrap()
+            };
+            assert_stops_when_every_message_panics(node.system(), &fuse).await;
+        });
+    }
 }
 
 #[test]

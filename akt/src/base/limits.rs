@@ -823,6 +823,14 @@ pub const DELIVERY_DEMAND: usize = 2;
 pub(crate) const DELIVERY_WORKER_PAUSE: Backoff =
     Backoff::exponential(Duration::from_millis(100), Duration::from_secs(10));
 
+/// How long a pool expects an unreachable worker back. Meanwhile, it does not reject a job that has
+/// failed only on workers that keep failing.
+pub(crate) const DELIVERY_WORKER_ABSENCE: Duration = Duration::from_mins(10);
+
+/// After this many new messages in a row have panicked, the consumer is to blame, and further panics
+/// count against its restart limit.
+pub(crate) const DELIVERY_PANIC_STREAK: u32 = 8;
+
 /// Maximum number of workers per pool.
 pub const DELIVERY_WORKERS_MAX: usize = 10_000;
 

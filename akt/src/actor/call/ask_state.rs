@@ -21,6 +21,7 @@ use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::{Activations, DefaultTimeout};
 use crate::actor::traits::Protocol;
+use crate::base::limits::REMOTE_ASK_TIMEOUT;
 use crate::base::time::{self, Instant};
 use crate::dispatch::{self, InlineTicket, NextActor};
 
@@ -50,6 +51,17 @@ pub(super) struct AskState {
     caller: Option<CallerTag>,
 }
 
+/// Returns how long an ask waits for a handler that declares a timeout.
+///
+/// A reliable delivery blames its message for a timeout. It must therefore wait until a durable grain
+/// has had the time to report that its store does not respond.
+fn handler_timeout(declared: Duration, is_durable_grain: bool) -> Duration {
+    if is_durable_grain && MessageContext::current().is_some_and(|it| it.is_delivery()) {
+        return declared.max(REMOTE_ASK_TIMEOUT);
+    }
+    declared
+}
+
 impl AskState {
     /// Sends the message.
     #[cfg_attr(not(debug_assertions), inline(always))]
@@ -70,7 +82,8 @@ impl AskState {
             message = returned;
             reentrant = inside && options.reentrant;
             if options.timeout_ms > 0 && own_deadline.is_none() {
-                self.ends_after(Duration::from_millis(options.timeout_ms.into()));
+                let declared = Duration::from_millis(options.timeout_ms.into());
+                self.ends_after(handler_timeout(declared, target.has_admission_control()));
             }
         }
         if cfg!(feature = "remote")

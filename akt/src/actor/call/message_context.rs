@@ -193,14 +193,12 @@ impl MessageContext {
         self.inner.trace_state.as_deref()
     }
 
-    pub(crate) fn sequenced(sequence: Sequence) -> Self {
-        Self::from_inner(Arc::new(Inner {
-            sequence: Some(sequence),
-            ..Inner::default()
-        }))
+    pub(crate) fn sequenced(mut self, sequence: Sequence) -> Self {
+        Arc::make_mut(&mut self.inner).sequence = Some(sequence);
+        self
     }
 
-    /// Marks a message as an attempt of a reliable delivery.
+    /// Marks a message as an attempt of a reliable delivery, whose failures the producer counts.
     pub(crate) fn for_delivery(mut self) -> Self {
         Arc::make_mut(&mut self.inner).is_delivery = true;
         self

@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 
 use crate::actor::{Accepts, ActorRef, Ask, AskError, AskFault, Call, MessageContext, SendFault};
-use crate::base::limits::DELIVERY_REASON_BYTES;
+use crate::base::limits::{DELIVERY_PANIC_STREAK, DELIVERY_REASON_BYTES};
 use crate::base::panic::{Contained, catch, discard};
 use crate::base::text::Sanitized;
 use crate::pattern::delivery::Delivery;
@@ -27,17 +27,27 @@ pub(super) enum Answer {
 
 /// Pending asks, each with a key. Only woken asks are polled.
 pub(super) struct Asks<K, E> {
-    asks: FuturesUnordered<Asked<K, E>>,
+    asks: FuturesUnordered<Asked<Sent<K>, E>>,
     /// Takes the place of `asks` for a remote actor.
-    remote: Option<Session<K, E>>,
+    remote: Option<Session<Sent<K>, E>>,
     /// The remote actor has stopped or its node is lost.
     pub(super) is_gone: bool,
-    /// Tells the consumer's supervision that a message is a delivery.
+    /// Tells the consumer's supervision that a message is a delivery, and so that its panic is not the
+    /// consumer's fault. It is empty during a long streak of panics.
     context: MessageContext,
+    /// The messages that have panicked in their first attempt since the last confirmation.
+    panic_streak: u32,
     /// The producer's name, for the log.
     producer: Arc<str>,
     /// The start of an outage has been logged, but not its end.
     is_in_outage: bool,
+}
+
+/// Identifies a pending ask.
+#[derive(Clone, Copy)]
+struct Sent<K> {
+    key: K,
+    is_first_attempt: bool,
 }
 
 /// An ask with its key. It may hold the message, or the error of the handler.
@@ -63,6 +73,7 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
             remote: None,
             is_gone: false,
             context: MessageContext::new().for_delivery(),
+            panic_streak: 0,
             producer,
             is_in_outage: false,
         }
@@ -78,6 +89,10 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
         M: Send + Sync + 'static,
         P: Accepts<Delivery<M>, Ok = (), Err = E> + Send,
     {
+        let key = Sent {
+            key,
+            is_first_attempt: message.attempt() == 1,
+        };
         if self.remote.is_some() || actor.is_remote_actor() {
             let actor = actor.clone();
             let send = move || {
@@ -106,13 +121,40 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
     /// Polls for the next reply. If there are no asks, returns `Pending` without a wakeup.
     pub(super) fn poll_answer(&mut self, cx: &mut Context<'_>) -> Poll<(K, Answer)> {
         let polled = match &mut self.remote {
-            Some(session) => session.poll(cx, self.is_gone).map(Some),
+            Some(session) => session.poll(cx, &self.context, self.is_gone).map(Some),
             // An ask that waits for capacity is sent by a poll, and needs the context then.
             None => self.context.clone().enter(|| self.asks.poll_next_unpin(cx)),
         };
         match polled {
-            Poll::Ready(Some((key, result))) => Poll::Ready((key, self.answer(result))),
+            Poll::Ready(Some((sent, result))) => {
+                self.track_panics(sent, &result);
+                Poll::Ready((sent.key, self.answer(result)))
+            }
             Poll::Ready(None) | Poll::Pending => Poll::Pending,
+        }
+    }
+
+    /// Leaves a consumer that panics on every message to its supervision. It would otherwise restart
+    /// without a limit, and reject the whole queue.
+    fn track_panics(&mut self, sent: Sent<K>, result: &Result<(), AskError<E>>) {
+        match result {
+            Ok(()) => {
+                if std::mem::take(&mut self.panic_streak) >= DELIVERY_PANIC_STREAK {
+                    self.context = MessageContext::new().for_delivery();
+                }
+            }
+            // The retries of a few bad messages say nothing about the consumer.
+            Err(AskError::Panicked) if sent.is_first_attempt => {
+                self.panic_streak = self.panic_streak.saturating_add(1);
+                if self.panic_streak == DELIVERY_PANIC_STREAK {
+                    self.context = MessageContext::new();
+                    tracing::warn!(
+                        producer = %self.producer, messages = self.panic_streak,
+                        "consumer panics on every message; further panics count against its restart limit"
+                    );
+                }
+            }
+            Err(_) => {}
         }
     }
 

@@ -65,7 +65,7 @@
 //!
 //! `send` waits while [`window`](ProducerBuilder::window) messages are unconfirmed, so a slow
 //! consumer slows its producers. The consumer side buffers the same number, sharing their memory
-//! when both are in one process. Handlers have no timeout, so a hung handler stalls delivery.
+//! when both are in one process. A hung handler stalls delivery, unless it declares a timeout.
 //! Defaults are defined in [`base::limits`](crate::base::limits).
 //!
 //! # Implementation

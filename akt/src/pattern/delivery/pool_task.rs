@@ -269,8 +269,9 @@ impl<M: Send + Sync + 'static> PoolTask<M> {
             return;
         };
         change(hand);
-        match hand.demand.filter(|_| hand.is_reachable) {
-            Some(demand) => self.queue.add_worker(id, demand),
+        match hand.demand {
+            Some(demand) if hand.is_reachable => self.queue.add_worker(id, demand),
+            Some(_) => self.queue.suspend_worker(time::now(), id),
             None => self.queue.remove_worker(id),
         }
         self.forget_finished(id);

@@ -51,8 +51,8 @@ impl<K, E> Session<K, E> {
         self.unanswered.push_back((key, send));
     }
 
-    fn context(&self, index: usize) -> MessageContext {
-        MessageContext::sequenced(Sequence {
+    fn numbered(&self, context: &MessageContext, index: usize) -> MessageContext {
+        context.clone().sequenced(Sequence {
             session: self.id,
             number: self.base + index as u64,
             base: self.base,
@@ -63,6 +63,7 @@ impl<K, E> Session<K, E> {
     pub(super) fn poll(
         &mut self,
         cx: &mut Context<'_>,
+        context: &MessageContext,
         is_gone: bool,
     ) -> Poll<(K, Result<(), AskError<E>>)> {
         let result = loop {
@@ -78,11 +79,11 @@ impl<K, E> Session<K, E> {
                 self.pause = None;
             }
             while let Some((_, send)) = self.unanswered.get(self.sent.len()) {
-                self.sent
-                    .push_back(Contained::new(self.context(self.sent.len()).enter(send)));
+                let ask = self.numbered(context, self.sent.len()).enter(send);
+                self.sent.push_back(Contained::new(ask));
             }
             // An ask that waits for capacity is sent by a poll, and needs its number then.
-            let context = self.context(0);
+            let context = self.numbered(context, 0);
             let Some(first) = self.sent.front_mut() else {
                 return Poll::Pending;
             };

@@ -118,6 +118,9 @@ pub(in crate::remote) struct Body {
     /// A generated HTTP route has made the call. Versions before 0.1.5 neither send nor read this.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_from_route: bool,
+    /// The ask is an attempt of a reliable delivery. Versions before 0.1.5 neither send nor read this.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_delivery: bool,
     headers: Headers,
 }
 
@@ -182,6 +185,7 @@ impl Peer {
             has_requester: context.requester().is_some(),
             client: context.requester().map(|it| it.arrival().client),
             is_from_route: context.is_from_route(),
+            is_delivery: context.is_delivery(),
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
@@ -218,8 +222,7 @@ impl Peer {
             }
             call.extras.get_or_insert_default().context = Some(context);
         }
-        // Only reliable delivery numbers its asks.
-        if body.sequence.is_some() {
+        if body.is_delivery {
             let context = &mut call.extras.get_or_insert_default().context;
             *context = Some(context.take().unwrap_or_default().for_delivery());
         }

@@ -14,12 +14,15 @@
 //! workers. A worker is *failing* from a failure until its next confirmation. Its further failures
 //! cost a job nothing as long as another worker may succeed with that job. A failing worker is always
 //! free and would attract most jobs, so it is also paused, unless all workers are failing.
+//!
+//! A worker whose node is unreachable gets no jobs, but for a while it still counts as one that may
+//! succeed. Otherwise a short partition would leave a broken worker to reject every job.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use crate::base::backoff::Backoff;
-use crate::base::limits::DELIVERY_WORKER_PAUSE;
+use crate::base::limits::{DELIVERY_WORKER_ABSENCE, DELIVERY_WORKER_PAUSE};
 use crate::base::time::{Instant, later};
 use crate::pattern::delivery::proto::attempts::Attempts;
 use crate::pattern::delivery::proto::consumer::Outcome;
@@ -101,6 +104,8 @@ pub(crate) struct WorkQueue<T> {
     free: BTreeSet<(usize, u64, WorkerId)>,
     /// The ends of the workers' pauses.
     paused: BTreeSet<(Instant, WorkerId)>,
+    /// Until when each unreachable worker is expected back.
+    absent: BTreeMap<WorkerId, Instant>,
     turns: u64,
     verdicts: VecDeque<Verdict<T>>,
 }
@@ -118,6 +123,7 @@ impl<T: Clone> WorkQueue<T> {
             workers: BTreeMap::new(),
             free: BTreeSet::new(),
             paused: BTreeSet::new(),
+            absent: BTreeMap::new(),
             turns: 0,
             verdicts: VecDeque::new(),
         }
@@ -166,6 +172,7 @@ impl<T: Clone> WorkQueue<T> {
 
     /// Adds a worker or updates its demand. Assigned jobs count toward the demand.
     pub(crate) fn add_worker(&mut self, id: WorkerId, demand: usize) {
+        self.absent.remove(&id);
         let demand = demand.max(1);
         let worker = self.workers.entry(id).or_insert_with(|| Worker {
             demand,
@@ -182,6 +189,7 @@ impl<T: Clone> WorkQueue<T> {
 
     /// Stops assigning jobs to a worker. It stays registered until its jobs complete.
     pub(crate) fn remove_worker(&mut self, id: WorkerId) {
+        self.absent.remove(&id);
         self.unlist(id);
         if let Some(worker) = self.workers.get_mut(&id) {
             worker.demand = 0;
@@ -189,8 +197,15 @@ impl<T: Clone> WorkQueue<T> {
         self.list(id);
     }
 
+    /// Stops assigning jobs to a worker that cannot be reached, until it is added again.
+    pub(crate) fn suspend_worker(&mut self, now: Instant, id: WorkerId) {
+        self.remove_worker(id);
+        self.absent.insert(id, later(now, DELIVERY_WORKER_ABSENCE));
+    }
+
     /// Gives the jobs of a worker to others at once; it may still be doing one of them.
     pub(crate) fn lose_worker(&mut self, id: WorkerId) {
+        self.absent.remove(&id);
         self.unlist(id);
         let lost = self.workers.remove(&id);
         for seq in lost.into_iter().flat_map(|worker| worker.jobs) {
@@ -238,8 +253,10 @@ impl<T: Clone> WorkQueue<T> {
                     job.failed_on.push(worker);
                 }
                 let mut workers = self.workers.iter();
-                let is_worker_suspect =
-                    was_failing && workers.any(|(&id, other)| job.may_succeed_on(id, other));
+                let mut absent = self.absent.iter();
+                let is_worker_suspect = was_failing
+                    && (workers.any(|(&id, other)| job.may_succeed_on(id, other))
+                        || absent.any(|(id, until)| now < *until && !job.failed_on.contains(id)));
                 if !is_worker_suspect {
                     job.attempts.charge();
                 }

@@ -63,6 +63,35 @@ fn a_job_that_failed_waits_and_goes_to_another_worker() {
 }
 
 #[test]
+fn unreachable_worker_delays_a_rejection_only_while_it_is_expected_back() {
+    for is_removed in [false, true] {
+        let mut now = time::now();
+        let mut queue = queue(1);
+        queue.add_worker(A, 1);
+        queue.add_worker(B, 1);
+        queue.suspend_worker(now, B);
+        let fail = |queue: &mut WorkQueue<u64>, now: &mut Instant, times| {
+            for _ in 0..times {
+                assert_eq!(assigned(queue, *now), [(A, 1)]);
+                queue.handle_outcome(*now, A, 1, failed());
+                *now += WAIT;
+            }
+            queue.poll_verdict()
+        };
+        assert_eq!(fail(&mut queue, &mut now, 10), None);
+
+        if is_removed {
+            queue.remove_worker(B);
+        } else {
+            now += crate::base::limits::DELIVERY_WORKER_ABSENCE;
+        }
+        // The worker's first failure has used one of the three attempts.
+        let verdict = fail(&mut queue, &mut now, 2);
+        assert!(matches!(verdict, Some(Verdict::Rejected { seq: 1, .. })));
+    }
+}
+
+#[test]
 fn failing_job_is_abandoned_after_its_attempts() {
     let mut now = time::now();
     let mut queue = queue(1);
