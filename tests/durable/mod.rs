@@ -21,6 +21,7 @@ mod discards;
 mod due_work;
 mod events;
 mod evolution;
+mod expired_rows;
 pub mod fakes;
 mod faults;
 mod field_removal;

@@ -222,6 +222,17 @@ impl Owner for Entry {
         &self.stays_deleted
     }
 
+    #[cfg(feature = "persistence")]
+    fn expires(&self) -> bool {
+        let kind = self.host.upgrade().and_then(|host| host.kind.clone());
+        kind.is_some_and(|kind| kind.expiry.lifetime.is_some() && !kind.expiry.only_removes_rows)
+    }
+
+    #[cfg(feature = "persistence")]
+    fn is_from_earlier_subscriber(&self, call: &InboundCall) -> bool {
+        super::live::is_from_earlier_subscriber(call)
+    }
+
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>> {
         let route = Route::of_activation(self.host.upgrade()?, Arc::clone(&self), activation);
         Some(self.key.reference(route))

@@ -379,9 +379,9 @@ impl<G: Grain> GrainKind<G> {
     /// stored, the time starts at the first sweep. A shorter `lifetime` in a later release applies to the
     /// time that has already passed.
     ///
-    /// Expiry costs one small record per grain. The empty row is removed after another lifetime, unless the grain
-    /// was erased, still has keys of transactions, or [had events](Self::restart_event_numbers). Its data key
-    /// remains, so that earlier backups stay readable.
+    /// Expiry costs one small record per grain. The empty row is removed after another lifetime without an
+    /// activation, unless the grain was erased, still has keys of transactions, or
+    /// [had events](Self::restart_event_numbers). Its data key remains, so that earlier backups stay readable.
     #[cfg(feature = "persistence")]
     pub fn expire_after(mut self, lifetime: std::time::Duration) -> Self
     where

@@ -101,6 +101,14 @@ pub(crate) trait Owner: Activations {
     #[cfg(all(feature = "cluster", feature = "persistence"))]
     fn stays_deleted(&self) -> &AtomicBool;
 
+    /// Returns `true` if expiry purges the grains of this kind, and removes their rows.
+    #[cfg(feature = "persistence")]
+    fn expires(&self) -> bool;
+
+    /// Returns `true` if `call` comes from a subscriber that has reached the grain before.
+    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    fn is_from_earlier_subscriber(&self, call: &crate::actor::InboundCall) -> bool;
+
     /// Decides whether the next call of `activation` is still worth running for its client.
     fn judge(&self, requester: &dyn Requester, activation: &super::Base) -> Verdict;
 

@@ -114,6 +114,8 @@ pub(crate) type Visit<'a> = &'a dyn Fn(&InboundCall);
 pub(crate) struct Recovered {
     /// The entity was deleted, and has no reminders or durable sends.
     pub(crate) is_deleted: bool,
+    /// The grain has no stored data, and its kind expires. It is new, or has lost its row after a deletion.
+    pub(crate) may_have_expired: bool,
     /// The envelopes of the stored calls that a restart has interrupted.
     pub(crate) overdue: Vec<InboundCall>,
 }

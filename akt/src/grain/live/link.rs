@@ -106,6 +106,7 @@ impl Registration {
             process: links.process,
             id,
             method: target.method.to_string(),
+            is_renewal: target.has_subscribed,
         };
         let registration = Self { links, id, inbox };
 

@@ -42,6 +42,9 @@ pub(super) struct Subscribe {
     pub(super) id: SubscriptionId,
     /// What the policy and the hook see.
     pub(super) method: String,
+    /// The subscriber has reached the grain before. Releases before 0.1.5 neither send nor read this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_renewal: bool,
 }
 
 impl Subscribe {
@@ -56,6 +59,12 @@ impl Subscribe {
 /// Returns the method to authorize, if `call` subscribes.
 pub(in crate::grain) fn subscribed_method(call: &InboundCall) -> Option<String> {
     Some(Subscribe::of(call)?.method)
+}
+
+/// Returns `true` if `call` renews a subscription, or is the read of a view, which follows one.
+#[cfg(feature = "persistence")]
+pub(in crate::grain) fn is_from_earlier_subscriber(call: &InboundCall) -> bool {
+    call.is_from_subscriber() && Subscribe::of(call).is_none_or(|request| request.is_renewal)
 }
 
 /// Returns the method of a subscription to the broadcasts with this name.
@@ -181,6 +190,7 @@ mod tests {
                 process,
                 id,
                 method: broadcast_method("token"),
+                is_renewal: false,
             },
             poll: PollSession {
                 session,

@@ -111,9 +111,10 @@ impl Subscription {
 
     /// Subscribes, and retries transient faults.
     #[inline(never)]
-    pub(crate) fn open(target: Target) -> BoxFuture<'static, Result<Self, AskFault>> {
+    pub(crate) fn open(mut target: Target) -> BoxFuture<'static, Result<Self, AskFault>> {
         Box::pin(async move {
             let state = State::Open(register(target.clone(), Contact::First).await?);
+            target.has_subscribed = true;
             Ok(Self { target, state })
         })
     }
@@ -222,6 +223,7 @@ impl Reader {
     /// Any earlier subscription stays open meanwhile, so that the caller remains a viewer.
     pub(crate) async fn subscribe(&mut self) -> Result<(), AskFault> {
         self.subscription = Some(Subscription::open(self.target.clone()).await?);
+        self.target.has_subscribed = true;
         Ok(())
     }
 

@@ -33,6 +33,8 @@ pub(crate) struct Target {
     caller: Caller,
     /// A generated HTTP route subscribes.
     is_from_route: bool,
+    /// The grain has accepted a subscription, so any further one is a renewal.
+    pub(super) has_subscribed: bool,
 }
 
 impl Target {
@@ -64,6 +66,7 @@ impl Target {
             method: method.into(),
             caller,
             is_from_route: false,
+            has_subscribed: false,
         })
     }
 

@@ -78,7 +78,8 @@ pub(super) fn decode<T: Wire>(system: &ActorSystem, bytes: &[u8]) -> Result<T, A
 /// A deletion ends the view if the grain's node can be reached within a minute. While a grain whose row has no
 /// state, events or waiting calls is active only for subscribers, it may store nothing. If a hook, timer or pipe
 /// tries to, or the start hook tells the grain, that step is discarded. The view then fails with `GrainDeleted`,
-/// possibly before the call hook has checked access.
+/// possibly before the call hook has checked access. If the kind expires, the same holds for a grain without a
+/// row, unless a new subscription activates it.
 #[must_use = "a view does nothing until it is polled"]
 pub struct LiveView<T, E = Infallible> {
     /// `None` once the stream has ended.

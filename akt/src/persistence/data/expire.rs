@@ -7,6 +7,8 @@
 //! A row that has been empty for another lifetime is removed. A new row must never count up through the
 //! numbers of a paused former owner, so its epoch starts above a *floor*, which is the `last_event` of
 //! that entity. A row is removed only if an earlier sweep has raised the floor to its epoch.
+//!
+//! Only the empty row tells a new subscriber that the grain was deleted, so each load restarts its lifetime.
 
 use std::time::Duration;
 
@@ -45,6 +47,10 @@ pub(crate) struct Expiry {
 pub(super) fn is_empty(row: &ListedEntity) -> bool {
     !row.exists() && !row.has_records
 }
+
+/// Marks the sequence of a [`Note`] that also counts loads. No row has such a sequence, so no release
+/// takes the note for that of a state which was stored later.
+const COUNTS_LOADS: u64 = 1 << 63;
 
 /// An entity had this sequence at this time.
 #[derive(Clone, Copy)]
@@ -253,12 +259,18 @@ impl StoredKind {
                 write.delete.extend(stored.map(|_| name));
                 continue;
             }
+            // Sagas have no subscribers, so a client that polls one need not keep its row.
+            let sequence = if is_removable && !expiry.only_removes_rows {
+                COUNTS_LOADS | row.sequence.wrapping_add(row.epoch)
+            } else {
+                row.sequence
+            };
             let note = stored.and_then(|stored| Note::decode(stored));
             let span = unchanged
                 .get(&row.key)
                 .filter(|span| span.covers(row.sequence));
             let note = note.filter(|note| {
-                note.sequence == row.sequence || span.is_some_and(|span| span.covers(note.sequence))
+                note.sequence == sequence || span.is_some_and(|span| span.covers(note.sequence))
             });
             match note {
                 Some(note) if now.saturating_sub(note.time) >= lifetime => expired.push(row),
@@ -266,7 +278,7 @@ impl StoredKind {
                 None => write.put.push(Record {
                     entity: write.entity.clone(),
                     name,
-                    data: format::encode(&(row.sequence, now))?,
+                    data: format::encode(&(sequence, now))?,
                     due: None,
                 }),
             }

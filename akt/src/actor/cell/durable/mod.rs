@@ -573,6 +573,10 @@ impl Turn {
             if recovered.is_deleted && self.drop_outdated_wakeups() {
                 return self.end_before_start();
             }
+            #[cfg(feature = "cluster")]
+            if recovered.may_have_expired {
+                self.stay_deleted_for_earlier_subscribers();
+            }
             self.queue_overdue(recovered.overdue);
             if let Some(outcome) = self.hook(Activity::StartHook) {
                 self.started(outcome);

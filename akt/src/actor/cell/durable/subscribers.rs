@@ -6,9 +6,13 @@
 //!
 //! The store does not tell a purge from `Ctx::delete_state`. Refusing every subscription would
 //! therefore keep users from watching a grain that has only emptied itself.
+//!
+//! Once expiry has removed the empty row, the store does not tell the grain from a new one either. A
+//! first subscription may create it then, but a subscriber that knew the grain before may not.
 
 use std::sync::atomic::Ordering;
 
+use crate::actor::cell::Start;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::cell::turn::Turn;
@@ -19,7 +23,7 @@ use crate::actor::remoting::transport::InboundCall;
 use crate::base::limits::STORE_PAGE;
 
 /// Returns `true` if `message` is an undecoded call for which `test` holds.
-fn is_call(message: &mut dyn AnyMessage, test: fn(&InboundCall) -> bool) -> bool {
+fn is_call(message: &mut dyn AnyMessage, test: impl Fn(&InboundCall) -> bool) -> bool {
     message.without_context(|message| {
         message.take_inbound().is_some_and(|call| {
             let holds = test(&call);
@@ -87,6 +91,28 @@ impl Turn {
             has_subscriber |= is_call(&mut **message, InboundCall::is_from_subscriber);
         }
         self.set_stays_deleted(has_subscriber);
+    }
+
+    /// Follows the load of a grain that may have lost its row. It counts as deleted if it was activated
+    /// only for subscribers that have reached it before.
+    pub(super) fn stay_deleted_for_earlier_subscribers(&mut self) {
+        let Some(owner) = self.base().owner().cloned() else {
+            return;
+        };
+        if self.engine().start != Start::First {
+            return;
+        }
+        self.dequeue_ahead(STORE_PAGE);
+        self.dequeue_passive_calls();
+        let Some(work) = self.work_if_any().filter(|work| !work.front.is_empty()) else {
+            return;
+        };
+        let are_all_earlier = work.front.messages_mut().all(|message| {
+            is_call(&mut **message, |call| {
+                owner.is_from_earlier_subscriber(call)
+            })
+        });
+        self.set_stays_deleted(are_all_earlier);
     }
 
     /// Records whether anyone but subscribers uses the activation. Decoding loses that information.

@@ -125,7 +125,10 @@ pub(crate) async fn recover(
     entity
         .core()
         .loaded(&stored, key_id, snapshot_event, keys, random);
-    let mut recovered = Recovered::default();
+    let mut recovered = Recovered {
+        may_have_expired: stored.sequence == 0 && owner.is_some_and(|owner| owner.expires()),
+        ..Recovered::default()
+    };
     if stored.sequence > 0
         && stored.snapshot.state.is_none()
         && stored.snapshot.event == stored.last_event
@@ -146,7 +149,7 @@ pub(crate) async fn recover(
     }
     let mut core = entity.core();
     core.waits().turn.begin();
-    if recovered.is_deleted || has_overdue {
+    if recovered.is_deleted || recovered.may_have_expired || has_overdue {
         core.waits().recovered = Some(Box::new(recovered));
     }
     Ok(())
