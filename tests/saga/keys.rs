@@ -197,3 +197,15 @@ async fn journal_has_the_same_capacity_with_either_hash() {
         assert_eq!(node.saga::<PlainScript>("a").result().await, Ok(0));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn http_api_warns_only_of_xxh3_keys() {
+    let warnings = akt_tests::support::Warnings::capture();
+    let node = host::<PlainScript>(&World::default(), 0, V2, LOG_KEYS).await;
+    drop(akt::http::Api::new(node.system()).saga::<PlainScript>());
+    assert!(!warnings.take().contains("SHA256_KEYS"));
+
+    let node = host::<Xxh3Script>(&World::default(), 0, V2, LOG_KEYS).await;
+    drop(akt::http::Api::new(node.system()).saga::<Xxh3Script>());
+    assert!(warnings.take().contains("SHA256_KEYS"));
+}
