@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use akt::actor::SendFault;
 use akt::grain::TransactionError;
 use akt::node::NodeBuilder;
+use akt::pattern::delivery::Delivery;
 use akt::persistence::store::{EntityId, RecordId, Store};
 use akt::prelude::*;
 use akt::saga::{Saga, SagaCtx};
@@ -107,6 +108,11 @@ mod new {
         } {
             #[handler]
             pub fn refund(&mut self) {}
+
+            #[handler(message)]
+            pub fn take_fee(&mut self, _fee: Delivery<u64>) {
+                self.totals.count(false);
+            }
 
             #[handler]
             pub fn charge_other(&mut self, to: u64, dry_run: bool, ctx: &mut Ctx<Self>) {
@@ -545,4 +551,23 @@ fn call_to_a_new_handler_is_transient() {
         node.grain::<Card>(far).refund().idempotency_key("k").await
     };
     assert_eq!(deploy.run(retry), Ok(()));
+}
+
+#[test]
+fn delivery_to_a_new_handler_waits_for_the_deploy() {
+    let mut deploy = Deploy::start(Setting::V1, Setting::V1);
+    let key = deploy.on_old[0];
+    let producer = deploy.run(move |node| async move {
+        let card = node.grain::<Card>(key);
+        let producer = Delivery::to(&card).attempts(1);
+        let producer = producer.start(node.system()).await.unwrap();
+        producer.send(1_u64).await.unwrap();
+        producer
+    });
+    deploy.sim.run_for(5 * SECOND);
+
+    deploy.finish();
+    let flushed = deploy.run(move |_| async move { producer.flush().await });
+    assert_eq!(flushed, Ok(()));
+    assert_eq!(deploy.totals(key).charges, 1);
 }
