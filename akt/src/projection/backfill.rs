@@ -101,7 +101,9 @@ impl Backfiller {
             };
             match self.step(build).await {
                 Ok(true) => has_warned = false,
-                Ok(false) => drop(time::within(POLL_INTERVAL, assigned.changed()).await),
+                Ok(false) => {
+                    time::within(POLL_INTERVAL, assigned.changed()).await;
+                }
                 Err(error) => {
                     if !std::mem::replace(&mut has_warned, true) {
                         tracing::warn!(projection, error = %Sanitized(&error), "backfill failed; retrying");

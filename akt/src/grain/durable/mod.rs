@@ -107,14 +107,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     if durable.kinds.is_empty() {
         return tasks;
     }
-    for kind in stored_kinds(service) {
-        if upgrade::marker(&*kind.types).is_some() {
-            tracing::info!(
-                kind = kind.types.name(),
-                "idle grains keep their dropped fields until `akt data erase-dropped`"
-            );
-        }
-    }
+    log_dropped_fields(service);
     for job in maintenance(service) {
         let durable = Arc::clone(&durable);
         tasks.push(task::spawn_on(system.runtime(), async move {
@@ -146,6 +139,17 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         task::spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
     ]);
     tasks
+}
+
+fn log_dropped_fields(service: &Arc<Service>) {
+    for kind in stored_kinds(service) {
+        if upgrade::marker(&*kind.types).is_some() {
+            tracing::info!(
+                kind = kind.types.name(),
+                "idle grains keep their dropped fields until `akt data erase-dropped`"
+            );
+        }
+    }
 }
 
 /// Returns the jobs that schedule tasks and delete stored data in the background.

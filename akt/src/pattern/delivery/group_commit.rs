@@ -43,9 +43,13 @@ type Running<M> = Contained<Pin<Box<dyn Future<Output = Written<M>> + Send>>>;
 impl<M: Send + Sync + 'static> Ledger<M> {
     /// Loads the queue, retrying transient errors.
     pub(super) async fn load(
-        queue: Box<dyn AnyQueue<M>>,
+        queue: Option<Box<dyn AnyQueue<M>>>,
         at_least: u64,
-    ) -> Result<(Self, Loaded<M>), QueueError> {
+    ) -> Result<(Option<Self>, Loaded<M>), QueueError> {
+        // A sender without a durable queue needs no ledger, and starts a log of its own.
+        let Some(queue) = queue else {
+            return Ok((None, Loaded::new(at_least, at_least, 1, Vec::new())));
+        };
         let mut queue = Contained::new(queue);
         let mut waits = DELIVERY_QUEUE_BACKOFF.delays();
         let loaded = loop {
@@ -70,7 +74,7 @@ impl<M: Send + Sync + 'static> Ledger<M> {
             timer: Timer::default(),
             running: None,
         };
-        Ok((ledger, loaded))
+        Ok((Some(ledger), loaded))
     }
 
     /// Whether the queue can store a message.

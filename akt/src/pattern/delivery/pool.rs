@@ -17,8 +17,8 @@ use crate::pattern::delivery::pool_task::{PoolTask, Staff};
 use crate::pattern::delivery::proto::WorkQueue;
 use crate::pattern::delivery::worker::hire;
 use crate::pattern::delivery::{
-    Delivery, DeliveryFault, DeliveryId, DeliveryStartError, DurableQueue, Loaded, Receipt,
-    Rejected, SendError,
+    Delivery, DeliveryFault, DeliveryId, DeliveryStartError, DurableQueue, Receipt, Rejected,
+    SendError,
 };
 use crate::system::ActorSystem;
 
@@ -85,13 +85,7 @@ impl<M: Send + Sync + 'static> WorkPoolBuilder<M> {
             return Err(DeliveryStartError::SystemStopped);
         }
         let number = hub.next_number();
-        let (ledger, mut loaded) = match self.options.queue {
-            None => (None, Loaded::new(number, number, 1, Vec::new())),
-            Some(queue) => {
-                let (ledger, loaded) = Ledger::load(queue, number).await?;
-                (Some(ledger), loaded)
-            }
-        };
+        let (ledger, mut loaded) = Ledger::load(self.options.queue, number).await?;
         let name = given.unwrap_or_else(|| unnamed(loaded.log));
         loaded.log_unreadable(&name);
         let attempts = self.options.attempts;

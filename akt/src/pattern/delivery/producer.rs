@@ -22,8 +22,8 @@ use crate::pattern::delivery::options::{Options, unnamed};
 use crate::pattern::delivery::producer_task::{ProducerTask, resume};
 use crate::pattern::delivery::proto::{Intake, Join, Producer as Proto, Session, SessionId, cut};
 use crate::pattern::delivery::{
-    Delivery, DeliveryFault, DeliveryId, DeliveryStartError, DurableQueue, Loaded, Receipt,
-    Rejected, SendError,
+    Delivery, DeliveryFault, DeliveryId, DeliveryStartError, DurableQueue, Receipt, Rejected,
+    SendError,
 };
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, Wire};
@@ -193,13 +193,7 @@ where
             return Err(DeliveryStartError::SystemStopped);
         }
         let number = hub.next_number();
-        let (ledger, mut loaded) = match self.options.queue {
-            None => (None, Loaded::new(number, number, 1, Vec::new())),
-            Some(queue) => {
-                let (ledger, loaded) = Ledger::load(queue, number).await?;
-                (Some(ledger), loaded)
-            }
-        };
+        let (ledger, mut loaded) = Ledger::load(self.options.queue, number).await?;
         // An unnamed producer is identified by its queue.
         let name = given.unwrap_or_else(|| unnamed(loaded.log));
         loaded.log_unreadable(&name);

@@ -54,6 +54,9 @@ struct Release {
     fields: FieldNames,
 }
 
+/// The stored form of a [`Release`].
+type StoredRelease = (u64, BTreeSet<String>);
+
 #[derive(Default)]
 pub(super) struct Types {
     /// Those of the schema that was recorded last.
@@ -312,7 +315,7 @@ impl SchemaRecord {
             Option<_>,
             Option<_>,
             _,
-            Option<Vec<(u64, BTreeSet<String>)>>,
+            Option<Vec<StoredRelease>>,
         ) = format::decode_fields(stored, &FIELDS).ok()?;
         let state = Types {
             fields: FieldNames(fields),
