@@ -120,6 +120,11 @@ fn is_written_as_before(file: &Path) -> String {
     let known = release(file);
     let mut missing = String::new();
     for sample in &SAMPLES {
+        // This sample's time has 17 nanoseconds, but a `SystemTime` counts in steps of 100 on
+        // Windows. The other test still decodes it there.
+        if cfg!(windows) && sample.name == "everything" {
+            continue;
+        }
         for (form_name, form) in FORMS {
             let bytes = (sample.write)(form);
             match known.get(&(sample.name.to_owned(), form_name.to_owned())) {
