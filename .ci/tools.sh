@@ -21,7 +21,10 @@ debian_programs() {
     valgrind) echo valgrind:valgrind ;;
     recipes) echo python3:python3 openssl:openssl ;;
     site) echo python3:python3 ;;
-    buildah) echo buildah:buildah debootstrap:debootstrap ;;
+    buildah) echo buildah:buildah debootstrap:debootstrap pgrep:procps ;;
+    mingw) echo x86_64-w64-mingw32-gcc:gcc-mingw-w64-x86-64-win32 ;;
+    wine) echo wine:wine wine64:wine64 ;;
+    arm) echo aarch64-linux-gnu-gcc:gcc-aarch64-linux-gnu arm-libc:libc6-dev-arm64-cross qemu-aarch64:qemu-user ip:iproute2 ;;
   esac
 }
 
@@ -29,6 +32,8 @@ is_installed() {
   case $1 in
     initdb) compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
     ensurepip) python3 -c 'import ensurepip' ;;
+    wine64) [[ -e /usr/lib/wine/wine64 ]] ;;
+    arm-libc) [[ -e /usr/aarch64-linux-gnu/include/stdio.h ]] ;;
     *) command -v "$1" ;;
   esac >/dev/null 2>&1
 }
@@ -106,6 +111,46 @@ install_component() {
   }
 }
 
+# copy_toolchain FOLDER VERSION: copies the active toolchain, and adds the sources of its library.
+copy_toolchain() {
+  from_conda "$1/sources" --no-deps "rust-src=$2"
+  cp -a --reflink=auto "$(rustc --print sysroot)"/{bin,lib} "$1"
+  rm -rf "$1/lib/rustlib/src"
+  mv "$1/sources/lib/rustlib/src" "$1/lib/rustlib"
+  rm -rf "$1/sources"
+}
+
+# build_standard_library FOLDER TARGET: builds it with the copy of the toolchain that contains FOLDER.
+build_standard_library() {
+  local build=$1/build object
+  mkdir -p "$1/lib" "$build/src"
+  touch "$build/src/lib.rs"
+  printf '[package]\nname = "empty"\nedition = "2024"\n[profile.release]\nopt-level = 1\n[workspace]\n' >"$build/Cargo.toml"
+  RUSTC_BOOTSTRAP=1 RUSTFLAGS='' cargo build --quiet --release -Zbuild-std=std,panic_unwind,test --target "$2" \
+    --manifest-path "$build/Cargo.toml" --target-dir "$build"
+  rm "$build/$2"/release/deps/libempty-*
+  mv "$build/$2"/release/deps/*.{rlib,rmeta} "$1/lib"
+  rm -rf "$build"
+  if [[ $2 == *-windows-gnu ]]; then
+    for object in rsbegin rsend; do
+      RUSTC_BOOTSTRAP=1 rustc --target "$2" --emit obj -o "$1/lib/$object.o" "$1/../src/rust/library/rtstartup/$object.rs"
+    done
+  fi
+}
+
+# Makes `cargo --target TARGET` work in this shell. Where rustup cannot download the target's standard
+# library, it is built from conda-forge's sources, because conda-forge's own builds lack these targets
+# for the pinned compiler.
+need_target() {
+  local version
+  rustup target add "$1" 2>/dev/null && return
+  version=$(rustc --version | cut -d ' ' -f 2)
+  mkdir -p "$TOOLS"
+  install_once "toolchain-$version" copy_toolchain "$version"
+  export PATH=$TOOLS/toolchain-$version/bin:$PATH
+  install_once "toolchain-$version/lib/rustlib/$1" build_standard_library "$1"
+}
+
 # Installs the part of a tool that does not come from Debian.
 install_tool() {
   case $1 in
@@ -129,6 +174,7 @@ install_tool() {
       install_once compose from_conda docker-compose
       install_once cargo-generate from_crates_io cargo-generate@0.23.5
       ;;
+    zig) install_once zig from_conda zig=0.13 ;;
     rust-src) install_component rust-src has_rust_src ;;
     rust-analyzer) install_component rust-analyzer has_rust_analyzer ;;
     *)
