@@ -11,6 +11,7 @@ use akt::pubsub::PubSub;
 use akt_tests::harness::{Harness, History};
 use futures_core::future::BoxFuture;
 
+#[cfg(target_os = "linux")]
 use crate::simulation::control::Counter;
 use crate::simulation::register::{Database, Record, all_written, is_linearizable};
 use crate::simulation::{SECOND, register};
