@@ -159,8 +159,8 @@ impl Desk {
             "field" => self.papers += 1,
             "entry" => _ = self.drawers.insert(0, 1).await,
             "deletion" => ctx.delete_state(),
-            "timer" => _ = ctx.timer("t").after(secs(1), |me| me.file()),
-            "reminder" => _ = ctx.reminder("r").once(secs(1), |me| me.file()),
+            "timer" => ctx.timer("t").after(secs(1), |me| me.file()),
+            "reminder" => ctx.reminder("r").once(secs(1), |me| me.file()),
             "tell" => ctx.this().file().tell().unwrap(),
             _ => _ = self.drawers.get(&0).await,
         }

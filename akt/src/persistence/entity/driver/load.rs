@@ -1,5 +1,7 @@
 //! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
 
+use tokio::sync::SemaphorePermit;
+
 use super::writes::{Sharing, complete_and_write, submit};
 use crate::actor::admission::{Operation, Permit};
 use crate::actor::durable::{Recovered, Undone};
@@ -93,21 +95,7 @@ pub(crate) async fn recover(
     if owner.is_none() {
         key_sweep::start(&entity.system, &entity.id.kind, entity.options);
     }
-    let admitted = async {
-        if let Some(grains) = entity.journal.grains.get()
-            && owner.is_some()
-        {
-            grains.verified().await?;
-        }
-        entity
-            .journal
-            .recoveries
-            .acquire()
-            .await
-            .map_err(unavailable)
-    };
-    let admitted = time::within(STORE_RECOVERY_WAIT, admitted).await;
-    let _permit = admitted.ok_or_else(|| unavailable("timed out waiting to be loaded"))??;
+    let _permit = wait_for_load_permit(entity).await?;
 
     let mut loaded = load(entity, connection, fields, admitted_with).await?;
     if entity.options.records_changes && Box::pin(record_state(entity, &loaded.stored)).await? {
@@ -153,6 +141,25 @@ pub(crate) async fn recover(
         core.waits().recovered = Some(Box::new(recovered));
     }
     Ok(())
+}
+
+/// Limits the concurrent loads. A grain also waits until its node has verified the store.
+async fn wait_for_load_permit(entity: &Entity) -> Result<SemaphorePermit<'_>, StoreError> {
+    let admitted = async {
+        if let Some(grains) = entity.journal.grains.get()
+            && entity.actor.base().owner().is_some()
+        {
+            grains.verified().await?;
+        }
+        entity
+            .journal
+            .recoveries
+            .acquire()
+            .await
+            .map_err(unavailable)
+    };
+    let admitted = time::within(STORE_RECOVERY_WAIT, admitted).await;
+    admitted.ok_or_else(|| unavailable("timed out waiting to be loaded"))?
 }
 
 /// What a load has read, apart from the fields.
