@@ -12,8 +12,7 @@
 //! ```
 #![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
-use akt::Defaults;
-use akt::prelude::*;
+use akt::{Defaults::V2, prelude::*};
 
 #[actor]
 struct Account(u64);
@@ -34,9 +33,7 @@ impl Account {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let system = ActorSystem::builder("bank")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("bank").defaults(V2).start()?;
     let account = system.spawn(Account(0)).await?;
     account.deposit(100).tell()?; // tell: does not wait for a reply
     println!("{}", account.withdraw(30).await?); // ask: prints 70
