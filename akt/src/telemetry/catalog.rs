@@ -317,7 +317,7 @@ const BACKLOG: &[Definition] = metrics! {
 #[cfg(feature = "http")]
 const HTTP: &[Definition] = metrics! {
     Histogram akt_http_request_duration_seconds(kind, status)
-        "Time to respond to a generated route or a socket's call, with `2xx`, `4xx` or `5xx`. Early refusals have the kind `<none>`."
+        "Time to respond to a route or a socket's call, with `2xx`, `4xx` or `5xx`. Hand-written routes have the kind `akt.route`, and early refusals `<none>`."
         => http_requests;
     Gauge akt_http_open(type)
         "Open connections, sockets, event streams, and subscriptions to views, broadcasts and streams."
