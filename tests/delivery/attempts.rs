@@ -121,11 +121,15 @@ fn broken_worker_rejects_no_job_while_the_healthy_one_is_unreachable() {
     sim.run_for(SECOND);
     sim.kill(1);
     sim.run_for(30 * SECOND);
-    sim.run_on(0, move |node| async move {
+    let pool = sim.run_on(0, move |_| async move {
         for job in 1..=4 {
             pool.send(job).await.unwrap();
         }
-        sleep(10 * SECOND).await;
+        pool
+    });
+    sim.run_for(10 * SECOND);
+
+    sim.run_on(0, move |node| async move {
         let replacement = fuse(node.system(), &done, Restart::default()).await;
         pool.add(&replacement).await.unwrap();
         assert_eq!(pool.flush().await, Ok(()));
