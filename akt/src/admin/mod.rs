@@ -1,5 +1,5 @@
 //! The admin server, with health checks, Prometheus metrics, a JSON API and, with the
-//! feature `dashboard`, a web page.
+//! feature `dashboard`, a web page. Requires the `admin` feature.
 //!
 //! ```no_run
 //! use akt::Node;

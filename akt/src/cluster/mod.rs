@@ -1,4 +1,4 @@
-//! Cluster membership, failure detection and grain placement.
+//! Cluster membership, failure detection and grain placement. Requires the `cluster` feature.
 //!
 //! ```text
 //!  gossip over QUIC ─▶ observations ─▶ proto::View ─▶ members, events, placement ─▶ readers

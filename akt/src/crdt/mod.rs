@@ -1,4 +1,4 @@
-//! Replicated data, as conflict-free replicated data types (CRDTs).
+//! Replicated data, as conflict-free replicated data types (CRDTs). Requires the `crdt` feature.
 //!
 //! Start with [`Replicator`]. Every replica holds all keys in memory and accepts updates, also
 //! during a partition. Concurrent updates merge by the rules of the [`Key`]'s type. [`Replicated`]

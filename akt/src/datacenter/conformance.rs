@@ -1,4 +1,4 @@
-//! The conformance suite for implementations of [`ControlPlane`].
+//! The conformance suite for implementations of [`ControlPlane`]. Requires the `testkit` feature.
 
 use futures_util::future::join_all;
 

@@ -1,4 +1,4 @@
-//! Independent clusters that find each other through a control plane.
+//! Independent clusters that find each other through a control plane. Requires the `datacenter` feature.
 //!
 //! Configure a node with [`DatacenterConfig`], and use it through [`Datacenters`].
 //! `docs/multi-datacenter.md` is the manual.

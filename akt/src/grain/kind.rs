@@ -38,6 +38,14 @@ type Restore = dyn Fn(&mut dyn Any, &[u8]) -> Result<(), CodecError> + Send + Sy
 ///
 /// Pass it to [`NodeBuilder::grain_kind`](crate::node::NodeBuilder::grain_kind) or
 /// [`GrainsBuilder::register_kind`](crate::grain::GrainsBuilder::register_kind).
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # async fn example<Account: AccountGrain>() -> Outcome {
+/// let accounts = akt::grain::GrainKind::<Account>::default().role("ledger").max_active(100_000);
+/// let node = Node::builder("bank").roles(["ledger"]).grain_kind(accounts).start().await?;
+/// # Ok(()) }
+/// ```
 #[must_use]
 pub struct GrainKind<G: Grain> {
     pub(crate) erased: Registration,

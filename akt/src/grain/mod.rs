@@ -1,8 +1,31 @@
 //! Grains, or virtual actors. A grain is addressed by kind and key, and activated by its
-//! first message.
+//! first message. Requires the `cluster` feature.
 //!
 //! Start a [`Node`](crate::Node) that hosts the kind, then call grains with
 //! [`GrainExt::grain`].
+//!
+//! ```
+//! # use akt::prelude::*;
+//! #[grain(key = String, name = "theater.Seat")]
+//! #[derive(Default)]
+//! struct Seat {
+//!     is_booked: bool,
+//! }
+//!
+//! #[handlers]
+//! impl Seat {
+//!     #[handler]
+//!     pub fn book(&mut self) -> bool {
+//!         !std::mem::replace(&mut self.is_booked, true)
+//!     }
+//! }
+//!
+//! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
+//! let node = akt::Node::builder("theater").defaults(akt::Defaults::V2);
+//! let node = node.grain::<Seat>().start().await?;
+//! assert!(node.grain::<Seat>("3C".to_owned()).book().await?);
+//! # Ok(()) }
+//! ```
 //!
 //! # Guarantees
 //!

@@ -1,4 +1,4 @@
-//! Discovery through Consul's service catalog.
+//! Discovery through Consul's service catalog. Requires the `consul` feature.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;

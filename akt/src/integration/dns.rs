@@ -1,4 +1,4 @@
-//! Discovery through DNS A, AAAA and SRV records.
+//! Discovery through DNS A, AAAA and SRV records. Requires the `dns` feature.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;

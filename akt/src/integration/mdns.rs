@@ -1,4 +1,4 @@
-//! Discovery through multicast DNS.
+//! Discovery through multicast DNS. Requires the `mdns` feature.
 
 use std::collections::HashMap;
 use std::convert::Infallible;

@@ -161,6 +161,13 @@ impl NodeBuilder {
     }
 
     /// Hosts grains of this kind, and creates them with `factory`. See [`GrainKind::new`].
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: AccountGrain>(currency: String) -> Outcome {
+    /// let builder = Node::builder("bank").grain_with::<Account>(move |_key| Account::new(currency.clone()));
+    /// # Ok(()) }
+    /// ```
     pub fn grain_with<G: Grain>(
         self,
         factory: impl Fn(&G::Key) -> G + Send + Sync + 'static,

@@ -46,6 +46,15 @@ pub enum Balancing {
 /// When grains move, the client holds new calls to keep them in order. That takes three round trips, or a
 /// connection timeout if a member crashes meanwhile. A leaving member waits up to 5 seconds for its clients
 /// to switch.
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # async fn example<Account: AccountGrain>() -> Outcome {
+/// let identity = Identity::from_files("ca.crt", "client.crt", "client.key")?;
+/// let client = akt::Client::builder("bank").contacts(["node-1:7001"]).identity(identity).start().await?;
+/// let balance = client.grain::<Account>(7).balance().await?;
+/// # Ok(()) }
+/// ```
 #[derive(Clone)]
 pub struct Client {
     members: Arc<Members>,

@@ -1,4 +1,7 @@
-//! Starts an actor system, remoting, membership and grains in one step, as a [`Node`].
+//! The entry points of a program that uses grains. Requires the `cluster` feature.
+//!
+//! A [`Node`] starts an actor system, remoting, membership and grains in one step, and runs alone or
+//! as a member of a cluster. A [`Client`] calls a cluster without joining it.
 
 #[cfg(feature = "admin")]
 mod admin;
@@ -79,6 +82,14 @@ impl Node {
     }
 
     /// Returns a reference to a grain. See [`GrainExt::grain`].
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: AccountGrain>(node: Node) -> Outcome {
+    /// let account = node.grain::<Account>(7);
+    /// let balance = account.deposit(30).await?; // The first call activates the grain.
+    /// # Ok(()) }
+    /// ```
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
     }

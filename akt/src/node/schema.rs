@@ -58,6 +58,16 @@ impl NodeBuilder {
     /// reminders and sends that are being postponed, replies that are older than `idempotency_ttl`, the replies of
     /// transactions, unread signals that are not in `Saga::SIGNALS`, and events that a snapshot covers.
     ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>() -> Outcome {
+    /// let builder = Node::builder("bank").store("postgres://db/bank").grain::<Account>();
+    /// for kind in builder.check_schema().await? {
+    ///     eprintln!("{} is stored, but not registered", kind.name);
+    /// }
+    /// # Ok(()) }
+    /// ```
+    ///
     /// # Errors
     /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails. It also fails if
     /// the types drop a field that the release which started last still needs. A starting node only warns of that.

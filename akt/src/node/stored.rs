@@ -42,6 +42,15 @@ impl NodeBuilder {
 
 impl Node {
     /// Refers to the stored grains of a kind. See [`Grains::stored`](crate::grain::Grains::stored).
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>(node: Node) -> Outcome {
+    /// use futures_util::TryStreamExt;
+    ///
+    /// let keys: Vec<u64> = node.stored::<Account>().keys("").try_collect().await?;
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn stored<G: Grain + Durable>(&self) -> StoredGrains<G> {
         self.grains().stored()

@@ -32,6 +32,15 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     ///
     /// Keys that have left the window are deleted at about 1.5 times the TTL, or within about five minutes if the
     /// kind sets only a window. The others are deleted at 1 to about 1.2 times their maximum age.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example(account: impl AccountRef) -> Outcome {
+    /// let first = account.deposit(30).idempotency_key("request-81").await?;
+    /// let repeat = account.deposit(30).idempotency_key("request-81").await?;
+    /// assert_eq!(first, repeat); // The handler ran once.
+    /// # Ok(()) }
+    /// ```
     pub fn idempotency_key(self, key: impl AsRef<[u8]>) -> KeyedCall<P, T, E> {
         let (actor, message, reply) = self.into_all();
         let target = Keyed {

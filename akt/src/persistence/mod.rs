@@ -1,4 +1,4 @@
-//! Durable state and event sourcing for grains and named actors.
+//! Durable state and event sourcing for grains and named actors. Requires the `persistence` feature.
 //!
 //! Add `durable` to `#[grain]` or `#[actor]`, and akt loads the state on activation and saves it
 //! after each `&mut self` handler. Replies and messages are held until the [`Store`] has committed

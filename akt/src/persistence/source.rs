@@ -189,6 +189,13 @@ impl ActorSystemBuilder {
     /// Sets the store of durable actors and grains, which is opened on first use.
     ///
     /// The default is the SQLite file `akt-data/<system name>.db` in the working directory.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example() -> Outcome {
+    /// let system = ActorSystem::builder("shop").store("sqlite:data/shop.db").start()?;
+    /// # Ok(()) }
+    /// ```
     pub fn store(self, store: impl Into<StoreSource>) -> Self {
         self.extension::<StoreSource>(store.into())
     }

@@ -149,6 +149,28 @@ impl<A: Actor> Ctx<A> {
     ///
     /// If an event cannot be stored, nothing is committed and the caller gets
     /// [`StoreErrorKind::Rejected`](super::StoreErrorKind::Rejected).
+    ///
+    /// ```
+    /// # use akt::prelude::*;
+    /// #[message]
+    /// struct Deposited(u64);
+    ///
+    /// #[actor(durable(events = Deposited))]
+    /// struct Account(u64);
+    ///
+    /// #[handlers]
+    /// impl Account {
+    ///     #[handler]
+    ///     pub fn deposit(&self, cents: u64, ctx: &mut Ctx<Self>) {
+    ///         ctx.emit(Deposited(cents));
+    ///     }
+    ///
+    ///     #[on(event)]
+    ///     fn apply(&mut self, event: Deposited) {
+    ///         self.0 += event.0;
+    ///     }
+    /// }
+    /// ```
     pub fn emit<E: Wire>(&mut self, event: E)
     where
         A: EventSourced<Event = E>,

@@ -63,6 +63,21 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     /// The events of one slice are handled one at a time, and different slices concurrently. Give a
     /// call to a durable grain the [`Event::idempotency_key`], so that it takes effect once in each
     /// build of the output.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: AccountWithEvents, Total: DurableAccount>() -> Outcome {
+    /// use akt::projection::{Feed, Projection};
+    ///
+    /// // Each event of an `Account` is the amount of a deposit.
+    /// let totals = Projection::new("totals", Feed::events::<Account>(), |event, system| async move {
+    ///     let total = system.grain::<Total>(0);
+    ///     total.deposit(event.value).idempotency_key(event.idempotency_key()).await?;
+    ///     Ok(())
+    /// });
+    /// let node = Node::builder("bank").projection(totals).start().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn new<F>(
         name: &'static str,
         feed: Feed<K, T>,
@@ -79,6 +94,19 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     /// Creates a projection that writes to tables in the store's database, exactly once.
     ///
     /// `handler` may be called again for the same event, so it must have no other effects.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: AccountWithEvents>() -> Outcome {
+    /// use akt::projection::{Feed, Projection};
+    ///
+    /// let deposits = Projection::sql("deposits", Feed::events::<Account>(), |event, sql| {
+    ///     sql.execute("INSERT INTO deposits VALUES ($1, $2)", (event.key, event.value));
+    ///     Ok(())
+    /// })
+    /// .setup_sql(["CREATE TABLE IF NOT EXISTS deposits (id BIGINT, cents BIGINT)", "DELETE FROM deposits"]);
+    /// # Ok(()) }
+    /// ```
     pub fn sql(
         name: &'static str,
         feed: Feed<K, T>,

@@ -32,6 +32,15 @@ pub struct Projections {
 /// The methods fail with [`ProjectionError::NotFound`] if it was never started, and with
 /// [`ProjectionError::Store`] if the store fails. Their effects are stored, so they apply to all
 /// nodes and survive restarts.
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # async fn example(node: Node) -> Outcome {
+/// let deposits = node.projection("deposits");
+/// deposits.rebuild().await?;
+/// deposits.caught_up().await?;
+/// # Ok(()) }
+/// ```
 #[derive(Debug, Clone)]
 pub struct ProjectionHandle {
     all: Projections,
@@ -81,6 +90,14 @@ impl Projections {
     }
 
     /// Runs a read-only SQL statement on the store's database, and returns all of its rows.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example(node: Node) -> Outcome {
+    /// let rows = node.projections().query("SELECT cents FROM deposits WHERE id = $1", (7,)).await?;
+    /// let amounts: Vec<i64> = rows.iter().filter_map(|row| row[0].as_i64()).collect();
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
     /// Fails with [`Rejected`](crate::persistence::StoreErrorKind::Rejected) if the statement is

@@ -1,4 +1,5 @@
 //! Queries, projections and publishers, which read the events of durable grains.
+//! Requires the `cluster` and `persistence` features.
 //!
 //! The events of a kind are partitioned into 64 slices by key, and each has a position in its slice.
 //! A [`Projection`] stores how far it has read each slice, and the nodes that run it divide the

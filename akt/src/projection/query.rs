@@ -57,6 +57,18 @@ impl Offset {
 impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
     /// Streams the events of one entity whose number exceeds `after`, in order, and ends after the
     /// last one.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: AccountWithEvents>(node: Node) -> Outcome {
+    /// use futures_util::TryStreamExt;
+    ///
+    /// let mut events = akt::projection::Feed::events::<Account>().entity_history(node.system(), &7, 0);
+    /// while let Some(event) = events.try_next().await? {
+    ///     println!("{}: {:?}", event.number, event.value);
+    /// }
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn entity_history(self, system: &ActorSystem, key: &K, after: u64) -> EventStream<K, T> {
         let cursor = self.entity(key).map(|id| Cursor::Entity(id, after));

@@ -1,4 +1,4 @@
-//! Publish-subscribe [topics](crate::pattern::topic) that span the cluster.
+//! Publish-subscribe [topics](crate::pattern::topic) that span the cluster. Requires the `pubsub` feature.
 //!
 //! Start with [`PubSub`]; `docs/pubsub.md` is the manual. Each node announces its subscriptions to
 //! the others. A publisher serializes a message once, picks a node for each group, and queues one

@@ -1,4 +1,4 @@
-//! Calls to actors in other processes, through the same typed references.
+//! Calls to actors in other processes, through the same typed references. Requires the `remote` feature.
 //!
 //! ```text
 //!  AccountRef::deposit(5) ─▶ RemoteActor ─▶ thread-local buffer ──▶ Peer (association, lanes) ─▶ lane writer ─▶ QUIC

@@ -116,6 +116,15 @@ impl SagaCtx {
     /// A call to another datacenter or through a stored protocol reference is repeated with one idempotency key, as
     /// is a transaction. The grain keeps that key for at least two days. If the outcome is unknown after 24 hours or
     /// a permanent error, the saga is suspended.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>(ctx: &mut SagaCtx) -> Outcome {
+    /// let account = ctx.grain::<Account>(7);
+    /// let left = ctx.call(account.withdraw(30)).await?;
+    /// ctx.compensate(account.deposit(30)); // This runs if the saga fails later.
+    /// # Ok(()) }
+    /// ```
     pub async fn call<P, T, E>(&mut self, call: Call<'_, P, T, E>) -> StepOutput<T, E>
     where
         P: WireProtocol,
@@ -256,6 +265,13 @@ impl SagaCtx {
     /// `run` receives an idempotency key, which is the same in every attempt at this step. An error
     /// or a panic is [retried](super::Saga::ATTEMPTS), and the saga is suspended if the step fails
     /// for good.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example(ctx: &mut SagaCtx) -> Outcome {
+    /// let payment = ctx.step("charge", |key| async move { Ok(charge_card(1_999, &key).await?) }).await;
+    /// # Ok(()) }
+    /// ```
     pub async fn step<T: Wire, F>(
         &mut self,
         name: &str,
@@ -269,6 +285,16 @@ impl SagaCtx {
     }
 
     /// Like [`step`](Self::step), but returns a failure to the saga.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example(ctx: &mut SagaCtx) -> Outcome {
+    /// ctx.set_policy(akt::saga::StepPolicy::new().attempts(3));
+    /// let charged = ctx.try_step("charge", |key| async move { Ok(charge_card(1_999, &key).await?) });
+    /// // Returning an error from the saga runs its compensations.
+    /// let payment = charged.await.map_err(|failure| failure.reason)?;
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
     /// Fails if `run` returns a [`FinalError`](super::FinalError), or has used up its attempts.
@@ -312,6 +338,14 @@ impl SagaCtx {
 
     /// Like [`receive`](Self::receive), but returns `None` after `timeout`. A signal that comes later
     /// stays in the buffer.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Approved: SagaSignal>(ctx: &mut SagaCtx) -> Outcome {
+    /// let approval = ctx.receive_within::<Approved>(Duration::from_hours(72)).await;
+    /// let approval = approval.ok_or("not approved in time")?;
+    /// # Ok(()) }
+    /// ```
     pub async fn receive_within<T: SagaSignal>(&mut self, timeout: Duration) -> Option<T> {
         self.receive_or_time_out(Some(timeout)).await
     }
@@ -341,6 +375,15 @@ impl SagaCtx {
     /// Branch on it to change a saga's steps while some are running. Once it has returned `true`,
     /// code without this call does not advance the saga. Further calls with the same name give the
     /// same answer, until [`continue_as`](Self::continue_as).
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example(ctx: &mut SagaCtx) -> Outcome {
+    /// if ctx.patched("cooling-off") {
+    ///     ctx.sleep(Duration::from_hours(24)).await; // Sagas that are already past this point skip it.
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn patched(&mut self, name: &str) -> bool {
         self.mark(name, Patch::Active)
     }
@@ -355,6 +398,14 @@ impl SagaCtx {
     ///
     /// This also registers a compensation that cancels the child and waits for its compensations,
     /// even if it has completed. The step fails if `id` is in use.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Shipment: Saga>(ctx: &mut SagaCtx, shipment: Shipment) -> Outcome {
+    /// let child = ctx.start_child(format!("{}-shipment", ctx.id()), shipment).await;
+    /// let receipt = ctx.join(child).await.map_err(|_| "the shipment failed")?;
+    /// # Ok(()) }
+    /// ```
     pub async fn start_child<S: Saga>(&mut self, id: impl Into<String>, input: S) -> Child<S> {
         let id = id.into();
         let input = format::encode(&input).map_err(|error| error.to_string());

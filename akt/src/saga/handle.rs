@@ -43,6 +43,15 @@ impl<A> SagaExt for Ctx<A> {
 ///
 /// [`resume`](Self::resume), [`cancel`](Self::cancel), [`abandon`](Self::abandon) and
 /// [`delete`](Self::delete) return the resulting status, and do nothing if they do not apply.
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # async fn example<Checkout: Saga<Error = String>>(node: Node, input: Checkout) -> Outcome {
+/// let saga = node.saga::<Checkout>("order-17");
+/// saga.start(input).await?;
+/// let output = saga.result().await?;
+/// # Ok(()) }
+/// ```
 pub struct SagaRef<S: Saga> {
     pub(super) host: HostRef<S>,
     id: String,
@@ -90,6 +99,14 @@ impl<S: Saga> SagaRef<S> {
     /// A durable signal counts 96 extra bytes toward the 2 MiB in the saga's state. An ended saga keeps the values
     /// of unread signals only with `RETENTION`, and if they fit there. A child reports its unread signals when its
     /// parent ends.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Review: Saga>(node: Node, approved: impl SagaSignal) -> Outcome {
+    /// let saga = node.saga::<Review>("draft-4").existing();
+    /// saga.signal(approved).idempotency_key("delivery-81").await?;
+    /// # Ok(()) }
+    /// ```
     pub fn signal<T: SagaSignal>(
         &self,
         signal: T,

@@ -151,6 +151,15 @@ impl SagaHistory {
     /// Checks that the saga could continue under the code of `S`. It takes no step, so `system` needs
     /// neither a store nor any grains.
     ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Checkout: Saga>(system: ActorSystem) -> Outcome {
+    /// // The file holds `saga.history().await?.to_bytes()?` of a saga in production.
+    /// let history = akt::saga::SagaHistory::from_bytes(&std::fs::read("order-17.history")?)?;
+    /// history.replay::<Checkout>(&system)?;
+    /// # Ok(()) }
+    /// ```
+    ///
     /// # Errors
     /// Fails with the reason for which the saga would be suspended.
     pub fn replay<S: Saga>(&self, system: &ActorSystem) -> Result<(), ReplayError> {

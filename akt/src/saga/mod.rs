@@ -1,7 +1,7 @@
-//! Sagas, which are workflows that survive crashes and undo their steps when they fail.
+//! Sagas, which are workflows that survive crashes and undo their steps when they fail. Requires the `saga` feature.
 //!
-//! A saga is an `async fn` that awaits steps through a [`SagaCtx`]. The manual's sagas chapter
-//! describes the guarantees.
+//! A saga is an `async fn` that awaits steps through a [`SagaCtx`]. Implement [`Saga`] to write
+//! one, and use a [`SagaRef`] to start it. The manual's sagas chapter describes the guarantees.
 //!
 //! Each saga is a durable grain whose state is its journal. Whenever a step ends, the grain runs the
 //! function from the start. Recorded steps return their results at once, and the first other step is
@@ -66,6 +66,24 @@ use crate::base::limits::{SAGA_ATTEMPTS, SAGA_SIGNALS, SAGA_STEP_TIMEOUT};
 use crate::wire::{Schema, Wire};
 
 /// A kind of saga. The implementing type is its input, and must be a `#[message]`.
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// #[message]
+/// struct Trial { cents: u64 }
+///
+/// impl Saga for Trial {
+///     const NAME: &'static str = "shop.Trial";
+///     type Output = String;
+///     type Error = String;
+///
+///     async fn run(self, ctx: &mut SagaCtx) -> Result<String, String> {
+///         ctx.sleep(Duration::from_hours(14 * 24)).await;
+///         let charge = move |key: String| async move { Ok(charge_card(self.cents, &key).await?) };
+///         Ok(ctx.step("charge", charge).await)
+///     }
+/// }
+/// ```
 pub trait Saga: Schema {
     /// The name under which sagas of this kind are stored. It must differ from those of all grains.
     const NAME: &'static str;

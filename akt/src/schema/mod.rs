@@ -168,8 +168,8 @@ impl SchemaLock {
     /// Compares the snapshot with the file at `path`, or writes the file if the environment
     /// variable `AKT_LOCK` is `write`.
     ///
-    /// A file without any stored state, such as one written by akt 0.1.1, is compared without it.
-    /// The same holds for a file without any keys of grains, or of durable maps.
+    /// A file that an earlier release of akt has written may list no stored states, no keys of grains,
+    /// or no keys of durable maps. The comparison then skips that part, until you write the file again.
     ///
     /// # Errors
     ///

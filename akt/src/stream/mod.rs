@@ -1,4 +1,4 @@
-//! Reactive streams: typed pipelines with backpressure that run on an actor system.
+//! Reactive streams: typed pipelines with backpressure that run on an actor system. Requires the `stream` feature.
 //!
 //! Create a [`Source`], chain operators onto it, and [`run`](Source::run) it into a [`sink`].
 //!

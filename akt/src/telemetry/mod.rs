@@ -1,4 +1,4 @@
-//! Metrics of all subsystems, and distributed traces.
+//! Metrics of all subsystems, and distributed traces. Requires the `metrics` feature.
 //!
 //! | Task | See |
 //! |---|---|

@@ -78,6 +78,14 @@ impl<A: Actor> Ctx<A> {
     ///
     /// If the target is not a durable grain or the call cannot be serialized, nothing is committed
     /// and this handler's caller gets an error.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>(ctx: &mut Ctx<Account>) -> Outcome {
+    /// // In a handler that has taken 30 from this account:
+    /// ctx.send_durable(ctx.grain::<Account>(8).deposit(30));
+    /// # Ok(()) }
+    /// ```
     pub fn send_durable<P: WireProtocol, T, E>(&mut self, call: Call<'_, P, T, E>)
     where
         A: Durable,
@@ -91,6 +99,15 @@ impl<A: Actor> Ctx<A> {
     /// [`failed_call`](Self::failed_call).
     ///
     /// A recipient that panics has not handled the call, which is retried instead.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>(ctx: &mut Ctx<Account>) -> Outcome {
+    /// // In a handler that has added 30 to this account. If the payer refuses, take it back.
+    /// let payer = ctx.grain::<Account>(8);
+    /// ctx.send_durable_or(payer.withdraw(30), |this| this.withdraw(30));
+    /// # Ok(()) }
+    /// ```
     pub fn send_durable_or<P: WireProtocol, T, E, U, F>(
         &mut self,
         call: Call<'_, P, T, E>,
@@ -129,6 +146,14 @@ impl<A: Actor> Ctx<A> {
     ///
     /// The reminder is committed with this handler's changes. If it cannot be stored, nothing is
     /// committed and this handler's caller gets an error.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>(ctx: &mut Ctx<Account>) -> Outcome {
+    /// ctx.reminder("bonus").once(Duration::from_hours(24), |this| this.deposit(500));
+    /// ctx.reminder("fee").every(Duration::from_hours(30 * 24), |this| this.withdraw(200));
+    /// # Ok(()) }
+    /// ```
     pub fn reminder<'a>(&'a mut self, name: &'a str) -> ReminderSetup<'a, A>
     where
         A: Durable + Grain,

@@ -1,4 +1,5 @@
 //! Finds durable grains by the value of a field or method that is marked `#[index]`.
+//! Requires the `persistence` feature.
 //!
 //! Start with [`Node::index`](crate::Node::index). The manual's chapter on indexes describes the
 //! guarantees.

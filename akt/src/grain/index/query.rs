@@ -41,6 +41,16 @@ impl<A> Ctx<A> {
 ///
 /// A query sees every write that was acknowledged before it began. On an encrypted store, the only
 /// queries are [`get`](Self::get) and [`equal`](Self::equal).
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # async fn example<Account: DurableAccount>(node: Node) -> Outcome {
+/// // `Account` has the field `#[index] email: String`.
+/// if let Some(key) = node.index(Account::by_email()).get("ada@example.com").await? {
+///     node.grain::<Account>(key).deposit(30).await?;
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Debug, Clone)]
 pub struct IndexReader<K, V> {
     target: Target,
@@ -176,6 +186,17 @@ impl<K: GrainKey, V: OrderedKey> IndexQuery<K, V> {
     }
 
     /// Reads up to `limit` entries as of one instant. The limit is clamped to between 1 and 1,000.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>(node: Node) -> Outcome {
+    /// let emails = node.index(Account::by_email());
+    /// let first = emails.prefix("ada").page(50).await?;
+    /// if let Some(cursor) = first.next {
+    ///     let second = emails.prefix("ada").after(cursor).page(50).await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
     ///
     /// # Errors
     /// Fails if the index is incomplete or cannot be read.

@@ -42,6 +42,14 @@ impl<G: Grain> Ctx<G> {
     /// Returns the distinct callers who watch this grain or receive its broadcasts, ordered by user.
     ///
     /// Once a grain has called this, its views are refreshed whenever a subscription opens or closes.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Room: Grain>(ctx: &Ctx<Room>) -> Outcome {
+    /// let viewers = ctx.viewers();
+    /// let online: Vec<&str> = viewers.iter().filter_map(|caller| caller.user()).collect();
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn viewers(&self) -> Vec<Caller> {
         let subscribers = self.base().owner().and_then(|owner| owner.subscribers());
@@ -78,6 +86,21 @@ pub enum Received<T> {
 /// The values of one type that a grain broadcasts, in order.
 ///
 /// It follows the grain while it is polled, and ends after an error. Drop it to unsubscribe.
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # async fn example<Typing: akt::grain::live::Broadcast>(room: impl TypedRef) -> Outcome {
+/// use akt::grain::live::{Broadcasts, Received};
+///
+/// let mut typing = Broadcasts::<Typing>::subscribe(&room).await?;
+/// while let Some(received) = typing.recv().await {
+///     match received? {
+///         Received::Value(_) => println!("someone is typing"),
+///         Received::Gap => println!("some values may have been missed"),
+///     }
+/// }
+/// # Ok(()) }
+/// ```
 pub struct Broadcasts<T> {
     system: ActorSystem,
     /// `None` once the stream has ended.

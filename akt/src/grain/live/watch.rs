@@ -22,6 +22,16 @@ impl<P: WireProtocol, T, E> Call<'_, P, T, E> {
     /// The target must be a grain, and the handler must be public and take `&self`. Otherwise the
     /// stream yields an error. The caller is that of the current
     /// [`MessageContext`](crate::actor::MessageContext).
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example(account: impl AccountRef) -> Outcome {
+    /// let mut balances = account.balance().watch();
+    /// while let Some(balance) = balances.recv().await {
+    ///     println!("the balance is {}", balance?);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub fn watch(self) -> LiveView<T, E>
     where
         Result<T, E>: Wire,

@@ -66,6 +66,31 @@ type OwnerProtocol<T> = <<T as Task>::Owner as Actor>::Protocol;
 ///
 /// Implement it for a `#[message]` type that holds the input. The work runs at least once, and its
 /// result reaches the grain exactly once.
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # #[grain(key = u64, durable)] #[derive(Default)] struct Order(Option<String>);
+/// # #[handlers] impl Order { #[handler] pub fn paid(&mut self, id: String) { self.0 = Some(id) } }
+/// use akt::grain::{Finished, Task, TaskContext};
+///
+/// #[message]
+/// struct Charge { cents: u64 }
+///
+/// impl Task for Charge {
+///     type Owner = Order;
+///     const NAME: &'static str = "charge";
+///
+///     async fn run(self, task: TaskContext<Self>) -> Finished<Self> {
+///         let payment = charge_card(self.cents, task.key()).await?; // An error is retried.
+///         task.finish(|order| order.paid(payment))
+///     }
+/// }
+///
+/// // In a handler of `Order`:
+/// # fn example(ctx: &mut Ctx<Order>) {
+/// ctx.start_task("payment", Charge { cents: 1_999 });
+/// # }
+/// ```
 pub trait Task: Wire {
     /// The grain that starts the task, and gets its progress and its result.
     type Owner: Grain + Durable;

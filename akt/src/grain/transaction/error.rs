@@ -13,6 +13,20 @@ use crate::persistence::format::MALFORMED_ENVELOPE;
 /// the outcome, so keep retrying with the same key.
 ///
 /// An `index` counts the calls from 0, in the order in which they were given.
+///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # async fn example(node: Node, from: impl AccountRef, to: impl AccountRef) -> Outcome {
+/// use akt::grain::{CallError, TransactionError};
+///
+/// match node.transaction((from.withdraw(30), to.deposit(30))).idempotency_key("order-7").await {
+///     Ok((left, _)) => println!("{left} is left"),
+///     Err(TransactionError::Handler { error: CallError::First(why), .. }) => println!("{why}"),
+///     Err(error) if error.is_transient() => println!("retry with the same key"),
+///     Err(error) => return Err(error.into()),
+/// }
+/// # Ok(()) }
+/// ```
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TransactionError<E> {

@@ -1,4 +1,4 @@
-//! Discovery and, with the feature `datacenter`, a control plane in etcd.
+//! Discovery and, with the feature `datacenter`, a control plane in etcd. Requires the `etcd` feature.
 
 mod client;
 #[cfg(feature = "datacenter")]

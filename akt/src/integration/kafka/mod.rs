@@ -1,4 +1,4 @@
-//! Publishes events to Kafka.
+//! Publishes events to Kafka. Requires the `kafka` feature.
 //!
 //! rskafka encodes the requests and authenticates, but its producer is not used: it sends a batch
 //! again if the broker has stored it and asks the client to slow down.

@@ -1,4 +1,4 @@
-//! Discovery of Kubernetes pods by label.
+//! Discovery of Kubernetes pods by label. Requires the `kubernetes` feature.
 
 mod pod;
 mod watcher;

@@ -1,4 +1,4 @@
-//! Discovery through NATS. Other features add a control plane and a JetStream publisher.
+//! Discovery through NATS. Requires the `nats` feature. Other features add a control plane and a JetStream publisher.
 
 mod config;
 #[cfg(feature = "datacenter")]

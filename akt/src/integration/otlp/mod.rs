@@ -1,4 +1,5 @@
 //! Exports metrics and traces over OTLP/HTTP, configured by the standard `OTEL_*` variables.
+//! Requires the `opentelemetry` feature.
 //!
 //! `NodeBuilder::opentelemetry` calls [`export`]. To keep your own `tracing` subscriber, add
 //! [`layer`] to it first.

@@ -1,5 +1,5 @@
 //! Durable queues for [reliable delivery](crate::pattern::delivery), stored in one file by the
-//! embedded database redb.
+//! embedded database redb. Requires the `persistence` feature.
 //!
 //! No external service is needed. Each write is a transaction that is on disk when it returns.
 //! Messages that arrive during a write are batched into the next one. Reads and writes run on the

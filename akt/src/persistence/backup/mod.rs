@@ -148,6 +148,14 @@ type Progress<'a> = &'a mut (dyn FnMut(&Totals) + Send);
 ///
 /// The file gets its name once it is complete and on disk. Until then, the name ends in `.partial`.
 ///
+/// ```
+/// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+/// # async fn example() -> Outcome {
+/// let totals = akt::persistence::backup::export("sqlite:shop.db", "shop.backup", |_| {}).await?;
+/// println!("exported {} entities", totals.entities);
+/// # Ok(()) }
+/// ```
+///
 /// # Errors
 /// Fails if the file exists or cannot be written, or if the store cannot be read.
 pub async fn export(

@@ -20,6 +20,14 @@ use crate::wire::{EntryValue, NamedError, NamedReader, Part, Storable, Wire};
 ///
 /// It is declared, committed and read like a [`DurableMap`](super::DurableMap), and fails in the same
 /// ways.
+///
+/// ```
+/// # async fn example(posts: &mut akt::persistence::DurableLog<String>) {
+/// // In an async handler. `posts` is a field of the type `DurableLog<String>`.
+/// let position = posts.push("hello".to_owned());
+/// let earlier: Vec<(u64, String)> = posts.range_rev(..position, 50).await;
+/// # }
+/// ```
 pub struct DurableLog<T> {
     raw: RawCollection,
     types: PhantomData<fn() -> T>,

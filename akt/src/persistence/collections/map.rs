@@ -26,6 +26,15 @@ use crate::wire::{EntryValue, NamedError, NamedReader, Part, Schema, Storable, W
 /// field when the handler returns is deleted, and reading or storing it later fails with `Rejected`. `remove_range`
 /// can delete undecodable entries. A range is read from the store unless the whole collection is cached.
 ///
+/// ```
+/// # async fn example(stock: &mut akt::persistence::DurableMap<String, u32>) {
+/// // In an async handler. `stock` is a field of the type `DurableMap<String, u32>`.
+/// let count = stock.get("tea").await.unwrap_or(0);
+/// stock.insert("tea".to_owned(), count + 1).await;
+/// let first_page: Vec<(String, u32)> = stock.range(.., 50).await;
+/// # }
+/// ```
+///
 /// # Cancel safety
 ///
 /// A method whose future is dropped before it completes has changed nothing.

@@ -1,4 +1,4 @@
-//! Lists, shows, repairs and purges stored grains, without activating them.
+//! Lists, shows, repairs and purges stored grains, without activating them. Requires the `cluster` feature.
 //!
 //! Start with [`Node::stored`](crate::Node::stored). The methods that take or return JSON need the
 //! feature `json`. The manual's operations chapter has examples.

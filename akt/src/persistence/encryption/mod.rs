@@ -1,4 +1,4 @@
-//! Encryption at rest, with a key per entity.
+//! Encryption at rest, with a key per entity. Requires the `encryption` feature.
 //!
 //! Each entity's values are encrypted with its own data key. The data keys are kept in a
 //! [`KeyStore`], wrapped by a [`MasterKey`] that is never stored. Rotating the master key rewrites

@@ -1,4 +1,4 @@
-//! Runs a cluster in one thread and in virtual time, with injected faults.
+//! Runs a cluster in one thread and in virtual time, with injected faults. Requires the `cluster` feature.
 //!
 //! The nodes run the real akt code, including QUIC, TLS, gossip and Raft. Only sockets, data
 //! directories, clocks and randomness are simulated. Durable grains share an in-memory store.

@@ -140,6 +140,16 @@ impl MemoryStore {
     }
 
     /// Simulates `fault` until the next call to this method or to [`heal`](Self::heal).
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example(store: akt::persistence::MemoryStore, account: impl AccountRef) -> Outcome {
+    /// // The node was started with `.store(store.clone())`.
+    /// store.inject(akt::persistence::Fault::Down);
+    /// assert!(account.deposit(30).await.is_err());
+    /// store.heal();
+    /// # Ok(()) }
+    /// ```
     pub fn inject(&self, fault: Fault) {
         self.fault.send_replace(Some(fault));
         self.changes.send_replace(());
