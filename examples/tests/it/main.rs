@@ -6,3 +6,4 @@ mod durable;
 mod flights;
 mod nodes;
 mod small;
+mod tickets;
