@@ -99,7 +99,7 @@ def main() -> None:
     parts = read_parts()
     published = {README, CONTENTS, *ROOT.glob("docs/images/*")}
     published.update(page.path for pages in parts.values() for page in pages)
-    if unlisted := set(ROOT.glob("docs/*.md")) - published:
+    if unlisted := set(ROOT.glob("docs/**/*.md")) - published:
         sys.exit(f"{min(unlisted)}: add this chapter to a table in docs/README.md")
 
     for path in published:

@@ -122,9 +122,6 @@ mod transactions {}
 #[doc = include_str!("../../docs/encryption.md")]
 mod encryption {}
 
-#[doc = include_str!("../../docs/tutorial.md")]
-mod tutorial {}
-
 #[doc = include_str!("../../docs/typescript.md")]
 mod typescript {}
 

@@ -1,6 +1,7 @@
 //! Checks that required documents exist, links resolve, the manual's examples are compiled, and the
 //! README matches the `hello` example.
 
+use crate::tutorial;
 use crate::workspace::{File, Violation, Workspace};
 
 /// The required documents.
@@ -84,7 +85,7 @@ fn the_program_is_the_example(workspace: &Workspace) -> Vec<Violation> {
         .collect()
 }
 
-/// Checks that each chapter with a Rust example is compiled.
+/// Checks that each chapter with a Rust example is compiled. The tutorial is compiled as an example.
 fn examples_are_compiled(workspace: &Workspace) -> Vec<Violation> {
     let list = workspace.get(CHAPTERS).map_or("", |file| &file.text);
     let is_listed = |file: &File| {
@@ -92,6 +93,7 @@ fn examples_are_compiled(workspace: &Workspace) -> Vec<Violation> {
         list.lines().any(|line| line == attribute)
     };
     documents(workspace)
+        .filter(|file| !file.path.starts_with(tutorial::CHAPTERS))
         .filter(|file| file.path.starts_with("docs/") && has_rust_example(file) && !is_listed(file))
         .map(|file| {
             file.whole(format!(

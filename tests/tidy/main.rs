@@ -17,6 +17,7 @@
 //! | `codes.rs` | Every `AKT` code has a compile-fail test and an explanation |
 //! | `contracts.rs` | Contract lock files are complete |
 //! | `docs.rs` | Documents exist, links resolve, examples are compiled, and the README matches its example |
+//! | `tutorial.rs` | The edits in the tutorial turn the template into the `tickets` example |
 //! | `workflow.rs` | The GitHub workflow runs every step of `.ci/run` and `.ci/full` |
 //!
 //! [`Workspace`]: workspace::Workspace
@@ -35,5 +36,6 @@ mod paths;
 mod planted;
 mod restrictions;
 mod source;
+mod tutorial;
 mod workflow;
 mod workspace;
