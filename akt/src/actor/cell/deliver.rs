@@ -6,7 +6,7 @@
 //! The turn calls into this module only when no future is parked, so the state and context are free
 //! and each step borrows them afresh. [`Turn::run_handler`] passes both to the handler along with
 //! the slot for its future. A parked future keeps the borrows, and the code that follows touches
-//! neither. A callback ([`Turn::call`]) gets no slot, so its borrows end when it returns.
+//! neither. A callback ([`Turn::run_callback`]) gets no slot, so its borrows end when it returns.
 //!
 //! The turn owns the message, which is no longer in mailbox memory. If the handler panics, dropping
 //! the message fails the ask, unwinding ends the borrows, and `Turn::panicked` drops any future
@@ -34,9 +34,9 @@ use crate::actor::reply::{refused, unhandled};
 impl Turn {
     /// Handles a message that cannot take the fast path.
     #[inline(never)]
-    pub(super) fn special(&mut self, message: &mut dyn AnyMessage, permit: Option<u64>) {
+    pub(super) fn deliver_dequeued(&mut self, message: &mut dyn AnyMessage, permit: Option<u64>) {
         if message.signal().is_some() {
-            self.tell(message, Origin::default());
+            self.handle_signal(message, Origin::default());
         } else {
             self.deliver(message, Origin::mailbox(permit));
         }
@@ -44,7 +44,7 @@ impl Turn {
 
     /// Handles a termination or timer signal.
     #[allow(unsafe_code)]
-    fn tell(&mut self, message: &mut dyn AnyMessage, origin: Origin) {
+    fn handle_signal(&mut self, message: &mut dyn AnyMessage, origin: Origin) {
         let Some(signal) = message.signal() else {
             return;
         };
@@ -52,12 +52,12 @@ impl Turn {
             Signal::Timer(number) => Some(*number),
             Signal::Terminated(_) => None,
         };
-        if self.vtable().has_options && self.tells_later(timer, origin) {
-            let kept = self.keep(message.boxed(), origin);
-            return self.put_behind(kept);
+        if self.vtable().has_options && self.must_defer_signal(timer, origin) {
+            let kept = self.assign_position(message.boxed(), origin);
+            return self.defer_signal(kept);
         }
         if let Some(number) = timer {
-            return self.timer_rang(number);
+            return self.timer_fired(number);
         }
         // SAFETY: no future is parked, and nothing else borrows the context.
         if unsafe { &mut (*self.body()).ctx }.admits(signal) {
@@ -78,8 +78,8 @@ impl Turn {
             };
         }
         if message.signal().is_some() {
-            self.tell(&mut *message, origin);
-        } else if origin.timer != 0 && !self.still_rings(origin.timer) {
+            self.handle_signal(&mut *message, origin);
+        } else if origin.timer != 0 && !self.is_timer_set(origin.timer) {
             message.discard();
         } else {
             self.deliver(&mut *message, origin);
@@ -88,7 +88,7 @@ impl Turn {
 
     /// Handles a message, or defers or rejects it.
     fn deliver(&mut self, message: &mut dyn AnyMessage, origin: Origin) {
-        if self.engine().observed && self.is_refused(message) {
+        if self.engine().is_observed && self.match_refused(message) {
             self.release_permit(origin.permit);
             // Its caller already has the error.
             return message.discard();
@@ -127,7 +127,7 @@ impl Turn {
                 return self.expired(message, &origin);
             }
             self.extras().context = Some(context);
-            self.engine().carries = true;
+            self.engine().has_context = true;
         }
         if self.vtable().has_options {
             let Some(options) = self.options_of(message) else {
@@ -150,14 +150,14 @@ impl Turn {
             self.tick_begins(origin.timer);
         }
         let scope = self.scope();
-        let is_only_caller = scope.is_none() && self.engine().carries;
+        let is_only_caller = scope.is_none() && self.engine().has_context;
         self.dispatch(message);
         drop(scope);
         if self.pending().is_none() {
             self.drop_context();
             // Every call from a client has a caller, which must not enlarge idle actors.
             if is_only_caller && self.is_queue_empty() {
-                self.shed();
+                self.free_unused_extras();
             }
         }
     }
@@ -189,7 +189,7 @@ impl Turn {
 
     /// Sets the context of the message that is handled, if it carries one.
     pub(super) fn scope(&mut self) -> Option<Scope> {
-        if !self.engine().carries {
+        if !self.engine().has_context {
             return None;
         }
         let context = self
@@ -231,7 +231,7 @@ impl Turn {
 
     /// Clears the current message's context.
     pub(super) fn drop_context(&mut self) {
-        if std::mem::take(&mut self.engine().carries) {
+        if std::mem::take(&mut self.engine().has_context) {
             self.extras().context = None;
         }
     }
@@ -260,7 +260,7 @@ impl Turn {
         let engine = self.engine();
         let mut running = None;
         // A message with a context may belong to a trace.
-        if engine.observed || (cfg!(feature = "opentelemetry") && engine.carries) {
+        if engine.is_observed || (cfg!(feature = "opentelemetry") && engine.has_context) {
             // The method and arguments of a remote call are not known until it is decoded.
             if vtable.remote
                 && let Some(call) = message.take_inbound()
@@ -310,7 +310,7 @@ impl Turn {
     }
 
     /// Runs a callback in the actor.
-    pub(super) fn call(&mut self, run: impl FnOnce(Parts<'_>)) {
+    pub(super) fn run_callback(&mut self, run: impl FnOnce(Parts<'_>)) {
         #[cfg(feature = "persistence")]
         let step = self
             .vtable()

@@ -211,7 +211,7 @@ impl Turn {
 
     /// Counts a message, and starts its timing and span.
     pub(super) fn observe(&mut self, message: &dyn AnyMessage) -> Option<Running> {
-        let has_context = self.engine().carries;
+        let has_context = self.engine().has_context;
         Running::begin(self.base(), message.method(), &message, has_context)
     }
 
@@ -225,19 +225,19 @@ impl Turn {
         let observer = self.extras().observer.get_or_insert_default();
         observer.pending = Some(handling);
         observer.owns_extras = owns_extras;
-        self.engine().observes();
+        self.engine().start_observing();
     }
 
     /// Enters the span of the message whose handler is polled.
     pub(super) fn observe_poll(&mut self) -> Option<InSpan> {
-        if !self.engine().observed {
+        if !self.engine().is_observed {
             return None;
         }
         Some(self.observer()?.pending.as_ref()?.enter())
     }
 
     /// Closes the span and records the handling time.
-    pub(super) fn observed(&mut self) {
+    pub(super) fn handler_ended(&mut self) {
         if self.observer().is_some() {
             self.finish_observing();
         }
@@ -254,7 +254,7 @@ impl Turn {
         }
         self.observe_less();
         if owns_extras {
-            self.shed();
+            self.free_unused_extras();
         }
     }
 

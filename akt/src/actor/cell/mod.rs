@@ -242,12 +242,12 @@ enum Phase {
     Started,
     Running,
     /// The restart hook is running on the old state.
-    Renewing,
+    RestartHook,
     /// Waits for its children to end, and for the pause before a restart to pass, before fresh
     /// state is built.
     Restarting,
     /// The passivation hook is running.
-    Leaving,
+    Passivating,
     /// Waits for its children to end before its stop hook runs.
     Stopping,
     /// The actor terminates as soon as its stop hook, if any, completes.
@@ -262,7 +262,7 @@ enum Start {
     /// The previous state failed, or its replacement has not started yet.
     Again,
     /// The state has started and not failed since, so the stop hook must run.
-    Through,
+    Complete,
 }
 
 /// Why an actor ends by itself.
@@ -302,21 +302,21 @@ struct Engine {
     has_state: bool,
     start: Start,
     /// Whether it is suspended.
-    held: bool,
+    is_suspended: bool,
     /// The index of the behavior state.
     state: u8,
     /// Whether the actor has a locked mailbox.
-    side: bool,
+    has_locked_mailbox: bool,
     /// Whether the message that is handled carries a context.
-    carries: bool,
+    has_context: bool,
     /// Whether to take the slow path before the next message, such as for a stop or suspension.
-    attention: bool,
+    needs_attention: bool,
     /// Whether the children were told to stop in this phase.
-    children_told: bool,
+    has_stopped_children: bool,
     /// Whether to check for passivation when the mailbox is empty.
-    leaves: bool,
+    may_passivate: bool,
     /// Whether each message must be inspected, for metrics or to find a refused one.
-    observed: bool,
+    is_observed: bool,
     /// Messages taken from a bounded mailbox whose permits are not given back yet.
     taken: u8,
     /// The number of permits released at once, or 0 if unbounded. Cached here to avoid reading the
@@ -326,8 +326,8 @@ struct Engine {
 
 impl Engine {
     /// Marks the state as no longer started.
-    fn is_down(&mut self) {
-        if self.start == Start::Through {
+    fn mark_not_started(&mut self) {
+        if self.start == Start::Complete {
             self.start = Start::Again;
         }
     }

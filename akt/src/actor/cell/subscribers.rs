@@ -74,7 +74,7 @@ pub(super) struct Subscribed {
 impl Turn {
     #[inline]
     fn subscribed(&mut self) -> Option<&mut Subscribed> {
-        if !self.engine().observed {
+        if !self.engine().is_observed {
             return None;
         }
         self.observer()?.subscribed.as_mut()
@@ -99,7 +99,7 @@ impl Turn {
             subscribers,
             has_changed: false,
         });
-        self.engine().observes();
+        self.engine().start_observing();
     }
 
     /// Handles a request to subscribe. It is a step, so that its reply waits for the commit of the

@@ -12,29 +12,29 @@ impl Turn {
     #[inline]
     pub(super) fn poll_system_queue(&mut self) {
         if self.base().gate.begin() {
-            self.system_lane();
+            self.handle_system_messages();
         }
     }
 
     /// Handles all queued system messages. They are taken as a batch, so panics in user code are
     /// caught per message to avoid losing the rest.
     #[inline(never)]
-    pub(super) fn system_lane(&mut self) {
+    pub(super) fn handle_system_messages(&mut self) {
         for message in self.base().system.take() {
             if let Err(payload) = catch(|| self.system_message(message)) {
-                self.lane_panicked(payload);
+                self.system_message_panicked(payload);
             }
         }
     }
 
     #[cold]
-    fn lane_panicked(&mut self, payload: Box<dyn Any + Send>) {
+    fn system_message_panicked(&mut self, payload: Box<dyn Any + Send>) {
         match self.engine().phase {
             Phase::New | Phase::Started | Phase::Running => self.panicked(payload),
             // Its state is gone already, or going.
-            Phase::Renewing
+            Phase::RestartHook
             | Phase::Restarting
-            | Phase::Leaving
+            | Phase::Passivating
             | Phase::Stopping
             | Phase::Ended => {
                 log::error(
@@ -49,7 +49,7 @@ impl Turn {
 
     fn system_message(&mut self, message: SystemMessage) {
         match message {
-            SystemMessage::Stop(kind) => self.stop_asked(kind),
+            SystemMessage::Stop(kind) => self.request_stop(kind),
             SystemMessage::Watch(watcher) => self.extras().watchers.add(watcher),
             SystemMessage::Unwatch { watcher } => {
                 if let Some(extras) = self.extras_if_any() {
@@ -58,19 +58,19 @@ impl Turn {
             }
             SystemMessage::Suspend => self.suspend(),
             SystemMessage::Reinstate => self.reinstate(),
-            SystemMessage::Restart => self.restart_asked(),
-            SystemMessage::Follow(order) => self.follow(order),
+            SystemMessage::Restart => self.request_restart(),
+            SystemMessage::Follow(order) => self.follow_order(order),
             SystemMessage::Escalated(child) => self.child_escalated(child.into_inner()),
-            SystemMessage::Answer { id, answer } => self.answered(id, Some(answer)),
+            SystemMessage::Answer { id, answer } => self.queue_answer(id, Some(answer)),
             #[cfg(feature = "remote")]
             SystemMessage::Run(job) => {
                 if self.vtable().remote {
                     self.run_later(job);
                 }
             }
-            SystemMessage::Room => self.engine().attention = true,
-            SystemMessage::Late { id } => self.answered(id, None),
-            SystemMessage::Leave(what) => self.leave(what),
+            SystemMessage::Room => self.engine().needs_attention = true,
+            SystemMessage::Late { id } => self.queue_answer(id, None),
+            SystemMessage::Leave(what) => self.handle_passivation_command(what),
             #[cfg(feature = "cluster")]
             SystemMessage::Evict(request) => self.evict(&request),
             #[cfg(feature = "cluster")]
@@ -84,7 +84,7 @@ impl Turn {
             SystemMessage::InterruptPipes => self.begin_interruption(),
             SystemMessage::Refused => self.expect_refused(),
             #[cfg(feature = "metrics")]
-            SystemMessage::Observe => self.engine().observes(),
+            SystemMessage::Observe => self.engine().start_observing(),
         }
     }
 }

@@ -119,7 +119,7 @@ pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After
             Ok(Exit::Lull) => return After::Lull,
             Ok(Exit::Blocking) => return After::Blocking,
             Ok(Exit::End) => {
-                turn.end(entered);
+                turn.terminate(entered);
                 return After::Released;
             }
             Err(payload) => turn.panicked(payload),
@@ -250,7 +250,7 @@ impl Turn {
             } else if self.engine().phase == Phase::Running {
                 self.messages::<A>()
             } else {
-                self.pass_phase()
+                self.advance_phase()
             };
             if let Some(exit) = exit {
                 return exit;
@@ -270,11 +270,11 @@ impl Turn {
     #[inline(never)]
     fn resume(&mut self) -> Option<Exit> {
         if let Poll::Ready(outcome) = self.poll_pending() {
-            self.finished(outcome);
+            self.parked_future_ended(outcome);
             // A stop that was asked while the handler waited comes before the next message.
             self.poll_system_queue();
-        } else if let Some(outcome) = self.hook_is_over() {
-            self.finished(outcome);
+        } else if let Some(outcome) = self.cancel_hook_if_timed_out() {
+            self.parked_future_ended(outcome);
         } else if let Some(exit) = self.wait() {
             return Some(exit);
         } else if self.budget == 0 {
@@ -288,21 +288,21 @@ impl Turn {
 
     /// Advances a phase in which no messages are handled.
     #[inline(never)]
-    fn pass_phase(&mut self) -> Option<Exit> {
+    fn advance_phase(&mut self) -> Option<Exit> {
         let phase = self.engine().phase;
         match phase {
             Phase::Running => {}
-            Phase::New => self.begin(),
+            Phase::New => self.run_start_hook(),
             Phase::Started => self.run_started_hook(),
             // These hooks are steps, so they must not see the changes of an undecided transaction.
             #[cfg(feature = "persistence")]
-            Phase::Renewing | Phase::Leaving
+            Phase::RestartHook | Phase::Passivating
                 if self.vtable().is_durable() && self.is_in_transaction() =>
             {
                 return self.wait();
             }
-            Phase::Renewing => self.give_up(),
-            Phase::Leaving => self.run_passivate_hook(),
+            Phase::RestartHook => self.run_restart_hook(),
+            Phase::Passivating => self.run_passivate_hook(),
             Phase::Restarting | Phase::Stopping => return self.wait_for_children(),
             #[cfg(feature = "persistence")]
             Phase::Ended if self.vtable().is_durable() && self.awaits_flush() => {
@@ -328,7 +328,7 @@ impl Turn {
             }
             // SAFETY: this turn owns the actor.
             let Some(message) = (unsafe { queue.pop() }) else {
-                match self.empty(queue) {
+                match self.mailbox_empty(queue) {
                     None if self.engine().phase == Phase::Running => continue,
                     exit => return exit,
                 }
@@ -341,7 +341,7 @@ impl Turn {
                 return None;
             }
             if A::Protocol::MANNERS && self.wants_thread {
-                return Some(self.want_thread());
+                return Some(self.exit_to_blocking_thread());
             }
             self.check_time_slice();
         }
@@ -364,15 +364,15 @@ impl Turn {
         }
         // SAFETY: no future is parked here, and no handler runs: nothing else borrows the context.
         let asked = unsafe { &mut (*self.body()).ctx }.take_request();
-        if asked || self.engine().attention {
+        if asked || self.engine().needs_attention {
             match self.check_signals() {
                 Next::Message => {}
                 other => return other,
             }
         }
         if self.budget == 0 {
-            self.give_back();
-            return Next::Exit(self.spent());
+            self.return_permits();
+            return Next::Exit(self.budget_spent());
         }
         Next::Message
     }
@@ -395,14 +395,14 @@ impl Turn {
             self.failed(failure);
             if self.vtable().is_durable() {
                 // Even a resumed actor must reload its state before the next message.
-                self.engine().attention = true;
+                self.engine().needs_attention = true;
                 return Next::Phase;
             }
         }
         if self.engine().phase != Phase::Running {
             return Next::Phase;
         }
-        if self.stop_is_due() {
+        if self.poll_stop() {
             self.enter(Phase::Stopping);
             return Next::Phase;
         }
@@ -410,30 +410,30 @@ impl Turn {
             self.restart_after(Duration::ZERO);
             return Next::Phase;
         }
-        if self.engine().held {
+        if self.engine().is_suspended {
             return match self.wait() {
                 Some(exit) => Next::Exit(exit),
                 None => Next::Phase,
             };
         }
         if self.vtable().has_state_change
-            && let Some(next) = self.tell_state()
+            && let Some(next) = self.run_state_hook()
         {
             return next;
         }
         if self.is_urgent() {
-            self.engine().attention = true;
+            self.engine().needs_attention = true;
             return self.run_pending_work();
         }
-        if self.drains_past() {
-            self.engine().attention = true;
+        if self.is_past_drain() {
+            self.engine().needs_attention = true;
             return self.wait_to_drain();
         }
         let engine = self.engine();
-        engine.attention = engine.stop.is_some() || engine.side;
+        engine.needs_attention = engine.stop.is_some() || engine.has_locked_mailbox;
         #[cfg(feature = "cluster")]
         if self.is_departing() {
-            self.engine().attention = true;
+            self.engine().needs_attention = true;
         }
         Next::Message
     }
@@ -441,40 +441,46 @@ impl Turn {
     /// Runs one item of pending work ahead of the mailbox.
     pub(super) fn run_pending_work(&mut self) -> Next {
         if self.budget == 0 {
-            self.give_back();
+            self.return_permits();
             return Next::Exit(Exit::Again);
         }
         self.budget -= 1;
-        if self.hand_answer() {
+        if self.run_next_callback() {
             return Next::Again;
         }
         if !self.vtable().has_options && self.is_exclusive() {
             return self.wait_for_answer();
         }
-        if self.go_on() {
+        if self.return_to_locked_mailbox() {
             return Next::Again;
         }
-        let kept = self.work_if_any().and_then(|work| work.next_inside());
-        if let Some(kept) = kept.or_else(|| self.next_later()) {
+        let kept = self.work_if_any().and_then(|work| work.next_ready());
+        if let Some(kept) = kept.or_else(|| self.next_at_in_flight_limit()) {
             self.publish_waiting();
             #[cfg(feature = "persistence")]
             self.enter_work(kept.origin.place);
             self.deliver_deferred(kept);
             #[cfg(feature = "persistence")]
             self.leave_work();
-        } else if self.is_exclusive() && self.side().is_some_and(|side| !side.has_passing()) {
+        } else if self.is_exclusive()
+            && self
+                .locked_mailbox()
+                .is_some_and(|side| !side.has_passing())
+        {
             return self.wait_for_answer();
         } else {
-            let keep = self.holds_back();
-            if let Some((mut message, permit)) = self.side().and_then(|side| side.pop(keep)) {
-                self.special(&mut *message, permit);
+            let keep = self.may_keep_permit();
+            if let Some((mut message, permit)) =
+                self.locked_mailbox().and_then(|side| side.pop(keep))
+            {
+                self.deliver_dequeued(&mut *message, permit);
             }
         }
         self.check_time_slice();
         if self.pending().is_some() {
             Next::Phase
         } else if self.wants_thread {
-            Next::Exit(self.want_thread())
+            Next::Exit(self.exit_to_blocking_thread())
         } else {
             Next::Again
         }
@@ -489,15 +495,15 @@ impl Turn {
     }
 
     /// The next message is at the front, and is to be handled on a thread that may block.
-    pub(super) fn want_thread(&mut self) -> Exit {
+    pub(super) fn exit_to_blocking_thread(&mut self) -> Exit {
         self.wants_thread = false;
-        self.give_back();
+        self.return_permits();
         Exit::Blocking
     }
 
     /// Keeps a message for the turn on a thread that may block.
-    pub(super) fn keep_for_thread(&mut self, kept: Deferred) {
-        self.keep_first(kept);
+    pub(super) fn defer_to_blocking_thread(&mut self, kept: Deferred) {
+        self.queue_ready(kept);
         self.wants_thread = true;
     }
 
@@ -506,10 +512,10 @@ impl Turn {
     #[cfg(feature = "persistence")]
     pub(super) fn dequeue_ahead(&mut self, limit: usize) {
         // A drain ends at a position in the queue, and a locked mailbox decides its order late.
-        if self.engine().stop.is_some() || self.engine().side {
+        if self.engine().stop.is_some() || self.engine().has_locked_mailbox {
             return;
         }
-        for _ in self.work_if_any().map_or(0, |work| work.front.len())..limit {
+        for _ in self.work_if_any().map_or(0, |work| work.ready.len())..limit {
             // SAFETY: this turn owns the actor, and no popped message is still in the queue's memory.
             let Some(message) = (unsafe { self.queue().pop() }) else {
                 return;
@@ -519,7 +525,7 @@ impl Turn {
                 .filter(|_| message.signal().is_none());
             let mut origin = Origin::mailbox(permit);
             origin.place = Origin::AHEAD + 1;
-            self.keep_first(Deferred { message, origin });
+            self.queue_ready(Deferred { message, origin });
         }
     }
 
@@ -531,15 +537,15 @@ impl Turn {
     /// Tries to go idle on an empty mailbox. Returns `None` if the turn must check again. `queue`
     /// is the cell's, and is a parameter so that inlining removes the virtual call.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(super) fn empty(&mut self, queue: &dyn AnyQueue) -> Option<Exit> {
-        self.give_back();
-        if self.engine().observed {
+    pub(super) fn mailbox_empty(&mut self, queue: &dyn AnyQueue) -> Option<Exit> {
+        self.return_permits();
+        if self.engine().is_observed {
             self.forget_refused();
         }
         if self.whole - self.budget >= MANY {
             return Some(Exit::Lull);
         }
-        if self.engine().leaves && self.check_idle() {
+        if self.engine().may_passivate && self.check_idle() {
             return None;
         }
         // SAFETY: this turn owns the actor, and does not touch it again if it idles.
@@ -570,13 +576,13 @@ impl Turn {
             && const { A::DURABILITY.is_none() && !A::HAS_CALL }
             && (!A::Protocol::MANNERS || self.admits(peeked.manner(), 0))
             && self.engine().has_state
-            && (!self.engine().observed || self.count_plain(peeked.method()));
+            && (!self.engine().is_observed || self.count_plain(peeked.method()));
         if !is_plain {
             let permit = self.dequeued_permit();
             // SAFETY: as above.
-            return self.special(&mut Some(unsafe { message.take() }), permit);
+            return self.deliver_dequeued(&mut Some(unsafe { message.take() }), permit);
         }
-        self.took_one();
+        self.count_dequeued();
         self.begin_message();
         let waker = waker(self.base_ptr());
         let cell = self.cell.cast::<Cell<A>>().as_ptr();
@@ -606,7 +612,7 @@ impl Turn {
     }
 
     /// Returns the locked mailbox, if the actor has one.
-    pub(super) fn side(&self) -> Option<&LockedMailbox> {
+    pub(super) fn locked_mailbox(&self) -> Option<&LockedMailbox> {
         self.base().bound.as_ref()?.side()
     }
 
@@ -618,11 +624,11 @@ impl Turn {
 
     /// Counts a dequeued message and releases permits in batches.
     #[inline]
-    pub(super) fn took_one(&mut self) {
+    pub(super) fn count_dequeued(&mut self) {
         if self.engine().batch > 0 {
             self.engine().taken += 1;
             if self.engine().taken >= self.engine().batch {
-                self.give_back();
+                self.return_permits();
             }
         }
     }
@@ -648,7 +654,7 @@ impl Turn {
     }
 
     /// Handles completion of the pending future, which ends its borrows of the state and context.
-    fn finished(&mut self, outcome: Outcome) {
+    fn parked_future_ended(&mut self, outcome: Outcome) {
         #[cfg(feature = "cluster")]
         self.after_handler();
         #[cfg(feature = "persistence")]
@@ -658,27 +664,27 @@ impl Turn {
             outcome
         };
         if self.engine().activity != Activity::Message {
-            self.forget_due();
+            self.cancel_wakeup();
         }
         self.drop_context();
         match self.engine().activity {
-            Activity::Message => self.observed(),
+            Activity::Message => self.handler_ended(),
             #[cfg(feature = "persistence")]
             Activity::Recovery => self.recovered(outcome),
             #[cfg(not(feature = "persistence"))]
             Activity::Recovery => unreachable!("invariant: only durable actors recover"),
-            Activity::StartHook => self.started(outcome),
-            Activity::StartedHook => self.after_started_hook(outcome),
-            Activity::StopHook => self.stopped(&outcome),
-            Activity::RestartHook => self.given_up(&outcome),
-            Activity::PassivateHook => self.left(&outcome),
-            Activity::StateHook(_) | Activity::AbortHook => self.state_told(outcome),
+            Activity::StartHook => self.start_hook_ended(outcome),
+            Activity::StartedHook => self.started_hook_ended(outcome),
+            Activity::StopHook => self.stop_hook_ended(&outcome),
+            Activity::RestartHook => self.restart_hook_ended(&outcome),
+            Activity::PassivateHook => self.passivate_hook_ended(&outcome),
+            Activity::StateHook(_) | Activity::AbortHook => self.state_hook_ended(outcome),
         }
     }
 
     /// Releases the permits of the messages dequeued so far.
     #[inline]
-    pub(super) fn give_back(&mut self) {
+    pub(super) fn return_permits(&mut self) {
         let taken = self.engine().taken;
         if taken == 0 {
             return;
@@ -717,7 +723,7 @@ impl Turn {
             "actor stopped: its failure could not be handled",
         );
         if !matches!(self.engine().phase, Phase::Stopping | Phase::Ended) {
-            self.engine().is_down();
+            self.engine().mark_not_started();
             self.engine().cause = Some(Cause::Failed);
             self.enter(Phase::Stopping);
         }

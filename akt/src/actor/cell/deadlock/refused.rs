@@ -16,8 +16,8 @@ use crate::actor::context::Ctx;
 
 impl Engine {
     /// Enables per-message inspection.
-    pub(in crate::actor::cell) fn observes(&mut self) {
-        self.observed = true;
+    pub(in crate::actor::cell) fn start_observing(&mut self) {
+        self.is_observed = true;
     }
 }
 
@@ -34,7 +34,7 @@ impl<A> Ctx<A> {
         if cycle.asks(self.base().uid) {
             let (engine, extras) = self.extras_of_cell();
             extras.expect_refused();
-            engine.observes();
+            engine.start_observing();
         } else {
             cycle.drop_message();
         }
@@ -45,11 +45,11 @@ impl Turn {
     /// Records that one more queued message must be discarded.
     pub(in crate::actor::cell) fn expect_refused(&mut self) {
         self.extras().expect_refused();
-        self.engine().observes();
+        self.engine().start_observing();
     }
 
     /// Returns `true` if `message` is one of the expected refused messages.
-    pub(in crate::actor::cell) fn is_refused(&mut self, message: &dyn AnyMessage) -> bool {
+    pub(in crate::actor::cell) fn match_refused(&mut self, message: &dyn AnyMessage) -> bool {
         let observer = self
             .extras_if_any()
             .and_then(|extras| extras.observer.as_mut());
@@ -94,7 +94,7 @@ impl Turn {
             .take_if(|observer| observer.is_idle())
             .is_some()
         {
-            self.engine().observed = self.base().is_instrumented();
+            self.engine().is_observed = self.base().is_instrumented();
         }
     }
 }

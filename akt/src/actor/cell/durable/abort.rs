@@ -137,7 +137,7 @@ impl Turn {
                     && (savepoint.is_some() || has_continued)
                     && let Some(outcome) = self.hook(Activity::AbortHook)
                 {
-                    self.state_told(outcome);
+                    self.state_hook_ended(outcome);
                 }
             }
             Some(Undone::NeedsRebuild) => self.begin_rebuild(Stage::Loading),
@@ -157,7 +157,7 @@ impl Turn {
             session.rebuild = Some(stage);
         }
         self.cancel_start_waits();
-        self.forget_due();
+        self.cancel_wakeup();
         self.enter(Phase::Restarting);
     }
 
@@ -236,7 +236,7 @@ impl Turn {
         // Messages that the state change has released are postponed again when they are dequeued.
         self.set_behavior(&savepoint.behavior);
         if let Some(work) = self.work_if_any() {
-            work.left = None;
+            work.previous_state = None;
             let added = work.timers.restore_displaced(savepoint.last_id);
             self.discard_timers(added);
         }
@@ -261,7 +261,7 @@ impl Turn {
 
         let is_added = |place| savepoint.last_id < place && place < super::Origin::AHEAD;
         let unstashed = work
-            .front
+            .ready
             .extract(|place| savepoint.stashed.contains(&place) || is_added(place));
         work.stash.merge(unstashed);
         let stashed = work.stash.extract(is_added);

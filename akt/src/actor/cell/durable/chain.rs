@@ -18,7 +18,7 @@ impl Turn {
         let gate = self.gate();
         let next = self
             .work_if_any()
-            .and_then(|work| work.front.messages_mut().next());
+            .and_then(|work| work.ready.messages_mut().next());
         let can_continue = gate.zip(next).map(|(gate, message)| {
             with_envelope(&mut **message, |call| gate.poll(Until::Chained(call))) == Some(true)
         });
@@ -31,7 +31,9 @@ impl Turn {
                 self.run_pending_work()
             }
             // Unlike a waiting actor, an idle one is woken by a message. But it must not passivate.
-            None if !self.engine().leaves => self.empty(queue).map_or(Next::Phase, Next::Exit),
+            None if !self.engine().may_passivate => {
+                self.mailbox_empty(queue).map_or(Next::Phase, Next::Exit)
+            }
             Some(false) | None => self.wait().map_or(Next::Phase, Next::Exit),
         }
     }
@@ -39,15 +41,17 @@ impl Turn {
     fn must_wait_for_outcome(&mut self) -> bool {
         let has_other_work = self.work_if_any().is_some_and(|work| {
             work.exclusive > 0
-                || !(work.answers.is_empty() && work.deferred.is_empty() && work.later.is_empty())
+                || !(work.answers.is_empty()
+                    && work.behind_exclusive.is_empty()
+                    && work.at_in_flight_limit.is_empty())
         });
         has_other_work
             // The hook's refusal is not held, so it could reveal uncommitted changes.
             || self.vtable().call_hook.is_some()
             // A locked mailbox does not show its next message.
-            || self.engine().side
+            || self.engine().has_locked_mailbox
             || self.extras().restart_asked
-            || self.wants_end()
+            || self.has_ctx_request()
             || self.has_changed_since_savepoint()
     }
 }

@@ -164,13 +164,13 @@ impl Turn {
     fn park_session(&mut self) {
         if self.base().owner().is_some()
             && self.is_queue_empty()
-            && !self.has_messages_inside()
+            && !self.has_waiting_messages()
             && let Some(extras) = self.extras_if_any()
             && let Some(session) = extras.session.take_if(|session| session.open.is_none())
             && let Some(parked) = self.base().parked_gate()
         {
             *parked.lock() = Some(session.gate);
-            self.shed();
+            self.free_unused_extras();
         }
     }
 
@@ -254,7 +254,7 @@ impl Turn {
         self.dequeue_ahead(STORE_PAGE);
         gate.look_up(&mut |visit| {
             if let Some(work) = self.work_if_any() {
-                for message in work.front.messages_mut().take(STORE_PAGE) {
+                for message in work.ready.messages_mut().take(STORE_PAGE) {
                     with_envelope(&mut **message, visit);
                 }
             }
@@ -267,7 +267,7 @@ impl Turn {
         let Some(gate) = self.gate() else {
             return;
         };
-        let stored = &mut self.extras().work.get_or_insert_default().stored;
+        let stored = &mut self.extras().work.get_or_insert_default().stored_calls;
         stored.push(call);
         // Each reminder that is canceled or replaced while it waits leaves an empty envelope.
         if stored.len().is_multiple_of(STORE_PAGE) {
@@ -294,7 +294,7 @@ impl Turn {
             return false;
         }
         self.put_back(message, origin);
-        self.stop_asked(StopKind::Kill);
+        self.request_stop(StopKind::Kill);
         true
     }
 
@@ -321,8 +321,8 @@ impl Turn {
         if origin.place == 0 {
             origin.place = Origin::AHEAD;
         }
-        let kept = self.keep(message.boxed(), origin);
-        self.keep_first(kept);
+        let kept = self.assign_position(message.boxed(), origin);
+        self.queue_ready(kept);
     }
 
     /// Runs a message's handler as a step.
@@ -579,7 +579,7 @@ impl Turn {
             }
             self.queue_overdue(recovered.overdue);
             if let Some(outcome) = self.hook(Activity::StartHook) {
-                self.started(outcome);
+                self.start_hook_ended(outcome);
             }
             return;
         };
@@ -590,10 +590,10 @@ impl Turn {
         let is_grain = self.base().owner().is_some();
         let is_first = self.engine().start == Start::First;
         let Some(cause) = error.inner().downcast_ref::<StoreError>().cloned() else {
-            return self.started(Err(error));
+            return self.start_hook_ended(Err(error));
         };
         if is_first && !is_grain {
-            return self.started(Err(error));
+            return self.start_hook_ended(Err(error));
         }
         if is_grain || !cause.is_transient() {
             return self.stop_for(cause);
@@ -611,7 +611,7 @@ impl Turn {
             owner.mark_stale();
         }
         self.enter(Phase::Running);
-        self.stop_asked(StopKind::Kill);
+        self.request_stop(StopKind::Kill);
     }
 
     /// Returns `true` if a grain was activated only for calls that have been deleted with it. Its start
@@ -623,17 +623,17 @@ impl Turn {
         self.dequeue_ahead(STORE_PAGE);
         #[cfg(feature = "cluster")]
         self.stay_deleted_unless_called();
-        let Some(work) = self.work_if_any().filter(|work| !work.front.is_empty()) else {
+        let Some(work) = self.work_if_any().filter(|work| !work.ready.is_empty()) else {
             return false;
         };
         let is_wakeup =
             |call: &InboundCall| call.is_wake() || call.is_due() || call.is_task_report();
         let are_outdated = work
-            .front
+            .ready
             .messages_mut()
             .all(|message| with_envelope(&mut **message, is_wakeup) == Some(true));
         if are_outdated {
-            drop(work.front.extract(|_| true));
+            drop(work.ready.extract(|_| true));
             self.publish_waiting();
         }
         are_outdated
@@ -648,8 +648,8 @@ impl Turn {
             new_message(None, &mut |message| {
                 if let Some(call) = call.take() {
                     message.set_inbound(call);
-                    let kept = self.keep(message.boxed(), Origin::default());
-                    self.keep_first(kept);
+                    let kept = self.assign_position(message.boxed(), Origin::default());
+                    self.queue_ready(kept);
                 }
             });
         }
@@ -668,13 +668,16 @@ impl Turn {
         if let Some(handoff) = &mut self.extras().handoff {
             handoff.not_loaded(&error);
         }
-        self.fail_for_good(&Failure::Start(Arc::new(error)).into());
+        self.stop_as_failed(&Failure::Start(Arc::new(error)).into());
     }
 
     /// Checks that the state is valid and the store is keeping up, before the next message.
     pub(super) fn check_gate(&mut self, queue: &dyn AnyQueue) -> Next {
         // Supervision decides first, and a kill does not wait for the store.
-        if self.engine().held || self.has_failure() || self.engine().stop == Some(StopKind::Kill) {
+        if self.engine().is_suspended
+            || self.has_failure()
+            || self.engine().stop == Some(StopKind::Kill)
+        {
             if let Some(session) = self.session() {
                 session.gate.note(Fact::LeftQueue);
                 // The next message has waited for this actor, not for the node.
@@ -689,7 +692,7 @@ impl Turn {
             return Next::Message;
         };
         if session.outage.is_some() {
-            if !self.is_due() {
+            if !self.poll_wakeup() {
                 return Next::Message;
             }
             self.enter(Phase::New);
@@ -719,7 +722,7 @@ impl Turn {
                 // The directory passes the mailbox to the next activation, on whichever node.
                 Some(owner) => {
                     owner.mark_stale();
-                    self.stop_asked(StopKind::Kill);
+                    self.request_stop(StopKind::Kill);
                 }
                 None if error.kind() == StoreErrorKind::Superseded => self.stop_for(error),
                 None => self.restart_after(STORE_RETRY),

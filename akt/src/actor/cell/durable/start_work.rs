@@ -75,7 +75,7 @@ impl Work {
             start.ids.retain(|id| {
                 self.waits.contains(*id)
                     || self.timers.has_number(*id)
-                    || self.front.places().any(|place| place == *id)
+                    || self.ready.places().any(|place| place == *id)
             });
         }
     }
@@ -173,7 +173,7 @@ impl Turn {
     pub(super) fn track_start_work(&mut self, access: Access) {
         self.note_tells(access == Access::Start);
         if access == Access::Start {
-            return self.start_hook_ended();
+            return self.track_start_hook();
         }
         let Some(start) = self.start_work().filter(|_| access != Access::Hook) else {
             return;
@@ -191,7 +191,7 @@ impl Turn {
         }
     }
 
-    fn start_hook_ended(&mut self) {
+    fn track_start_hook(&mut self) {
         let savepoint = self
             .session()
             .and_then(|session| session.savepoint.as_ref());
@@ -230,7 +230,7 @@ impl Turn {
         start.ids.extend(work.waits.numbers_after(callback.last_id));
         start
             .ids
-            .extend(work.front.places().filter(|place| added.contains(place)));
+            .extend(work.ready.places().filter(|place| added.contains(place)));
         let is_ready = start.ready.as_ref() == Some(&behavior);
         let interrupted = start.interrupted.take_if(|_| is_ready);
         if callback.is_awaited && behavior != start.initial {
@@ -305,7 +305,7 @@ impl Turn {
         let Some(work) = self.work_if_any() else {
             return;
         };
-        work.left = None;
+        work.previous_state = None;
         let start = work.start.as_deref();
         let is_from_hook = |number| start.is_some_and(|start| start.ids.contains(&number));
         let repeated = work.timers.merge_repeated(last_id, is_from_hook);

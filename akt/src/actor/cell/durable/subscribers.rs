@@ -60,7 +60,7 @@ impl Turn {
     fn dequeue_passive_calls(&mut self) {
         let has_no_call =
             |side: &LockedMailbox| side.all(|message| is_call(message, is_passive_or_outdated));
-        if self.engine().stop.is_some() || !self.side().is_some_and(has_no_call) {
+        if self.engine().stop.is_some() || !self.locked_mailbox().is_some_and(has_no_call) {
             return;
         }
         let origin = Origin {
@@ -69,10 +69,10 @@ impl Turn {
         };
         for _ in 0..STORE_PAGE {
             // With permits, these messages could make a drop-oldest mailbox drop the newest.
-            let Some((message, _)) = self.side().and_then(|side| side.pop(false)) else {
+            let Some((message, _)) = self.locked_mailbox().and_then(|side| side.pop(false)) else {
                 return;
             };
-            self.keep_first(Deferred { message, origin });
+            self.queue_ready(Deferred { message, origin });
         }
     }
 
@@ -84,7 +84,7 @@ impl Turn {
             return;
         };
         let mut has_subscriber = false;
-        for message in work.front.messages_mut() {
+        for message in work.ready.messages_mut() {
             if !is_call(&mut **message, is_passive_or_outdated) {
                 return;
             }
@@ -104,10 +104,10 @@ impl Turn {
         }
         self.dequeue_ahead(STORE_PAGE);
         self.dequeue_passive_calls();
-        let Some(work) = self.work_if_any().filter(|work| !work.front.is_empty()) else {
+        let Some(work) = self.work_if_any().filter(|work| !work.ready.is_empty()) else {
             return;
         };
-        let are_all_earlier = work.front.messages_mut().all(|message| {
+        let are_all_earlier = work.ready.messages_mut().all(|message| {
             is_call(&mut **message, |call| {
                 owner.is_from_earlier_subscriber(call)
             })
@@ -170,9 +170,9 @@ impl Turn {
         let Some(work) = self.work_if_any() else {
             return;
         };
-        for mut kept in std::mem::take(&mut work.front).take_all() {
+        for mut kept in std::mem::take(&mut work.ready).take_all() {
             if !is_call(&mut *kept.message, InboundCall::is_from_subscriber) {
-                work.front.push(kept);
+                work.ready.push(kept);
                 continue;
             }
             drop(kept.message.take_context());

@@ -120,11 +120,16 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
         uid,
         ..
     } = cell_init;
-    let leaves = idle.is_some();
-    let engine = engine(vtable, bound.as_deref(), observation.is_needed(), leaves);
+    let may_passivate = idle.is_some();
+    let engine = engine(
+        vtable,
+        bound.as_deref(),
+        observation.is_needed(),
+        may_passivate,
+    );
     let dependencies = options.as_ref().map(|options| options.dependencies.clone());
     let is_plain = factory.is_none() && options.is_none() && spawner.is_none() && handoff.is_none();
-    let extras = if is_plain && !leaves {
+    let extras = if is_plain && !may_passivate {
         // All are `None`, and their destructors are not inlined.
         std::mem::forget((factory, options, spawner, handoff, idle));
         None
@@ -161,7 +166,7 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
         reason: AtomicU8::new(StopReason::AlreadyStopped.code()),
         suspended: AtomicBool::new(false),
         state: AtomicU8::new(0),
-        evictable: leaves,
+        evictable: may_passivate,
     };
     let body = Body {
         ctx,
@@ -186,10 +191,10 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
 fn engine(
     vtable: &CellVTable,
     bound: Option<&MailboxPolicy>,
-    observed: bool,
-    leaves: bool,
+    is_observed: bool,
+    may_passivate: bool,
 ) -> Engine {
-    let side = bound.is_some_and(|bound| bound.side().is_some());
+    let has_locked_mailbox = bound.is_some_and(|bound| bound.side().is_some());
     Engine {
         phase: if vtable.has_startup {
             Phase::New
@@ -203,16 +208,16 @@ fn engine(
         start: if vtable.has_startup {
             Start::First
         } else {
-            Start::Through
+            Start::Complete
         },
-        held: false,
+        is_suspended: false,
         state: 0,
-        side,
-        carries: false,
-        attention: side,
-        children_told: false,
-        leaves,
-        observed,
+        has_locked_mailbox,
+        has_context: false,
+        needs_attention: has_locked_mailbox,
+        has_stopped_children: false,
+        may_passivate,
+        is_observed,
         taken: 0,
         batch: bound.map_or(0, MailboxPolicy::batch),
     }

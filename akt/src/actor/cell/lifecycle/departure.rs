@@ -49,16 +49,16 @@ impl Turn {
     }
 
     fn can_drain(&mut self) -> bool {
-        self.engine().held
+        self.engine().is_suspended
             || (self.is_queue_empty() && self.pending().is_none() && self.pipes().is_empty())
     }
 
     pub(in crate::actor::cell) fn depart(&mut self) {
         if self.can_drain() {
-            self.stop_asked(StopKind::Drain);
+            self.request_stop(StopKind::Drain);
         } else {
             self.extras().departure.get_or_insert(Departure::AfterPipes);
-            self.engine().attention = true;
+            self.engine().needs_attention = true;
         }
     }
 
@@ -72,7 +72,7 @@ impl Turn {
         if matches!(self.extras().departure, None | Some(Departure::AfterPipes)) {
             self.extras().departure = Some(Departure::Interrupting);
             self.interrupt_pipes();
-            self.stop_asked(StopKind::Drain);
+            self.request_stop(StopKind::Drain);
         }
     }
 
@@ -82,7 +82,7 @@ impl Turn {
                 wait.task = None;
             }
             // A result that has already arrived is ahead of this one.
-            self.answered(id, Some(Box::new(Interrupted)));
+            self.queue_answer(id, Some(Box::new(Interrupted)));
         }
     }
 
@@ -91,7 +91,7 @@ impl Turn {
         let departure = self.extras_if_any().and_then(|extras| extras.departure);
         if departure == Some(Departure::AfterPipes) && self.can_drain() {
             self.extras().departure = None;
-            self.stop_asked(StopKind::Drain);
+            self.request_stop(StopKind::Drain);
         }
     }
 

@@ -78,7 +78,7 @@ impl Turn {
                     owner.mark_passivating();
                 }
                 // Unlike a drain, this handles no further message, which could set a timer.
-                self.stop_asked(StopKind::Stop);
+                self.request_stop(StopKind::Stop);
                 EvictionOutcome::Accepted
             };
         if request.scope == EvictionScope::Idle
@@ -97,16 +97,17 @@ impl Turn {
             owner.open_streams().load(Ordering::Relaxed) > 0 || (is_early && has_replies)
         });
         let engine = self.engine();
-        let is_running = engine.phase == Phase::Running && engine.stop.is_none() && !engine.held;
+        let is_running =
+            engine.phase == Phase::Running && engine.stop.is_none() && !engine.is_suspended;
         // `parts` requires that no future is parked, so `pending` is checked before it.
         let is_busy = !is_running
             || has_callers
             || self.pending().is_some()
             || !self.is_queue_empty()
-            || self.side().is_some_and(|side| side.len() > 0)
-            || self
-                .work_if_any()
-                .is_some_and(|work| work.awaits() || (is_early && work.holds()))
+            || self.locked_mailbox().is_some_and(|side| side.len() > 0)
+            || self.work_if_any().is_some_and(|work| {
+                work.has_outstanding() || (is_early && work.prevents_passivation())
+            })
             || self
                 .parts()
                 .is_none_or(|(parts, _)| parts.untyped().1.has_tasks());

@@ -7,7 +7,7 @@
 //!
 //! # Soundness
 //!
-//! [`Turn::follow`] and [`Turn::child_escalated`] may run while a parked future borrows the state
+//! [`Turn::follow_order`] and [`Turn::child_escalated`] may run while a parked future borrows the state
 //! and context. Only the engine and `extras` are accessed until [`Turn::drop_pending`] drops that
 //! future, and every path that replaces the state calls it first.
 //!
@@ -67,20 +67,22 @@ impl Turn {
                     Some(&failure),
                     "actor failed while stopping",
                 );
-                self.engine().is_down();
+                self.engine().mark_not_started();
                 // A panicking stop hook is not run again.
                 self.engine().phase = Phase::Ended;
                 return;
             }
             // The restart or passivation proceeds.
-            Phase::Renewing => return self.given_up(&Err(StartError::new(failure.to_string()))),
-            Phase::Leaving => {
-                self.engine().is_down();
-                return self.left(&Err(StartError::new(failure.to_string())));
+            Phase::RestartHook => {
+                return self.restart_hook_ended(&Err(StartError::new(failure.to_string())));
+            }
+            Phase::Passivating => {
+                self.engine().mark_not_started();
+                return self.passivate_hook_ended(&Err(StartError::new(failure.to_string())));
             }
         }
         if self.engine().start == Start::First {
-            self.not_started(failure);
+            self.first_start_failed(failure);
             return;
         }
         let mut verdict = self.verdict(&failure);
@@ -88,7 +90,7 @@ impl Turn {
             // There is no state to resume with.
             verdict = Verdict::Stop;
         }
-        self.obey(verdict, failure);
+        self.apply_verdict(verdict, failure);
     }
 
     /// Counts a failure and publishes its lifecycle event.
@@ -103,8 +105,8 @@ impl Turn {
     }
 
     /// Retries a failed first start, or stops the actor.
-    fn not_started(&mut self, failure: ErasedFailure) {
-        self.engine().is_down();
+    fn first_start_failed(&mut self, failure: ErasedFailure) {
+        self.engine().mark_not_started();
         let (has_factory, tried) = self.extras_if_any().map_or((false, 0), |extras| {
             (extras.factory.is_some(), extras.start_retries)
         });
@@ -128,7 +130,7 @@ impl Turn {
             other => self.notify_handoff(other),
         }
         // The spawner is notified later, once the children have terminated and the name is free.
-        self.fail_for_good(&failure);
+        self.stop_as_failed(&failure);
     }
 
     /// Applies the actor's supervision policy to `failure`.
@@ -171,7 +173,7 @@ impl Turn {
         }
     }
 
-    fn obey(&mut self, verdict: Verdict, failure: ErasedFailure) {
+    fn apply_verdict(&mut self, verdict: Verdict, failure: ErasedFailure) {
         let path = self.base().log_path();
         match verdict {
             Verdict::Resume => {
@@ -191,7 +193,7 @@ impl Turn {
                 if self.engine().phase == Phase::New {
                     self.notify_handoff(&failure);
                 }
-                self.fail_for_good(&failure);
+                self.stop_as_failed(&failure);
             }
             Verdict::Suspend => {
                 log::error(
@@ -199,7 +201,7 @@ impl Turn {
                     Some(&failure),
                     "actor exceeded its restart limit; suspending",
                 );
-                self.hold_failed();
+                self.suspend_as_failed();
             }
             Verdict::Escalate => self.escalate(failure),
         }
@@ -212,22 +214,22 @@ impl Turn {
     }
 
     /// Stops the actor because it failed.
-    pub(in crate::actor::cell) fn fail_for_good(&mut self, failure: &ErasedFailure) {
+    pub(in crate::actor::cell) fn stop_as_failed(&mut self, failure: &ErasedFailure) {
         self.drop_pending();
         self.base().set_ended_by(failure.erased());
         let engine = self.engine();
-        engine.is_down();
+        engine.mark_not_started();
         engine.cause = Some(Cause::Failed);
         self.enter(Phase::Stopping);
     }
 
     /// Suspends an actor whose state must not be reused.
-    fn hold_failed(&mut self) {
+    fn suspend_as_failed(&mut self) {
         self.drop_pending();
         self.suspend();
         self.extras().suspended_by_failure = true;
         let engine = self.engine();
-        engine.is_down();
+        engine.mark_not_started();
         // Suspension is part of the `Running` phase.
         engine.phase = Phase::Running;
     }
@@ -251,7 +253,7 @@ impl Turn {
                 // restart it.
                 self.extras().suspended_by_failure = self.engine().phase != Phase::Running;
                 let engine = self.engine();
-                engine.is_down();
+                engine.mark_not_started();
                 engine.phase = Phase::Running;
             }
             self.suspend();
@@ -269,7 +271,7 @@ impl Turn {
             "top-level actor escalated a failure; stopping",
         );
         let what = base.services().top_failure();
-        self.fail_for_good(&failure);
+        self.stop_as_failed(&failure);
         if what == RootFailurePolicy::Shutdown {
             self.base().services().request_shutdown();
         }
@@ -279,9 +281,9 @@ impl Turn {
     pub(in crate::actor::cell) fn child_escalated(&mut self, child: Arc<ChildFailure>) {
         match self.engine().phase {
             // It is going to be stopped anyway.
-            Phase::Renewing
+            Phase::RestartHook
             | Phase::Restarting
-            | Phase::Leaving
+            | Phase::Passivating
             | Phase::Stopping
             | Phase::Ended => {}
             Phase::New | Phase::Started | Phase::Running => {
@@ -291,21 +293,21 @@ impl Turn {
                 let starting = self.engine().start == Start::First;
                 if starting && matches!(verdict, Verdict::Suspend | Verdict::Escalate) {
                     // The spawner must not wait for a decision that may never come.
-                    self.not_started(failure);
+                    self.first_start_failed(failure);
                     return;
                 }
                 // A pending handler continues unless the verdict discards the state.
-                self.obey(verdict, failure);
+                self.apply_verdict(verdict, failure);
             }
         }
     }
 
     /// Applies the parent's strategy after a sibling failed.
-    pub(in crate::actor::cell) fn follow(&mut self, order: Order) {
+    pub(in crate::actor::cell) fn follow_order(&mut self, order: Order) {
         let starting = self.engine().start == Start::First;
         let phase = self.engine().phase;
-        let is_fresh = starting || matches!(phase, Phase::Renewing | Phase::Restarting);
-        if matches!(phase, Phase::Leaving | Phase::Stopping | Phase::Ended)
+        let is_fresh = starting || matches!(phase, Phase::RestartHook | Phase::Restarting);
+        if matches!(phase, Phase::Passivating | Phase::Stopping | Phase::Ended)
             || (is_fresh && matches!(order, Order::Restart(_)))
         {
             // The actor is already starting, restarting or stopping.
@@ -317,7 +319,7 @@ impl Turn {
             Order::Restart(_) | Order::Stop => {
                 self.drop_pending();
                 if phase != Phase::Running {
-                    self.engine().is_down();
+                    self.engine().mark_not_started();
                 }
                 self.enter(Phase::Stopping);
             }
@@ -325,7 +327,7 @@ impl Turn {
     }
 
     /// Schedules a requested restart for after the current message.
-    pub(in crate::actor::cell) fn restart_asked(&mut self) {
+    pub(in crate::actor::cell) fn request_restart(&mut self) {
         let has_factory = self.has_factory();
         if !has_factory {
             log::warn(
@@ -340,7 +342,7 @@ impl Turn {
             self.order_siblings(Order::Restart(Duration::ZERO));
         }
         self.extras().restart_asked = true;
-        self.engine().attention = true;
+        self.engine().needs_attention = true;
     }
 
     /// Takes the pending restart request.
@@ -353,8 +355,8 @@ impl Turn {
     pub(in crate::actor::cell) fn restart_after(&mut self, pause: Duration) {
         self.drop_pending();
         let engine = self.engine();
-        engine.is_down();
-        if std::mem::take(&mut engine.held) {
+        engine.mark_not_started();
+        if std::mem::take(&mut engine.is_suspended) {
             self.base().suspended.store(false, Ordering::Release);
         }
         if let Some(extras) = self.extras_if_any() {
@@ -364,7 +366,7 @@ impl Turn {
             // This satisfies any pending restart request.
             extras.restart_asked = false;
         }
-        self.renew_after(pause);
+        self.begin_restart(pause);
     }
 
     /// Builds new state once the children have terminated and the backoff has elapsed. Returns
@@ -372,12 +374,12 @@ impl Turn {
     ///
     /// The mailbox, references and watchers are preserved.
     pub(in crate::actor::cell) fn rebuild(&mut self) -> Option<Exit> {
-        if self.stop_is_due() {
-            self.forget_due();
+        if self.poll_stop() {
+            self.cancel_wakeup();
             self.enter(Phase::Stopping);
             return None;
         }
-        if !self.is_due() {
+        if !self.poll_wakeup() {
             return self.wait();
         }
         // A restart consumes budget, so that a crash loop cannot monopolize the worker.
@@ -403,8 +405,8 @@ impl Turn {
                     self.base().count_restart();
                 }
                 if !self.vtable().has_startup {
-                    self.engine().start = Start::Through;
-                    self.tell_restart();
+                    self.engine().start = Start::Complete;
+                    self.publish_restart();
                 }
                 self.enter(if self.vtable().has_startup {
                     Phase::New

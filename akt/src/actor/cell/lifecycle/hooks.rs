@@ -14,10 +14,10 @@ use crate::supervision::Failure;
 
 impl Turn {
     /// Begins a restart that builds new state after `pause`.
-    pub(in crate::actor::cell) fn renew_after(&mut self, pause: Duration) {
+    pub(in crate::actor::cell) fn begin_restart(&mut self, pause: Duration) {
         if self.vtable().has_restart && self.engine().start != Start::First {
             self.extras().pause = pause;
-            self.enter(Phase::Renewing);
+            self.enter(Phase::RestartHook);
         } else {
             self.rebuild_after(pause);
         }
@@ -28,21 +28,21 @@ impl Turn {
         #[cfg(feature = "cluster")]
         self.note_interruption();
         if pause.is_zero() {
-            self.forget_due();
+            self.cancel_wakeup();
         } else {
             self.wake_at(time::later(time::now(), pause));
         }
     }
 
     /// Runs the restart hook on the old state.
-    pub(in crate::actor::cell) fn give_up(&mut self) {
+    pub(in crate::actor::cell) fn run_restart_hook(&mut self) {
         if let Some(outcome) = self.hook(Activity::RestartHook) {
-            self.given_up(&outcome);
+            self.restart_hook_ended(&outcome);
         }
     }
 
-    pub(in crate::actor::cell) fn given_up(&mut self, outcome: &Outcome) {
-        self.log_moment("restart", outcome);
+    pub(in crate::actor::cell) fn restart_hook_ended(&mut self, outcome: &Outcome) {
+        self.log_hook_failure("restart", outcome);
         let pause = self.extras().pause;
         self.rebuild_after(pause);
     }
@@ -50,24 +50,24 @@ impl Turn {
     /// Runs the passivation hook.
     pub(in crate::actor::cell) fn run_passivate_hook(&mut self) {
         if let Some(outcome) = self.hook(Activity::PassivateHook) {
-            self.left(&outcome);
+            self.passivate_hook_ended(&outcome);
         }
     }
 
-    pub(in crate::actor::cell) fn left(&mut self, outcome: &Outcome) {
-        self.log_moment("passivate", outcome);
+    pub(in crate::actor::cell) fn passivate_hook_ended(&mut self, outcome: &Outcome) {
+        self.log_hook_failure("passivate", outcome);
         self.enter(Phase::Stopping);
     }
 
-    fn log_moment(&self, hook: &str, outcome: &Outcome) {
+    fn log_hook_failure(&self, hook: &str, outcome: &Outcome) {
         if let Err(error) = outcome {
             log::hook_failed(&self.base().log_path(), hook, &error);
         }
     }
 
     /// Runs the state-change hook if the last message changed the behavior state.
-    pub(in crate::actor::cell) fn tell_state(&mut self) -> Option<Next> {
-        let before = self.work_if_any()?.left.take()?;
+    pub(in crate::actor::cell) fn run_state_hook(&mut self) -> Option<Next> {
+        let before = self.work_if_any()?.previous_state.take()?;
         let now = self.engine().state;
         if before == now {
             return None;
@@ -75,14 +75,14 @@ impl Turn {
         let outcome = self.hook(Activity::StateHook(before));
         Some(match outcome {
             Some(outcome) => {
-                self.state_told(outcome);
+                self.state_hook_ended(outcome);
                 Next::Again
             }
             None => Next::Phase,
         })
     }
 
-    pub(in crate::actor::cell) fn state_told(&mut self, outcome: Outcome) {
+    pub(in crate::actor::cell) fn state_hook_ended(&mut self, outcome: Outcome) {
         if let Err(error) = outcome {
             self.failed(Failure::Start(error.shared()).into());
         }

@@ -73,8 +73,8 @@ impl Phase {
 #[allow(unsafe_code)]
 impl Turn {
     /// Runs the start hook of a new or restarted actor.
-    pub(super) fn begin(&mut self) {
-        if self.stop_is_due() {
+    pub(super) fn run_start_hook(&mut self) {
+        if self.poll_stop() {
             self.enter(Phase::Stopping);
             return;
         }
@@ -88,18 +88,18 @@ impl Turn {
             return;
         }
         if let Some(outcome) = self.hook(Activity::StartHook) {
-            self.started(outcome);
+            self.start_hook_ended(outcome);
         }
     }
 
     /// Runs the `started` hook, once the actor is visible to lookups.
     pub(super) fn run_started_hook(&mut self) {
-        if self.stop_is_due() {
+        if self.poll_stop() {
             self.enter(Phase::Stopping);
             return;
         }
         if let Some(outcome) = self.hook(Activity::StartedHook) {
-            self.after_started_hook(outcome);
+            self.started_hook_ended(outcome);
         }
     }
 
@@ -169,11 +169,11 @@ impl Turn {
     }
 
     /// Cancels the pending hook if it has timed out.
-    pub(super) fn hook_is_over(&mut self) -> Option<Outcome> {
+    pub(super) fn cancel_hook_if_timed_out(&mut self) -> Option<Outcome> {
         if matches!(
             self.engine().activity,
             Activity::Message | Activity::Recovery
-        ) || !self.is_due()
+        ) || !self.poll_wakeup()
         {
             return None;
         }
@@ -185,14 +185,14 @@ impl Turn {
     }
 
     /// Handles the outcome of the start hook.
-    pub(super) fn started(&mut self, outcome: Outcome) {
+    pub(super) fn start_hook_ended(&mut self, outcome: Outcome) {
         let failure = match outcome {
             Ok(()) => match self.take_failure() {
                 None => {
                     let phase = Phase::after_start(self.vtable());
                     let engine = self.engine();
                     engine.phase = phase;
-                    let before = std::mem::replace(&mut engine.start, Start::Through);
+                    let before = std::mem::replace(&mut engine.start, Start::Complete);
                     // SAFETY: the hook has completed, so the context is not borrowed.
                     if unsafe { &(*self.body()).ctx }.stops_at_once() {
                         // Otherwise the handoff would reactivate the actor for its backlog forever.
@@ -201,9 +201,9 @@ impl Turn {
                     if before == Start::First {
                         self.announce();
                     } else {
-                        self.tell_restart();
+                        self.publish_restart();
                     }
-                    self.shed();
+                    self.free_unused_extras();
                     return;
                 }
                 Some(failure) => failure,
@@ -214,11 +214,11 @@ impl Turn {
     }
 
     /// Handles the outcome of the `started` hook.
-    pub(super) fn after_started_hook(&mut self, outcome: Outcome) {
+    pub(super) fn started_hook_ended(&mut self, outcome: Outcome) {
         match outcome {
             Ok(()) => {
                 self.engine().phase = Phase::Running;
-                self.shed();
+                self.free_unused_extras();
             }
             Err(error) => self.failed(Failure::Start(error.shared()).into()),
         }
@@ -226,7 +226,7 @@ impl Turn {
 
     /// Frees the extras if only a completed hook or handler needed them. They are larger than the
     /// rest of an idle actor.
-    pub(super) fn shed(&mut self) {
+    pub(super) fn free_unused_extras(&mut self) {
         if self
             .extras_if_any()
             .is_some_and(|extras| extras.is_vacant())
@@ -254,12 +254,12 @@ impl Turn {
     #[inline]
     pub(super) fn kill_if_superseded(&mut self) {
         if self.base().is_superseded() && self.engine().stop != Some(StopKind::Kill) {
-            self.stop_asked(StopKind::Kill);
+            self.request_stop(StopKind::Kill);
         }
     }
 
     /// Publishes the `Restarted` event.
-    pub(super) fn tell_restart(&mut self) {
+    pub(super) fn publish_restart(&mut self) {
         #[cfg(feature = "persistence")]
         if self.has_savepoint() {
             return;
@@ -299,14 +299,14 @@ impl Turn {
     }
 
     /// Records a stop request.
-    pub(super) fn stop_asked(&mut self, kind: StopKind) {
+    pub(super) fn request_stop(&mut self, kind: StopKind) {
         let stronger = |kind| match kind {
             StopKind::Drain => 0,
             StopKind::Stop => 1,
             StopKind::Kill => 2,
         };
         let engine = self.engine();
-        engine.attention = true;
+        engine.needs_attention = true;
         if engine
             .stop
             .is_none_or(|before| stronger(before) < stronger(kind))
@@ -314,7 +314,7 @@ impl Turn {
             engine.stop = Some(kind);
             if kind == StopKind::Drain {
                 let end = self.queue().end(&self.base().gate);
-                if let Some(side) = self.side() {
+                if let Some(side) = self.locked_mailbox() {
                     side.seal();
                 }
                 if let Some(bound) = &self.base().bound {
@@ -330,9 +330,9 @@ impl Turn {
                 Phase::New
                 | Phase::Started
                 | Phase::Running
-                | Phase::Renewing
+                | Phase::RestartHook
                 | Phase::Restarting
-                | Phase::Leaving
+                | Phase::Passivating
                 | Phase::Stopping => self.enter(Phase::Stopping),
                 Phase::Ended => {}
             }
@@ -354,12 +354,12 @@ impl Turn {
 
     /// Returns `true` if the actor should stop now. A drain first waits for the messages queued
     /// before it and for outstanding replies.
-    pub(super) fn stop_is_due(&mut self) -> bool {
+    pub(super) fn poll_stop(&mut self) -> bool {
         // SAFETY: no future is parked when a phase is decided, so nothing else borrows the context.
         let own = unsafe { &mut (*self.body()).ctx }.take_stop();
         if let Some(kind) = own {
             self.base().note_stop_request();
-            self.stop_asked(kind);
+            self.request_stop(kind);
         }
         #[cfg(feature = "cluster")]
         self.drain_if_pipes_ended();
@@ -368,7 +368,7 @@ impl Turn {
             None => false,
             Some(StopKind::Stop | StopKind::Kill) => true,
             // A suspended actor would never finish draining.
-            Some(StopKind::Drain) if engine.held => true,
+            Some(StopKind::Drain) if engine.is_suspended => true,
             Some(StopKind::Drain) => {
                 let end = self.extras().drain;
                 // SAFETY: this turn owns the actor and checks before each message, so before the
@@ -377,21 +377,23 @@ impl Turn {
                     // Remember the result, because the mark is valid only until the queue advances.
                     self.extras().drain = None;
                 }
-                if self.extras().drain.is_some() || self.has_messages_inside() {
+                if self.extras().drain.is_some() || self.has_waiting_messages() {
                     return false;
                 }
                 #[cfg(feature = "cluster")]
                 self.end_late_pipes();
-                !self.owes_answers()
+                !self.awaits_replies()
             }
         }
     }
 
     /// Returns `true` if a draining actor has dequeued every message that preceded the drain.
     /// Always `false` for a locked mailbox, which rejects later messages instead.
-    pub(super) fn drains_past(&mut self) -> bool {
+    pub(super) fn is_past_drain(&mut self) -> bool {
         let engine = self.engine();
-        engine.stop == Some(StopKind::Drain) && !engine.side && self.extras().drain.is_none()
+        engine.stop == Some(StopKind::Drain)
+            && !engine.has_locked_mailbox
+            && self.extras().drain.is_none()
     }
 
     /// Waits for a draining actor's outstanding replies. Of the later messages, only `reentrant`
@@ -404,14 +406,14 @@ impl Turn {
             };
         }
         if self.budget == 0 {
-            self.give_back();
+            self.return_permits();
             return Next::Exit(Exit::Again);
         }
         // SAFETY: this turn owns the actor.
         let queue = unsafe { Base::queue(self.base_ptr()) };
         // SAFETY: as above.
         let Some(mut message) = (unsafe { queue.pop() }) else {
-            return match self.empty(queue) {
+            return match self.mailbox_empty(queue) {
                 Some(exit) => Next::Exit(exit),
                 None => Next::Again,
             };
@@ -420,11 +422,11 @@ impl Turn {
         self.busy = 0;
         let permit = self.dequeued_permit();
         if message.is_special() || message.options().reentrant {
-            self.special(&mut *message, permit);
+            self.deliver_dequeued(&mut *message, permit);
         } else {
-            let kept = self.keep(message, Origin::mailbox(permit));
+            let kept = self.assign_position(message, Origin::mailbox(permit));
             let work = self.extras().work.get_or_insert_default();
-            work.late.push(kept);
+            work.after_drain.push(kept);
             self.publish_waiting();
         }
         if self.pending().is_some() {
@@ -437,8 +439,8 @@ impl Turn {
     /// Handles no messages until the actor is reinstated.
     pub(super) fn suspend(&mut self) {
         let engine = self.engine();
-        engine.attention = true;
-        if !std::mem::replace(&mut engine.held, true) {
+        engine.needs_attention = true;
+        if !std::mem::replace(&mut engine.is_suspended, true) {
             let base = self.base();
             base.suspended.store(true, Ordering::Release);
             base.event(|path, uid| Lifecycle::Suspended { path, uid });
@@ -448,12 +450,12 @@ impl Turn {
     /// Resumes a suspended actor. If it exceeded its restart limit, it restarts with a new budget.
     pub(super) fn reinstate(&mut self) {
         let engine = self.engine();
-        if !std::mem::take(&mut engine.held) {
+        if !std::mem::take(&mut engine.is_suspended) {
             return;
         }
         if engine.phase == Phase::Running {
             // The actor keeps its state, so its stop hook must run.
-            engine.start = Start::Through;
+            engine.start = Start::Complete;
         }
         let base = self.base();
         base.suspended.store(false, Ordering::Release);
@@ -487,7 +489,7 @@ impl Turn {
     pub(super) fn enter(&mut self, phase: Phase) {
         let engine = self.engine();
         engine.phase = phase;
-        engine.children_told = false;
+        engine.has_stopped_children = false;
     }
 
     /// Stops the children and continues once all have terminated. Returns `Some` if the turn must
@@ -497,8 +499,8 @@ impl Turn {
             Some(StopKind::Kill) => StopKind::Kill,
             _ => StopKind::Stop,
         };
-        if !self.engine().children_told {
-            self.engine().children_told = true;
+        if !self.engine().has_stopped_children {
+            self.engine().has_stopped_children = true;
             for child in self.base().children() {
                 child.stop(kind);
             }
@@ -510,7 +512,7 @@ impl Turn {
         }
         if self.base().await_children() {
             deadlock::wait_for_children(&AnyRef::borrow(self.base_ptr()));
-            if self.fails_its_spawn() && self.is_due() {
+            if self.fails_its_spawn() && self.poll_wakeup() {
                 // A hung child may have caused the failed start, and the spawner is waiting.
                 for child in self.base().children() {
                     child.stop(StopKind::Kill);
@@ -519,7 +521,7 @@ impl Turn {
             return self.wait();
         }
         if self.engine().phase == Phase::Stopping {
-            self.finish();
+            self.run_stop_hook();
             return None;
         }
         self.rebuild()
@@ -533,7 +535,7 @@ impl Turn {
 
     /// Releases the actor until it is woken. Returns `None` if a wakeup is already pending.
     pub(super) fn wait(&mut self) -> Option<Exit> {
-        self.give_back();
+        self.return_permits();
         if self.base().gate.suspend() {
             return Some(Exit::Released);
         }
@@ -543,12 +545,12 @@ impl Turn {
 
     /// Runs the stop hook after the children terminate, unless the actor was killed, failed or
     /// never started.
-    fn finish(&mut self) {
+    fn run_stop_hook(&mut self) {
         #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             self.leave_admission_queue();
             if self.is_state_lost() {
-                self.engine().is_down();
+                self.engine().mark_not_started();
             }
         }
         if self.vtable().remote {
@@ -557,19 +559,19 @@ impl Turn {
         let has_stop = self.vtable().has_stop;
         let engine = self.engine();
         let hook =
-            has_stop && engine.start == Start::Through && engine.stop != Some(StopKind::Kill);
+            has_stop && engine.start == Start::Complete && engine.stop != Some(StopKind::Kill);
         // SAFETY: no future is parked in a phase that waits for children, and the stop hook has not
         // begun.
         unsafe { &mut (*self.body()).ctx }.close();
         // The phase is set first: a hook that panics is not run again.
         self.engine().phase = Phase::Ended;
         if hook && let Some(outcome) = self.hook(Activity::StopHook) {
-            self.stopped(&outcome);
+            self.stop_hook_ended(&outcome);
         }
     }
 
     /// Handles the outcome of the stop hook.
-    pub(super) fn stopped(&mut self, outcome: &Outcome) {
+    pub(super) fn stop_hook_ended(&mut self, outcome: &Outcome) {
         if let Err(error) = outcome {
             log::hook_failed(&self.base().log_path(), "stop", &error);
         }
@@ -578,7 +580,7 @@ impl Turn {
 
     /// Schedules a wakeup at `at`, replacing any previous one.
     pub(super) fn wake_at(&mut self, at: time::Instant) {
-        self.forget_due();
+        self.cancel_wakeup();
         let actor = AnyRef::borrow(self.base_ptr());
         let timer_id = self
             .base()
@@ -588,16 +590,16 @@ impl Turn {
     }
 
     /// Returns `true` unless a scheduled wakeup is still in the future.
-    pub(super) fn is_due(&mut self) -> bool {
+    pub(super) fn poll_wakeup(&mut self) -> bool {
         let due = self.extras_if_any().and_then(|extras| extras.due.as_ref());
         let is_due = due.is_none_or(|due| due.at <= time::now());
         if is_due {
-            self.forget_due();
+            self.cancel_wakeup();
         }
         is_due
     }
 
-    pub(super) fn forget_due(&mut self) {
+    pub(super) fn cancel_wakeup(&mut self) {
         if let Some(due) = self.extras_if_any().and_then(|extras| extras.due.take()) {
             self.base().services().cancel_timer_event(due.timer_id);
         }

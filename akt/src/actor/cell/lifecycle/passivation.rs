@@ -16,7 +16,7 @@
 //!
 //! The check reads the mailbox queue, which the owner may always do, and the context, which
 //! requires that no future is parked. That holds when a turn finds the mailbox empty.
-//! [`Turn::leave`], however, handles a system message and may run while a handler is pending, so it
+//! [`Turn::handle_passivation_command`], however, handles a system message and may run while a handler is pending, so it
 //! checks `pending` first to avoid aliasing the handler's `&mut` context.
 //!
 //! The timer may fire after termination. It holds a counted reference, and the wake has no effect.
@@ -164,12 +164,12 @@ impl Turn {
                 false
             }
             Some(Verdict::Leave) => {
-                if !self.is_free(now) {
+                if !self.poll_passivatable(now) {
                     return false;
                 }
                 // System messages come first, because they may prevent passivation.
                 if self.base().gate.begin() {
-                    self.system_lane();
+                    self.handle_system_messages();
                 } else {
                     self.passivate();
                 }
@@ -179,7 +179,7 @@ impl Turn {
     }
 
     /// Handles a passivation command.
-    pub(in crate::actor::cell) fn leave(&mut self, what: Leave) {
+    pub(in crate::actor::cell) fn handle_passivation_command(&mut self, what: Leave) {
         let now = time::now();
         // A grain has no policy of its own, but its eviction depends on these commands.
         if self.idle().is_none() && self.base().owner().is_some() {
@@ -195,9 +195,10 @@ impl Turn {
             }
             Leave::Now => {
                 let engine = self.engine();
-                let runs = engine.phase == Phase::Running && engine.stop.is_none() && !engine.held;
+                let runs =
+                    engine.phase == Phase::Running && engine.stop.is_none() && !engine.is_suspended;
                 let paused = self.idle().is_none_or(|idle| idle.paused);
-                if runs && !paused && self.pending().is_none() && self.is_free(now) {
+                if runs && !paused && self.pending().is_none() && self.poll_passivatable(now) {
                     self.passivate();
                 }
             }
@@ -206,12 +207,15 @@ impl Turn {
 
     /// Returns `true` if nothing prevents passivation. Otherwise the actor is woken when that may
     /// have changed.
-    fn is_free(&mut self, now: Instant) -> bool {
-        if !self.is_queue_empty() || self.side().is_some_and(|side| side.len() > 0) {
+    fn poll_passivatable(&mut self, now: Instant) -> bool {
+        if !self.is_queue_empty() || self.locked_mailbox().is_some_and(|side| side.len() > 0) {
             return false;
         }
         // No timer is needed: a reply wakes the actor, and unstashing takes a message.
-        if self.work_if_any().is_some_and(|work| work.holds()) {
+        if self
+            .work_if_any()
+            .is_some_and(|work| work.prevents_passivation())
+        {
             return false;
         }
         // SAFETY: both callers ensure that no future is parked.
@@ -228,7 +232,7 @@ impl Turn {
         self.base()
             .event(|path, uid| Lifecycle::Passivated { path, uid });
         self.enter(if self.vtable().has_passivate {
-            Phase::Leaving
+            Phase::Passivating
         } else {
             Phase::Stopping
         });
@@ -257,7 +261,7 @@ impl Turn {
         if set.is_some_and(|set| set.at > now && set.at <= at) {
             return;
         }
-        self.forget_idle();
+        self.cancel_idle_timer();
         let actor = AnyRef::borrow(self.base_ptr());
         let timer_id = self
             .base()
@@ -269,7 +273,7 @@ impl Turn {
     }
 
     /// Cancels the passivation timer.
-    pub(in crate::actor::cell) fn forget_idle(&mut self) {
+    pub(in crate::actor::cell) fn cancel_idle_timer(&mut self) {
         if let Some(due) = self.idle().and_then(|idle| idle.timer_id.take()) {
             self.base().services().cancel_timer_event(due.timer_id);
         }

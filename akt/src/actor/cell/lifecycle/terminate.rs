@@ -39,7 +39,7 @@ use crate::base::sync::Ordering;
 impl Turn {
     /// Terminates the actor and clears it as the current one. The turn must not access it
     /// afterwards.
-    pub(in crate::actor::cell) fn end(&mut self, entered: Entered) {
+    pub(in crate::actor::cell) fn terminate(&mut self, entered: Entered) {
         self.attach();
         let engine = self.engine();
         let reason = match engine.cause {
@@ -63,8 +63,8 @@ impl Turn {
                 inherits = handoff.ends(reason);
             });
         }
-        self.forget_due();
-        self.forget_idle();
+        self.cancel_wakeup();
+        self.cancel_idle_timer();
         self.close_mailbox(reason, handoff.as_deref().filter(|_| inherits));
         if let (Some(handoff), StopReason::Stopped) = (&mut handoff, reason)
             && let Some((parts, _)) = self.parts()
@@ -171,11 +171,11 @@ impl Turn {
     /// Takes the deferred messages, cancels all timers and drops other pending work.
     fn take_deferred(&mut self) -> Option<DeferredQueue> {
         let mut work = self.extras_if_any()?.work.take()?;
-        self.silence(&mut work);
+        self.cancel_timers(&mut work);
         self.base().set_stashed(0);
         self.base().set_inside(0);
         let mut kept = work.take_messages();
-        kept.merge(std::mem::take(&mut work.late));
+        kept.merge(std::mem::take(&mut work.after_drain));
         // User destructors may panic.
         contain(|| drop(work));
         Some(kept)

@@ -12,7 +12,7 @@ impl Turn {
     /// Returns `true` if a signal must be deferred. Timer callbacks and termination notices wait
     /// for exclusive requests. A notice also waits behind deferred messages, which the terminated
     /// actor may have sent. Timer messages are deferred separately.
-    pub(in crate::actor::cell) fn tells_later(
+    pub(in crate::actor::cell) fn must_defer_signal(
         &mut self,
         timer: Option<u64>,
         origin: Origin,
@@ -24,19 +24,19 @@ impl Turn {
                     || (origin.place == 0
                         && self
                             .work_if_any()
-                            .is_some_and(|work| !work.later.is_empty()))
+                            .is_some_and(|work| !work.at_in_flight_limit.is_empty()))
             }
         }
     }
 
     /// Defers a signal behind the messages that must precede it.
-    pub(in crate::actor::cell) fn put_behind(&mut self, kept: Deferred) {
+    pub(in crate::actor::cell) fn defer_signal(&mut self, kept: Deferred) {
         let is_exclusive = self.is_exclusive();
         let work = self.extras().work.get_or_insert_default();
         if is_exclusive {
-            work.deferred.push(kept);
+            work.behind_exclusive.push(kept);
         } else {
-            work.later.push(kept);
+            work.at_in_flight_limit.push(kept);
         }
         self.publish_waiting();
     }
@@ -44,26 +44,26 @@ impl Turn {
     /// Returns deferred messages to a locked mailbox after an exclusive request, and reports
     /// whether it did. With other mailboxes they stay in place and are handled first, so repeated
     /// requests move nothing.
-    pub(in crate::actor::cell) fn go_on(&mut self) -> bool {
-        let goes_on =
-            self.side().is_some() && self.work_if_any().is_some_and(|work| work.goes_on());
-        if goes_on {
-            self.requeue_deferred();
+    pub(in crate::actor::cell) fn return_to_locked_mailbox(&mut self) -> bool {
+        let can_resume = self.locked_mailbox().is_some()
+            && self.work_if_any().is_some_and(|work| work.can_resume());
+        if can_resume {
+            self.requeue_behind_exclusive();
         }
-        goes_on
+        can_resume
     }
 
-    /// Moves messages from `deferred` into the mailbox if it is a locked one, and otherwise to
-    /// `front`.
-    pub(in crate::actor::cell) fn requeue_deferred(&mut self) {
+    /// Moves messages from `behind_exclusive` into the mailbox if it is a locked one, and otherwise to
+    /// `ready`.
+    pub(in crate::actor::cell) fn requeue_behind_exclusive(&mut self) {
         let bound = self.base().bound.clone();
         let me = self.base().uid;
         let Some(work) = self.work_if_any() else {
             return;
         };
-        let mut deferred = std::mem::take(&mut work.deferred);
+        let mut deferred = std::mem::take(&mut work.behind_exclusive);
         let Some(side) = bound.as_ref().and_then(|bound| bound.side()) else {
-            return work.front.merge(deferred);
+            return work.ready.merge(deferred);
         };
         // A stored call must not return to a mailbox that could drop it. That mailbox is FIFO, so the
         // order is the same if the messages before the call stay out too.
@@ -73,14 +73,14 @@ impl Turn {
         let mut taken = Vec::with_capacity(deferred.len());
         for (index, kept) in deferred.take_all().enumerate() {
             if last_stored.is_some_and(|last| index <= last) {
-                work.front.push(kept);
+                work.ready.push(kept);
                 continue;
             }
             // Unstashed messages and timer ticks hold no permit and precede the mailbox.
             match kept.origin.permit {
                 Some(permit) => taken.push((kept.message, permit)),
                 None if kept.message.signal().is_some() => taken.push((kept.message, 0)),
-                None => work.front.push(kept),
+                None => work.ready.push(kept),
             }
         }
         side.take_back(taken, me);

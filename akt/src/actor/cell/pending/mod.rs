@@ -1,13 +1,15 @@
 //! Pending work outside the mailbox: deferred messages, replies and timers.
 //!
 //! ```text
-//!   mailbox ──┬──▶ handler ◀── front ◀─┬── stash      by `ctx.unstash()`
-//!             │                        ├── postponed  when the behavior state changes
-//!             │                        ├── aside      when no exclusive request remains (*)
-//!             └── defer ────▶          └── later      when below the in-flight limit
+//!   mailbox ──┬──▶ handler ◀── ready ◀─┬── stash               by `ctx.unstash()`
+//!             │       ▲                └── wrong_state, stored_calls
+//!             │       │                                        when the behavior state changes
+//!             │       ├── behind_exclusive                     when no exclusive request remains (*)
+//!             │       └── at_in_flight_limit                   when below the limit
+//!             └──▶ after_drain                                 never handled
 //! ```
 //!
-//! Messages in `front` are handled before the mailbox. A message gets a sequence number (`place`)
+//! Messages in `ready` are handled before the mailbox. A message gets a sequence number (`place`)
 //! when it is first deferred, which preserves order however often it is deferred again.
 //!
 //! (*) Messages from a locked mailbox return to it, to be ordered among newer ones.
@@ -84,24 +86,24 @@ pub(crate) struct Wait {
 #[derive(Default)]
 pub(crate) struct Work {
     /// To be handled before the mailbox.
-    pub(super) front: DeferredQueue,
+    pub(super) ready: DeferredQueue,
     /// Deferred during an exclusive request. These keep their mailbox permits.
-    pub(super) deferred: DeferredQueue,
+    pub(super) behind_exclusive: DeferredQueue,
     /// Messages for deferred-reply handlers, held at the in-flight limit. These keep their permits.
-    pub(super) later: DeferredQueue,
+    pub(super) at_in_flight_limit: DeferredQueue,
     /// Messages that arrived after a drain began and will not be handled. These keep their permits.
-    pub(super) late: DeferredQueue,
+    pub(super) after_drain: DeferredQueue,
     /// Deferred until the behavior state changes.
-    pub(super) postponed: DeferredQueue,
+    pub(super) wrong_state: DeferredQueue,
     /// Stored calls that wait for a state change outside the stash, because it is full or their
     /// handlers do not use it. They remain in the store, so they do not prevent passivation.
-    pub(super) stored: DeferredQueue,
+    pub(super) stored_calls: DeferredQueue,
     /// Deferred by `ctx.stash(…)`.
     pub(super) stash: DeferredQueue,
     /// The states under the current one.
     pub(crate) states: Vec<u8>,
     /// The previous behavior state, until the state-change hook runs.
-    pub(super) left: Option<u8>,
+    pub(super) previous_state: Option<u8>,
     pub(crate) waits: Numbered<Wait>,
     /// During a transaction, the waits that its handler has canceled. They run until the commit.
     pub(super) canceled: Option<Box<Numbered<Wait>>>,
@@ -117,49 +119,57 @@ pub(crate) struct Work {
 impl Work {
     /// Returns `true` if pending work precedes the next mailbox message.
     fn is_urgent(&self, has_options: bool) -> bool {
-        !self.front.is_empty()
+        !self.ready.is_empty()
             || !self.answers.is_empty()
-            || self.goes_on()
+            || self.can_resume()
             || (self.exclusive > 0 && !has_options)
     }
 
     /// Returns `true` if messages deferred by an exclusive request can now be handled.
-    pub(super) fn goes_on(&self) -> bool {
-        self.exclusive == 0 && !self.deferred.is_empty()
+    pub(super) fn can_resume(&self) -> bool {
+        self.exclusive == 0 && !self.behind_exclusive.is_empty()
     }
 
-    /// Takes the oldest deferred message that is ready, from `front` or `deferred`.
-    pub(super) fn next_inside(&mut self) -> Option<Deferred> {
-        let deferred = self.deferred.first_place().filter(|_| self.exclusive == 0);
-        let front = self.front.first_place();
+    /// Takes the oldest deferred message that is ready, from `ready` or `behind_exclusive`.
+    pub(super) fn next_ready(&mut self) -> Option<Deferred> {
+        let deferred = self
+            .behind_exclusive
+            .first_place()
+            .filter(|_| self.exclusive == 0);
+        let front = self.ready.first_place();
         let row = match (deferred, front) {
-            (Some(deferred), Some(front)) if deferred < front => &mut self.deferred,
-            (Some(_), None) => &mut self.deferred,
-            _ => &mut self.front,
+            (Some(deferred), Some(front)) if deferred < front => &mut self.behind_exclusive,
+            (Some(_), None) => &mut self.behind_exclusive,
+            _ => &mut self.ready,
         };
         row.pop()
     }
 
     /// Returns `true` if a request or pipe is outstanding.
-    pub(super) fn awaits(&self) -> bool {
+    pub(super) fn has_outstanding(&self) -> bool {
         !(self.waits.is_empty() && self.answers.is_empty())
     }
 
     /// Returns `true` if pending work prevents passivation.
-    pub(super) fn holds(&self) -> bool {
-        self.awaits()
-            || !(self.front.is_empty() && self.deferred.is_empty() && self.later.is_empty())
+    pub(super) fn prevents_passivation(&self) -> bool {
+        self.has_outstanding()
+            || !(self.ready.is_empty()
+                && self.behind_exclusive.is_empty()
+                && self.at_in_flight_limit.is_empty())
             || self.stashed() > 0
     }
 
     /// Returns the number of stashed and postponed messages.
     pub(crate) fn stashed(&self) -> usize {
-        self.stash.len() + self.postponed.len()
+        self.stash.len() + self.wrong_state.len()
     }
 
     /// Returns the number of deferred messages outside the stash.
     pub(super) fn waiting(&self) -> usize {
-        self.front.len() + self.deferred.len() + self.later.len() + self.late.len()
+        self.ready.len()
+            + self.behind_exclusive.len()
+            + self.at_in_flight_limit.len()
+            + self.after_drain.len()
     }
 
     /// Stashes a message.
@@ -170,21 +180,21 @@ impl Work {
     /// Unstashes the oldest message.
     pub(crate) fn unstash(&mut self) -> bool {
         let first = self.stash.pop();
-        first.map(|first| self.front.push(first)).is_some()
+        first.map(|first| self.ready.push(first)).is_some()
     }
 
     /// Unstashes all messages and returns their number.
     pub(crate) fn unstash_all(&mut self) -> usize {
         let all = std::mem::take(&mut self.stash);
         let count = all.len();
-        self.front.merge(all);
+        self.ready.merge(all);
         count
     }
 
     /// Requeues postponed messages after a state change.
     pub(crate) fn state_changed(&mut self) {
-        self.front.merge(std::mem::take(&mut self.postponed));
-        self.front.merge(std::mem::take(&mut self.stored));
+        self.ready.merge(std::mem::take(&mut self.wrong_state));
+        self.ready.merge(std::mem::take(&mut self.stored_calls));
     }
 
     /// Removes a wait. If it was the last exclusive one, deferred messages resume at the next
@@ -209,18 +219,18 @@ impl Work {
 
     /// Returns the sequence numbers of stashed and postponed messages.
     pub(super) fn stashed_places(&self) -> BTreeSet<u64> {
-        let all = self.stash.places().chain(self.postponed.places());
+        let all = self.stash.places().chain(self.wrong_state.places());
         all.collect()
     }
 
-    /// Takes the deferred messages in order, except those in `late`. Ticks are dropped, because
+    /// Takes the deferred messages in order, except those in `after_drain`. Ticks are dropped, because
     /// timers end with the state that set them.
     pub(super) fn take_messages(&mut self) -> DeferredQueue {
-        let mut all = std::mem::take(&mut self.front);
-        all.merge(std::mem::take(&mut self.deferred));
-        all.merge(std::mem::take(&mut self.later));
-        all.merge(std::mem::take(&mut self.postponed));
-        all.merge(std::mem::take(&mut self.stored));
+        let mut all = std::mem::take(&mut self.ready);
+        all.merge(std::mem::take(&mut self.behind_exclusive));
+        all.merge(std::mem::take(&mut self.at_in_flight_limit));
+        all.merge(std::mem::take(&mut self.wrong_state));
+        all.merge(std::mem::take(&mut self.stored_calls));
         all.merge(std::mem::take(&mut self.stash));
         let messages = all.without_ticks();
         all.take_all().for_each(|mut tick| tick.message.discard());
@@ -274,7 +284,7 @@ impl<A> Ctx<A> {
     pub(crate) fn handle_next(&mut self, message: Box<dyn AnyMessage>) {
         let place = self.next_id();
         let work = self.work();
-        work.front.push(Deferred::new(message, place));
+        work.ready.push(Deferred::new(message, place));
         self.publish_stash();
         self.look();
     }
@@ -300,7 +310,7 @@ impl<A> Ctx<A> {
         let before = std::mem::replace(&mut engine.state, state);
         if has_hook {
             let work = extras.work.get_or_insert_default();
-            work.left.get_or_insert(before);
+            work.previous_state.get_or_insert(before);
         }
         if let Some(work) = &mut extras.work {
             work.state_changed();
@@ -320,11 +330,11 @@ impl Turn {
     /// goes idle to avoid an empty turn.
     #[cold]
     #[allow(unsafe_code)]
-    pub(super) fn spent(&mut self) -> Exit {
+    pub(super) fn budget_spent(&mut self) -> Exit {
         if !matches!(self.pace, Pace::Messages(_)) {
             return Exit::Again;
         }
-        if self.engine().leaves && self.is_queue_empty() && self.check_idle() {
+        if self.engine().may_passivate && self.is_queue_empty() && self.check_idle() {
             return Exit::Again;
         }
         // SAFETY: this turn owns the actor, and does not touch it again if it idles.
@@ -349,20 +359,23 @@ impl Turn {
         let has_options = self.vtable().has_options;
         self.work_if_any()
             .is_some_and(|work| work.is_urgent(has_options))
-            || self.may_answer_later()
-            || (self.engine().side && self.side().is_some_and(|side| side.len() > 0))
+            || self.can_resume_in_flight()
+            || (self.engine().has_locked_mailbox
+                && self.locked_mailbox().is_some_and(|side| side.len() > 0))
     }
 
     /// Returns `true` if deferred messages or messages in a locked mailbox remain to be handled.
-    pub(super) fn has_messages_inside(&mut self) -> bool {
+    pub(super) fn has_waiting_messages(&mut self) -> bool {
         self.work_if_any().is_some_and(|work| {
-            !(work.front.is_empty() && work.deferred.is_empty() && work.later.is_empty())
-        }) || self.side().is_some_and(|side| side.len() > 0)
+            !(work.ready.is_empty()
+                && work.behind_exclusive.is_empty()
+                && work.at_in_flight_limit.is_empty())
+        }) || self.locked_mailbox().is_some_and(|side| side.len() > 0)
     }
 
     /// Returns `true` if the last callback requested a stop or reported a failure.
     #[allow(unsafe_code)]
-    pub(super) fn wants_end(&mut self) -> bool {
+    pub(super) fn has_ctx_request(&mut self) -> bool {
         // SAFETY: this runs between handlers, when no future is parked and the context is not
         // borrowed.
         unsafe { &(*self.body()).ctx }.has_request()
@@ -371,12 +384,15 @@ impl Turn {
     /// Returns `true` if deferred replies, requests or pipes are outstanding. The actor is woken
     /// when one completes.
     #[allow(unsafe_code)]
-    pub(super) fn owes_answers(&mut self) -> bool {
+    pub(super) fn awaits_replies(&mut self) -> bool {
         // SAFETY: this runs between handlers, when no future is parked and the context is not
         // borrowed.
         let ctx = unsafe { &mut (*self.body()).ctx };
         let later = ctx.count_later() > 0 && ctx.await_later() > 0;
-        later || self.work_if_any().is_some_and(|work| work.awaits())
+        later
+            || self
+                .work_if_any()
+                .is_some_and(|work| work.has_outstanding())
     }
 
     /// Returns `true` if an exclusive request is in flight.
@@ -399,13 +415,15 @@ impl Turn {
 
     /// Returns `true` for a non-reentrant message that arrived after a drain began.
     pub(super) fn is_late(&mut self, options: HandlerOptions, place: u64) -> bool {
-        place == 0 && !options.reentrant && self.drains_past()
+        place == 0 && !options.reentrant && self.is_past_drain()
     }
 
     /// Returns `true` if a deferred-reply message must wait for in-flight capacity, or behind older
     /// ones. Those may still be queued although capacity has just been freed.
     fn waits_for_capacity(&mut self, place: u64) -> bool {
-        let first = self.work_if_any().and_then(|work| work.later.first_place());
+        let first = self
+            .work_if_any()
+            .and_then(|work| work.at_in_flight_limit.first_place());
         first.is_some_and(|first| place == 0 || first < place) || !self.has_in_flight_capacity()
     }
 
@@ -419,27 +437,27 @@ impl Turn {
         let state = self.engine().state;
         let is_late = self.is_late(options, origin.place);
         let place = origin.place;
-        let mut kept = self.keep(message, origin);
+        let mut kept = self.assign_position(message, origin);
         if is_late {
             let work = self.extras().work.get_or_insert_default();
-            work.late.push(kept);
+            work.after_drain.push(kept);
             return self.publish_waiting();
         }
         if (options.states >> state) & 1 == 1 && !options.reentrant && self.is_exclusive() {
             let work = self.extras().work.get_or_insert_default();
-            work.deferred.push(kept);
+            work.behind_exclusive.push(kept);
             return self.publish_waiting();
         }
         if (options.states >> state) & 1 == 1 && options.later && self.waits_for_capacity(place) {
             let work = self.extras().work.get_or_insert_default();
-            work.later.push(kept);
+            work.at_in_flight_limit.push(kept);
             // There may be capacity for the oldest one.
-            self.engine().attention = true;
+            self.engine().needs_attention = true;
             return self.publish_waiting();
         }
         self.release_permit(kept.origin.permit.take());
         if (options.states >> state) & 1 == 1 {
-            self.keep_for_thread(kept);
+            self.defer_to_blocking_thread(kept);
             return;
         }
         #[cfg(feature = "persistence")]
@@ -453,7 +471,7 @@ impl Turn {
                 let limit = self.stash_limit();
                 let work = self.extras().work.get_or_insert_default();
                 if work.stashed() < limit {
-                    work.postponed.push(kept);
+                    work.wrong_state.push(kept);
                     let stashed = work.stashed();
                     self.base().set_stashed(stashed);
                     return;
@@ -479,7 +497,11 @@ impl Turn {
     }
 
     /// Assigns a sequence number to a message that has none.
-    pub(super) fn keep(&mut self, message: Box<dyn AnyMessage>, mut origin: Origin) -> Deferred {
+    pub(super) fn assign_position(
+        &mut self,
+        message: Box<dyn AnyMessage>,
+        mut origin: Origin,
+    ) -> Deferred {
         if origin.place == 0 {
             origin.place = self.extras().next_id();
         }
@@ -487,15 +509,15 @@ impl Turn {
     }
 
     /// Queues a message ahead of the mailbox.
-    pub(super) fn keep_first(&mut self, kept: Deferred) {
+    pub(super) fn queue_ready(&mut self, kept: Deferred) {
         let work = self.extras().work.get_or_insert_default();
-        work.front.push(kept);
-        self.engine().attention = true;
+        work.ready.push(kept);
+        self.engine().needs_attention = true;
         self.publish_waiting();
     }
 
     /// Returns `true` if the next message from a locked mailbox may need to keep its permit.
-    pub(super) fn holds_back(&mut self) -> bool {
+    pub(super) fn may_keep_permit(&mut self) -> bool {
         self.vtable().has_options && (self.is_exclusive() || self.waits_for_capacity(0))
     }
 
@@ -514,26 +536,27 @@ impl Turn {
     }
 
     /// Returns `true` if a message held at the in-flight limit can now be handled.
-    fn may_answer_later(&mut self) -> bool {
+    fn can_resume_in_flight(&mut self) -> bool {
         self.work_if_any()
-            .is_some_and(|work| !work.later.is_empty() && work.exclusive == 0)
+            .is_some_and(|work| !work.at_in_flight_limit.is_empty() && work.exclusive == 0)
             && self.has_in_flight_capacity()
     }
 
     /// Takes the next message held at the in-flight limit, if there is capacity.
-    pub(super) fn next_later(&mut self) -> Option<Deferred> {
-        if !self.may_answer_later() {
+    pub(super) fn next_at_in_flight_limit(&mut self) -> Option<Deferred> {
+        if !self.can_resume_in_flight() {
             return None;
         }
-        self.work_if_any().and_then(|work| work.later.pop())
+        self.work_if_any()
+            .and_then(|work| work.at_in_flight_limit.pop())
     }
 
     /// Releases a message's mailbox permit.
     pub(super) fn release_permit(&mut self, permit: Option<u64>) {
         let Some(sender) = permit else { return };
-        match self.side() {
+        match self.locked_mailbox() {
             Some(side) => side.release_permit(sender),
-            None => self.took_one(),
+            None => self.count_dequeued(),
         }
     }
 
@@ -544,12 +567,12 @@ impl Turn {
     }
 
     /// Queues the result or timeout of a request or pipe.
-    pub(super) fn answered(&mut self, id: u64, answer: Option<Box<dyn Any + Send>>) {
+    pub(super) fn queue_answer(&mut self, id: u64, answer: Option<Box<dyn Any + Send>>) {
         if let Some(work) = self.work_if_any()
             && (work.waits.contains(id) || work.canceled.is_some())
         {
             work.answers.push_back((id, answer));
-            self.engine().attention = true;
+            self.engine().needs_attention = true;
             return;
         }
         // The wait is gone. A panic in the result's destructor must not fail this actor.
@@ -575,11 +598,11 @@ impl Turn {
             .get_or_insert_default()
             .waits
             .insert(id, wait);
-        self.answered(id, None);
+        self.queue_answer(id, None);
     }
 
     /// Passes the oldest result to its callback. Returns `false` if there is none.
-    pub(super) fn hand_answer(&mut self) -> bool {
+    pub(super) fn run_next_callback(&mut self) -> bool {
         let Some((id, answer)) = self.work_if_any().and_then(|work| work.answers.pop_front())
         else {
             return false;
@@ -601,7 +624,7 @@ impl Turn {
         }
         #[cfg(feature = "persistence")]
         self.enter_work(id);
-        self.call(|parts| (wait.then)(parts, answer));
+        self.run_callback(|parts| (wait.then)(parts, answer));
         true
     }
 
@@ -611,21 +634,21 @@ impl Turn {
         self.engine().state = 0;
         self.base().set_state(0);
         self.base().set_stashed(0);
-        self.requeue_deferred();
+        self.requeue_behind_exclusive();
         let Some(mut work) = self.extras_if_any().and_then(|extras| extras.work.take()) else {
             return;
         };
-        let front = work.take_messages();
-        let late = std::mem::take(&mut work.late);
-        self.silence(&mut work);
-        if !front.is_empty() || !late.is_empty() {
+        let ready = work.take_messages();
+        let after_drain = std::mem::take(&mut work.after_drain);
+        self.cancel_timers(&mut work);
+        if !ready.is_empty() || !after_drain.is_empty() {
             let fresh = Work {
-                front,
-                late,
+                ready,
+                after_drain,
                 ..Work::default()
             };
             self.extras().work = Some(Box::new(fresh));
-            self.engine().attention = true;
+            self.engine().needs_attention = true;
         }
         self.publish_waiting();
         // User destructors may panic.
@@ -633,7 +656,7 @@ impl Turn {
     }
 
     /// Cancels all timers.
-    pub(super) fn silence(&self, work: &mut Work) {
+    pub(super) fn cancel_timers(&self, work: &mut Work) {
         let services = self.base().services();
         let late = work
             .waits
@@ -642,6 +665,6 @@ impl Turn {
         for timer_id in late {
             services.cancel_timer_event(timer_id);
         }
-        work.timers.silence(services);
+        work.timers.cancel_events(services);
     }
 }

@@ -199,7 +199,7 @@ impl Timers {
     }
 
     /// Cancels all timers.
-    pub(in crate::actor::cell) fn silence(&self, services: &dyn Services) {
+    pub(in crate::actor::cell) fn cancel_events(&self, services: &dyn Services) {
         let displaced = self
             .displaced
             .iter()
@@ -237,7 +237,7 @@ fn most(catch_up: MissedTickPolicy) -> u32 {
 
 impl Turn {
     /// Handles a timer signal.
-    pub(in crate::actor::cell) fn timer_rang(&mut self, number: u64) {
+    pub(in crate::actor::cell) fn timer_fired(&mut self, number: u64) {
         let Some((key, mut timer)) = self
             .work_if_any()
             .and_then(|work| work.timers.by_number.remove(number))
@@ -252,14 +252,14 @@ impl Turn {
                     if let Some(work) = self.work_if_any() {
                         work.timers.by_key.remove(&key);
                     }
-                    return self.call(&mut run);
+                    return self.run_callback(&mut run);
                 }
             };
             // It can be canceled until its message is handled.
             timer.action = Action::Run(Box::new(|_| ()));
             timer.waiting = 1;
             self.keep_timer(number, key, timer);
-            self.ticks(message, number);
+            self.queue_tick(message, number);
             return;
         };
         let now = time::now();
@@ -280,16 +280,16 @@ impl Turn {
             Action::Make(make) => (0..times.min(most)).for_each(|_| {
                 let message = make();
                 self.tick_waits(number);
-                self.ticks(message, number);
+                self.queue_tick(message, number);
             }),
             Action::Run(run) => {
                 for left in (0..times).rev() {
-                    self.call(&mut *run);
+                    self.run_callback(&mut *run);
                     #[cfg(feature = "persistence")]
                     if left > 0 && self.has_claim_savepoint() {
-                        return self.ring_again(number, due - interval * left);
+                        return self.fire_again(number, due - interval * left);
                     }
-                    if left == 0 || self.wants_end() || !self.still_rings(number) {
+                    if left == 0 || self.has_ctx_request() || !self.is_timer_set(number) {
                         return;
                     }
                 }
@@ -315,7 +315,7 @@ impl Turn {
 
     /// Leaves the missed ticks from `due` on to another signal, which waits for the outcome of a claim.
     #[cfg(feature = "persistence")]
-    fn ring_again(&mut self, number: u64, due: Instant) {
+    fn fire_again(&mut self, number: u64, due: Instant) {
         let actor = AnyRef::borrow(self.base_ptr());
         let event = TimerEvent::Timer { actor, number };
         let mut timer_id = self.base().services().set_timer_event(due, event);
@@ -335,17 +335,17 @@ impl Turn {
     }
 
     /// Queues a tick ahead of the mailbox.
-    fn ticks(&mut self, message: Box<dyn AnyMessage>, timer: u64) {
+    fn queue_tick(&mut self, message: Box<dyn AnyMessage>, timer: u64) {
         let origin = Origin {
             timer,
             ..Origin::default()
         };
-        let kept = self.keep(message, origin);
-        self.keep_first(kept);
+        let kept = self.assign_position(message, origin);
+        self.queue_ready(kept);
     }
 
     /// Whether the timer was not canceled.
-    pub(in crate::actor::cell) fn still_rings(&mut self, number: u64) -> bool {
+    pub(in crate::actor::cell) fn is_timer_set(&mut self, number: u64) -> bool {
         self.work_if_any()
             .is_some_and(|work| work.timers.by_number.contains(number))
     }
