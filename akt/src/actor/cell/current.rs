@@ -202,6 +202,8 @@ pub(crate) fn random() -> Option<u64> {
 }
 
 /// The actor that runs on this thread.
+#[allow(unsafe_code)]
 pub(crate) fn actor() -> Option<AnyRef> {
-    NonNull::new(ACTOR.get().cast_mut()).map(AnyRef::borrow)
+    // SAFETY: see the module docs.
+    NonNull::new(ACTOR.get().cast_mut()).map(|base| unsafe { AnyRef::borrow(base) })
 }

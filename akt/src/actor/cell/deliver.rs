@@ -43,7 +43,6 @@ impl Turn {
     }
 
     /// Handles a termination or timer signal.
-    #[allow(unsafe_code)]
     fn handle_signal(&mut self, message: &mut dyn AnyMessage, origin: Origin) {
         let Some(signal) = message.signal() else {
             return;
@@ -59,8 +58,7 @@ impl Turn {
         if let Some(number) = timer {
             return self.timer_fired(number);
         }
-        // SAFETY: no future is parked, and nothing else borrows the context.
-        if unsafe { &mut (*self.body()).ctx }.admits(signal) {
+        if self.ctx().admits(signal) {
             self.dispatch(message);
         }
     }

@@ -35,7 +35,9 @@ use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Deferred;
 #[cfg(feature = "persistence")]
 use crate::actor::cell::pending::deferred::Origin;
+use crate::actor::context::Ctx;
 use crate::actor::mailbox::locked::LockedMailbox;
+use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::{catch, contain};
@@ -216,6 +218,23 @@ impl Turn {
         Some((unsafe { Parts::new(state, ctx) }, pending))
     }
 
+    /// Borrows the context.
+    ///
+    /// # Panics
+    /// Panics if a future is parked, because it may hold the context.
+    #[inline]
+    pub(super) fn ctx(&mut self) -> &mut Ctx {
+        assert!(self.pending().is_none(), "invariant: no future is parked");
+        // SAFETY: this turn owns the actor, and no future borrows the context.
+        unsafe { &mut (*self.body()).ctx }
+    }
+
+    /// Returns a new reference to the actor.
+    pub(super) fn to_any_ref(&self) -> AnyRef {
+        // SAFETY: as in `base`.
+        unsafe { AnyRef::borrow(self.cell) }
+    }
+
     #[inline]
     pub(super) fn engine(&mut self) -> &mut super::Engine {
         // SAFETY: this turn owns the actor, and the borrow of `self` makes the reference unique
@@ -362,8 +381,7 @@ impl Turn {
                 other => return other,
             }
         }
-        // SAFETY: no future is parked here, and no handler runs: nothing else borrows the context.
-        let asked = unsafe { &mut (*self.body()).ctx }.take_request();
+        let asked = self.ctx().take_request();
         if asked || self.engine().needs_attention {
             match self.check_signals() {
                 Next::Message => {}

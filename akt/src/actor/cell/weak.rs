@@ -11,6 +11,7 @@ use std::ptr::NonNull;
 use std::sync::Arc;
 
 use super::Base;
+use crate::actor::refs::any::{AnyRef, Counted};
 use crate::base::sync::{Mutex, Ordering};
 
 /// The slot through which weak references reach the cell.
@@ -25,17 +26,15 @@ unsafe impl Send for Address {}
 
 #[allow(unsafe_code)]
 impl WeakPlace {
-    /// Returns the slot of the cell at `base`, which must be alive.
-    pub(crate) fn of(base: NonNull<Base>) -> Arc<Self> {
-        // SAFETY: the caller keeps the cell alive.
-        let shared = unsafe { base.as_ref() };
-        let place = shared.weak_place();
-        *place.0.lock() = Some(Address(base));
+    /// Returns the slot of a cell.
+    pub(in crate::actor) fn of(cell: &Counted) -> Arc<Self> {
+        let place = cell.base().weak_place();
+        *place.0.lock() = Some(Address(cell.0));
         Arc::clone(place)
     }
 
     /// Acquires a counted reference unless the cell is being freed.
-    pub(crate) fn upgrade(&self) -> Option<NonNull<Base>> {
+    pub(crate) fn upgrade(&self) -> Option<AnyRef> {
         let address = self.0.lock();
         let base = address.as_ref()?.0;
         // SAFETY: see the module docs; the lock is held.
@@ -43,7 +42,8 @@ impl WeakPlace {
         let mut count = refs.load(Ordering::Relaxed);
         while count > 0 {
             match refs.compare_exchange(count, count + 1, Ordering::AcqRel, Ordering::Relaxed) {
-                Ok(_) => return Some(base),
+                // SAFETY: the exchange has acquired a count.
+                Ok(_) => return Some(unsafe { AnyRef::from_base(base) }),
                 Err(now) => count = now,
             }
         }

@@ -121,8 +121,12 @@ impl<A> Ctx<A> {
     }
 
     /// Records the context's final position, which makes it usable.
+    ///
+    /// # Safety
+    /// The context is stored in the initialized cell that it points to.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(crate) fn stays_here(&mut self) {
+    #[allow(unsafe_code)]
+    pub(crate) unsafe fn stays_here(&mut self) {
         self.distance = self.measured().unwrap_or(u32::MAX);
     }
 
@@ -153,6 +157,14 @@ impl<A> Ctx<A> {
             "this context was exchanged with that of another actor; do not swap contexts"
         );
         self.base
+    }
+
+    /// Returns a new reference to this context's actor.
+    #[inline]
+    #[allow(unsafe_code)]
+    pub(crate) fn to_any_ref(&self) -> AnyRef {
+        // SAFETY: as in `base`.
+        unsafe { AnyRef::borrow(self.base_ptr()) }
     }
 
     fn extras(&mut self) -> &mut CtxExtras {
@@ -312,7 +324,7 @@ impl<A> Ctx<A> {
         };
         let uid = target.uid();
         if self.extras().watching.insert(uid, target.clone()).is_none() {
-            target.watch(AnyRef::borrow(self.base_ptr()));
+            target.watch(self.to_any_ref());
         }
         Ok(())
     }
@@ -320,7 +332,7 @@ impl<A> Ctx<A> {
     fn watch_remote<P: Protocol>(&mut self, target: &ActorRef<P>) -> Result<(), NotLocal> {
         if !self.extras().watching_remote.contains_key(&target.uid()) {
             let terminated = target.watch_remote().ok_or(NotLocal)?;
-            let me = AnyRef::borrow(self.base_ptr());
+            let me = self.to_any_ref();
             let task = self.base().services().spawn_task(Box::pin(async move {
                 me.signal(Signal::Terminated(Box::new(terminated.await)));
             }));
@@ -378,7 +390,7 @@ impl<A> Ctx<A> {
         errors: Option<ErrorCounter>,
     ) {
         reply.passes(Handover::Away);
-        let actor = AnyRef::borrow(self.base_ptr());
+        let actor = self.to_any_ref();
         let errors = errors.and_then(|errors| errors.detach(&actor, reply.is_tell()));
         let open = self.later().begin(actor);
         let task = async move {
@@ -585,7 +597,7 @@ impl<A: Actor> Ctx<A> {
     pub fn this(&self) -> A::Ref {
         if <A::Remoting as Remoting>::REMOTE
             && let Some(owner) = self.base().owner()
-            && let Some(grain) = Arc::clone(owner).reference(AnyRef::borrow(self.base_ptr()))
+            && let Some(grain) = Arc::clone(owner).reference(self.to_any_ref())
             && let Ok(grain) = grain.downcast()
         {
             return A::Ref::from_actor_ref(*grain);
@@ -625,11 +637,13 @@ mod tests {
     /// A fake cell that contains only a context.
     struct Cell(Ctx);
 
+    #[allow(unsafe_code)]
     fn cell() -> Box<Cell> {
         let ctx = Ctx::new(NonNull::dangling(), None, None);
         let mut cell = Box::new(Cell(ctx));
         cell.0 = Ctx::new(NonNull::from(cell.as_ref()).cast(), None, None);
-        cell.0.stays_here();
+        // SAFETY: the test only compares addresses, and never dereferences the cell.
+        unsafe { cell.0.stays_here() };
         cell
     }
 

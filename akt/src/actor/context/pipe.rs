@@ -161,7 +161,7 @@ impl<A: Actor> Ctx<A> {
     ) -> u64 {
         let id = self.next_id();
         let timer_id = until.map(|until| {
-            let actor = AnyRef::borrow(self.base_ptr());
+            let actor = self.to_any_ref();
             let late = TimerEvent::Late { actor, id };
             self.base().services().set_timer_event(until, late)
         });
@@ -330,7 +330,7 @@ where
             ctx.work().answers.push_back((id, Some(Box::new(outcome))));
             return WaitId(id);
         }
-        let actor = AnyRef::borrow(ctx.base_ptr());
+        let actor = ctx.to_any_ref();
         let task = async move {
             let outcome: Result<T, PipeError> = guarded(future).await;
             let answer = Box::new(outcome);
@@ -482,7 +482,7 @@ where
                 answer.map_or(Err(AskError::Timeout), |answer| *answer),
             );
         });
-        let actor = AnyRef::borrow(ctx.base_ptr());
+        let actor = ctx.to_any_ref();
         let open = Arc::new(Open::default());
         let refusal = (exclusive && asked.is_none()).then(Arc::<AtomicBool>::default);
         let port = Answers {

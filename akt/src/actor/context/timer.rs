@@ -11,7 +11,6 @@ use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::{Action, Parts, Timer};
 use crate::actor::context::Ctx;
 use crate::actor::context::behavior::IntoMessage;
-use crate::actor::refs::any::AnyRef;
 use crate::actor::traits::Actor;
 use crate::base::catch_up::MissedTickPolicy;
 use crate::base::limits::SCHEDULE_INTERVAL_MIN;
@@ -199,7 +198,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         } = self;
         let due = time::later(time::now(), delay);
         let number = ctx.next_id();
-        let actor = AnyRef::borrow(ctx.base_ptr());
+        let actor = ctx.to_any_ref();
         let services = ctx.base().services();
         let timer_id = services.set_timer_event(due, TimerEvent::Timer { actor, number });
         let timer = Timer {

@@ -612,22 +612,11 @@ impl<P: Protocol> ActorRef<P> {
     }
 }
 
-#[allow(unsafe_code)]
 impl<P: Protocol> ActorRef<P> {
-    /// Upgrades a weak slot, unless the actor has terminated.
-    ///
-    /// The slot must belong to a cell with protocol `P`.
-    pub(in crate::actor) fn at(place: &WeakPlace) -> Option<Self> {
-        let base = place.upgrade()?;
-        // SAFETY: the count was just incremented, and the caller guarantees the cell's protocol.
-        let strong = unsafe { Self::from_head(base.cast()) };
-        (!strong.is_stopped()).then_some(strong)
-    }
-
     /// Returns the slot shared by weak references, if the actor is local.
     pub(in crate::actor) fn weak_place(&self) -> Option<Arc<WeakPlace>> {
         match &self.target {
-            Target::Local(cell) => Some(WeakPlace::of(cell.0)),
+            Target::Local(cell) => Some(WeakPlace::of(cell)),
             Target::Port(port) => port.local()?.downcast::<P>()?.weak_place(),
         }
     }

@@ -73,9 +73,12 @@ pub struct AnyRef(pub(in crate::actor) Counted);
 
 #[allow(unsafe_code)]
 impl AnyRef {
-    /// A new reference to a cell that the caller knows to be alive.
-    pub(crate) fn borrow(base: NonNull<Base>) -> Self {
-        // SAFETY: only the engine and references call this, for cells that they keep alive.
+    /// Returns a new reference to a cell.
+    ///
+    /// # Safety
+    /// `base` is the start of a cell that lives until this returns.
+    pub(crate) unsafe fn borrow(base: NonNull<Base>) -> Self {
+        // SAFETY: guaranteed by the caller.
         unsafe { base.as_ref() }.retain();
         Self(Counted(base))
     }

@@ -24,7 +24,11 @@ impl<P: Protocol> WeakActorRef<P> {
     /// Returns a strong reference, or `None` if the actor has terminated.
     #[must_use]
     pub fn upgrade(&self) -> Option<ActorRef<P>> {
-        ActorRef::at(&self.place)
+        let actor = self.place.upgrade()?;
+        if actor.is_stopped() {
+            return None;
+        }
+        actor.downcast()
     }
 }
 

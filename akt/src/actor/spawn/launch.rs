@@ -206,7 +206,7 @@ impl<'a> Settings<'a> {
             spawner,
             bound,
             home,
-            parent: parent.map(|parent| AnyRef::borrow(parent.base_ptr())),
+            parent: parent.map(Ctx::to_any_ref),
             named,
             identity,
             handoff,
@@ -272,12 +272,14 @@ impl Registration<'_> {
             unsafe { cell::abort(cell) };
             return Err(SpawnError::Stopping);
         }
+        // SAFETY: the caller's count keeps the cell alive.
+        let new_reference = || unsafe { AnyRef::borrow(cell) };
         if let Some(slot) = slot {
-            *slot.current().lock() = Some(AnyRef::borrow(cell));
+            *slot.current().lock() = Some(new_reference());
         }
         if !vtable.has_startup {
             if let Some(path) = base.named() {
-                services.publish(path, AnyRef::borrow(cell));
+                services.publish(path, new_reference());
             }
             if is_told {
                 base.event(|path, uid| Lifecycle::Started { path, uid });
@@ -288,7 +290,7 @@ impl Registration<'_> {
             .owner()
             .is_some_and(|owner| owner.subscribers().is_some())
         {
-            AnyRef::borrow(cell).send_system(cell::SystemMessage::Subscribed);
+            new_reference().send_system(cell::SystemMessage::Subscribed);
         }
         if begins {
             // SAFETY: the cell was created open, so this is its one claim.

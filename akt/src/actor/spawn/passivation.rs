@@ -77,7 +77,7 @@ impl<A> Ctx<A> {
     }
 
     fn tell_self(&self, what: Leave) {
-        AnyRef::borrow(self.base_ptr()).send_system(SystemMessage::Leave(what));
+        self.to_any_ref().send_system(SystemMessage::Leave(what));
     }
 }
 

@@ -31,7 +31,6 @@ use crate::actor::durable::ticket::{Gated, TellLog, Ticket};
 use crate::actor::durable::{Access, Fact, Gate, Status, StepNumber, StoredState, Until};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
-use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
 use crate::actor::remoting::codec::decode_into;
 use crate::actor::remoting::transport::{InboundCall, READ_EVENTS};
@@ -113,7 +112,7 @@ pub(super) fn recover<'a>(
     slot: HookSlot<'a>,
 ) -> Step<'a> {
     let (actor, ctx) = parts.untyped();
-    let me = AnyRef::borrow(ctx.base_ptr());
+    let me = ctx.to_any_ref();
     let session = &mut ctx.extras_of_cell().1.session;
     if let Some(session) = session
         && let Some(savepoint) = &mut session.savepoint

@@ -183,7 +183,9 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
     // SAFETY: the cell is initialized now.
     let body = unsafe { body_of(cell) };
     // SAFETY: the cell is not shared yet.
-    unsafe { &mut (*body).ctx }.stays_here();
+    let ctx = unsafe { &mut (*body).ctx };
+    // SAFETY: the context was created for this cell, and is in its final place.
+    unsafe { ctx.stays_here() };
 }
 
 /// The engine of a new actor.

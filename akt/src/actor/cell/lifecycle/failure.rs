@@ -47,9 +47,7 @@ impl Turn {
 
     /// Takes the failure reported through `ctx.fail(…)`.
     pub(in crate::actor::cell) fn take_failure(&mut self) -> Option<ErasedFailure> {
-        // SAFETY: no future is parked: this runs between messages or after the failed future was
-        // dropped.
-        let error = unsafe { &mut (*self.body()).ctx }.take_failure()?;
+        let error = self.ctx().take_failure()?;
         Some((self.vtable().failure)(error))
     }
 
@@ -394,8 +392,7 @@ impl Turn {
         // A durable actor without a factory reloads its stored fields in place.
         let keeps_state = self.vtable().is_durable() && !self.has_factory();
         self.clear_work();
-        // SAFETY: a state is replaced when no future is parked that borrows the context.
-        drop(unsafe { &mut (*self.body()).ctx }.take_tasks());
+        drop(self.ctx().take_tasks());
         if !keeps_state {
             self.drop_state();
         }

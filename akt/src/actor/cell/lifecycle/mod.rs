@@ -50,7 +50,6 @@ use crate::actor::durable::Access;
 use crate::actor::error::StartError;
 use crate::actor::event::Lifecycle;
 use crate::actor::meter::Measure;
-use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
 use crate::base::limits::{START_TIMEOUT, STOP_TIMEOUT};
 use crate::base::panic::contain;
@@ -193,8 +192,7 @@ impl Turn {
                     let engine = self.engine();
                     engine.phase = phase;
                     let before = std::mem::replace(&mut engine.start, Start::Complete);
-                    // SAFETY: the hook has completed, so the context is not borrowed.
-                    if unsafe { &(*self.body()).ctx }.stops_at_once() {
+                    if self.ctx().stops_at_once() {
                         // Otherwise the handoff would reactivate the actor for its backlog forever.
                         self.notify_handoff("its start hook stopped it");
                     }
@@ -286,8 +284,7 @@ impl Turn {
     fn announce(&mut self) {
         let base = self.base();
         if let Some(path) = base.named() {
-            base.services()
-                .publish(path, AnyRef::borrow(self.base_ptr()));
+            base.services().publish(path, self.to_any_ref());
         }
         base.event(|path, uid| Lifecycle::Started { path, uid });
         if let Some(spawner) = self
@@ -355,8 +352,7 @@ impl Turn {
     /// Returns `true` if the actor should stop now. A drain first waits for the messages queued
     /// before it and for outstanding replies.
     pub(super) fn poll_stop(&mut self) -> bool {
-        // SAFETY: no future is parked when a phase is decided, so nothing else borrows the context.
-        let own = unsafe { &mut (*self.body()).ctx }.take_stop();
+        let own = self.ctx().take_stop();
         if let Some(kind) = own {
             self.base().note_stop_request();
             self.request_stop(kind);
@@ -511,7 +507,7 @@ impl Turn {
             }
         }
         if self.base().await_children() {
-            deadlock::wait_for_children(&AnyRef::borrow(self.base_ptr()));
+            deadlock::wait_for_children(&self.to_any_ref());
             if self.fails_its_spawn() && self.poll_wakeup() {
                 // A hung child may have caused the failed start, and the spawner is waiting.
                 for child in self.base().children() {
@@ -560,9 +556,7 @@ impl Turn {
         let engine = self.engine();
         let hook =
             has_stop && engine.start == Start::Complete && engine.stop != Some(StopKind::Kill);
-        // SAFETY: no future is parked in a phase that waits for children, and the stop hook has not
-        // begun.
-        unsafe { &mut (*self.body()).ctx }.close();
+        self.ctx().close();
         // The phase is set first: a hook that panics is not run again.
         self.engine().phase = Phase::Ended;
         if hook && let Some(outcome) = self.hook(Activity::StopHook) {
@@ -581,7 +575,7 @@ impl Turn {
     /// Schedules a wakeup at `at`, replacing any previous one.
     pub(super) fn wake_at(&mut self, at: time::Instant) {
         self.cancel_wakeup();
-        let actor = AnyRef::borrow(self.base_ptr());
+        let actor = self.to_any_ref();
         let timer_id = self
             .base()
             .services()

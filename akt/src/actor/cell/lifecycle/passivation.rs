@@ -29,7 +29,6 @@ use crate::actor::cell::{Cause, Due, Phase, log};
 use crate::actor::event::Lifecycle;
 use crate::actor::message::StopReason;
 use crate::actor::options::Passivation;
-use crate::actor::refs::any::AnyRef;
 use crate::base::limits::PASSIVATION_POLL_INTERVAL;
 use crate::base::panic::contain;
 use crate::base::time::{self, Instant};
@@ -137,7 +136,6 @@ impl Idle {
     }
 }
 
-#[allow(unsafe_code)]
 impl Turn {
     pub(in crate::actor::cell) fn idle(&mut self) -> Option<&mut Idle> {
         self.extras_if_any()?.idle.as_deref_mut()
@@ -218,8 +216,7 @@ impl Turn {
         {
             return false;
         }
-        // SAFETY: both callers ensure that no future is parked.
-        if unsafe { &(*self.body()).ctx }.has_tasks() {
+        if self.ctx().has_tasks() {
             self.check_by(time::later(now, PASSIVATION_POLL_INTERVAL), now);
             return false;
         }
@@ -262,7 +259,7 @@ impl Turn {
             return;
         }
         self.cancel_idle_timer();
-        let actor = AnyRef::borrow(self.base_ptr());
+        let actor = self.to_any_ref();
         let timer_id = self
             .base()
             .services()

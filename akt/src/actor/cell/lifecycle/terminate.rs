@@ -79,8 +79,7 @@ impl Turn {
             );
         }
         let uid = self.base().uid;
-        // SAFETY: no future is parked, and nothing else borrows the context.
-        unsafe { &mut (*self.body()).ctx }.unwatch_all(uid);
+        self.ctx().unwatch_all(uid);
         let keeps = handoff.as_ref().is_some_and(|handoff| handoff.keeps());
         let spawn_parts = keeps.then(|| self.take_spawn_parts()).flatten();
         let (watchers, spawner) = self.take_listeners();
@@ -296,10 +295,9 @@ impl Turn {
 
     /// Drops user-supplied values now, instead of wherever the last reference frees the cell.
     fn drop_rest(&mut self) {
-        // SAFETY: no future is parked. The borrow ends before anything is dropped.
-        let body = unsafe { &mut *self.body() };
-        let extras = body.extras.take();
-        let of_context = body.ctx.take_extras();
+        let of_context = self.ctx().take_extras();
+        // SAFETY: this turn owns the actor. The borrow ends before anything is dropped.
+        let extras = unsafe { &mut (*self.body()).extras }.take();
         if extras.is_some() {
             contain(|| drop(extras));
         }

@@ -374,20 +374,14 @@ impl Turn {
     }
 
     /// Returns `true` if the last callback requested a stop or reported a failure.
-    #[allow(unsafe_code)]
     pub(super) fn has_ctx_request(&mut self) -> bool {
-        // SAFETY: this runs between handlers, when no future is parked and the context is not
-        // borrowed.
-        unsafe { &(*self.body()).ctx }.has_request()
+        self.ctx().has_request()
     }
 
     /// Returns `true` if deferred replies, requests or pipes are outstanding. The actor is woken
     /// when one completes.
-    #[allow(unsafe_code)]
     pub(super) fn awaits_replies(&mut self) -> bool {
-        // SAFETY: this runs between handlers, when no future is parked and the context is not
-        // borrowed.
-        let ctx = unsafe { &mut (*self.body()).ctx };
+        let ctx = self.ctx();
         let later = ctx.count_later() > 0 && ctx.await_later() > 0;
         later
             || self
@@ -523,15 +517,12 @@ impl Turn {
 
     /// Returns `true` below the in-flight limit. Otherwise the actor is woken when capacity is
     /// freed.
-    #[allow(unsafe_code)]
     fn has_in_flight_capacity(&mut self) -> bool {
         let waits = self.work_if_any().map_or(0, |work| work.waits.len());
         let limit = usize::try_from(self.vtable().in_flight)
             .unwrap_or(usize::MAX)
             .max(1);
-        // SAFETY: this runs between handlers, when no future is parked and the context is not
-        // borrowed.
-        let ctx = unsafe { &mut (*self.body()).ctx };
+        let ctx = self.ctx();
         waits + ctx.count_later() < limit || waits + ctx.await_later() < limit
     }
 

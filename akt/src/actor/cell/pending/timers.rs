@@ -15,7 +15,6 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::services::{Services, TimerEvent};
 use crate::actor::cell::turn::Turn;
-use crate::actor::refs::any::AnyRef;
 use crate::base::catch_up::MissedTickPolicy;
 use crate::base::limits::SCHEDULE_CATCH_UP_MAX;
 use crate::base::numbered::Numbered;
@@ -264,7 +263,7 @@ impl Turn {
         };
         let now = time::now();
         let (due, times) = next(timer.due, interval, now, timer.catch_up);
-        let actor = AnyRef::borrow(self.base_ptr());
+        let actor = self.to_any_ref();
         timer.due = due;
         timer.timer_id = self
             .base()
@@ -316,7 +315,7 @@ impl Turn {
     /// Leaves the missed ticks from `due` on to another signal, which waits for the outcome of a claim.
     #[cfg(feature = "persistence")]
     fn fire_again(&mut self, number: u64, due: Instant) {
-        let actor = AnyRef::borrow(self.base_ptr());
+        let actor = self.to_any_ref();
         let event = TimerEvent::Timer { actor, number };
         let mut timer_id = self.base().services().set_timer_event(due, event);
         if let Some(timer) = self.restorable_timer(number) {
