@@ -55,7 +55,7 @@ const UNSAFE: [(&str, &str); 20] = [
         "calls through that table, and the worker of this thread",
     ),
     (
-        "akt/src/actor/cell/",
+        "akt/src/actor/cell/raw/",
         "an actor in one allocation, with its future inside",
     ),
     (
@@ -281,11 +281,11 @@ mod tests {
             ),
             ("akt/src/queue/stack.rs", "//! Stack.\nunsafe fn f() {}\n"),
             (
-                "akt/src/actor/cell/mod.rs",
+                "akt/src/actor/cell/raw/mod.rs",
                 "//! # Soundness\nunsafe fn f() {}\n",
             ),
             (
-                "akt/src/actor/cell/turn.rs",
+                "akt/src/actor/cell/raw/run.rs",
                 "//! Turn.\nunsafe fn f() {}\n",
             ),
             (
@@ -297,7 +297,7 @@ mod tests {
         tree.breaks(
             unsafe_is_fenced,
             [
-                ("akt/src/actor/cell/turn.rs:", missing),
+                ("akt/src/actor/cell/raw/run.rs:", missing),
                 ("akt/src/actor/context/mod.rs:", missing),
                 ("akt/src/queue/stack.rs:", missing),
             ],

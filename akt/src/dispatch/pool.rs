@@ -261,7 +261,7 @@ impl Handle {
     }
 
     /// A dispatcher without workers: a model takes the claims itself.
-    #[cfg(akt_loom)]
+    #[cfg(not(akt_shuttle))]
     pub(crate) fn detached() -> Self {
         let slice = Fairness::DEFAULT.slice;
         Self(Arc::new(Shared::new(&[], slice, Self::nobody(), true)))
@@ -279,7 +279,7 @@ impl Handle {
     }
 
     /// Takes one claim.
-    #[cfg(akt_loom)]
+    #[cfg(not(akt_shuttle))]
     pub(crate) fn take(&self) -> Option<Runnable> {
         self.0.take_one()
     }

@@ -19,7 +19,7 @@ pub(super) enum Authorization {
     Postponed,
 }
 
-impl Turn {
+impl Turn<'_> {
     /// Offers a message to the hook. This precedes the gate, so that a refused caller cannot get the
     /// stored reply of an idempotency key.
     #[inline(never)]
@@ -62,7 +62,7 @@ impl Turn {
         let grain_key = grain_key.and_then(|rest| rest.strip_prefix(kind)?.strip_prefix('/'));
         let key = grain_key.unwrap_or(path.as_str());
         let call = CallInfo::new(self.caller(), kind, key, method);
-        self.parts().is_some_and(|(parts, _)| hook(parts, &call))
+        self.claim.parts().is_some_and(|parts| hook(parts, &call))
     }
 
     pub(super) fn note_refused(&self, method: &'static str) {

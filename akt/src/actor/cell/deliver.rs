@@ -1,12 +1,8 @@
 //! Delivers type-erased messages: signals, remote calls, messages with a context, observed and
-//! deferred messages. `turn.rs` handles ordinary messages straight from the mailbox.
+//! deferred messages. `raw` handles ordinary messages straight from the mailbox.
 //!
-//! # Soundness
-//!
-//! The turn calls into this module only when no future is parked, so the state and context are free
-//! and each step borrows them afresh. [`Turn::run_handler`] passes both to the handler along with
-//! the slot for its future. A parked future keeps the borrows, and the code that follows touches
-//! neither. A callback ([`Turn::run_callback`]) gets no slot, so its borrows end when it returns.
+//! The turn calls into this module only when no future is parked. A handler may park one, so the
+//! code that follows it must check before it uses the state or the context. A callback cannot.
 //!
 //! The turn owns the message, which is no longer in mailbox memory. If the handler panics, dropping
 //! the message fails the ask, unwinding ends the borrows, and `Turn::panicked` drops any future
@@ -14,10 +10,8 @@
 
 use super::Parts;
 use super::authorize::Authorization;
-use super::future::Slot;
 use super::message::AnyMessage;
 use super::turn::Turn;
-use super::waker::waker;
 use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::call::requester::{Requester, Verdict};
 use crate::actor::cell::log;
@@ -31,7 +25,7 @@ use crate::actor::options::HandlerOptions;
 use crate::actor::remoting::codec::decode_into;
 use crate::actor::reply::{refused, unhandled};
 
-impl Turn {
+impl Turn<'_> {
     /// Handles a message that cannot take the fast path.
     #[inline(never)]
     pub(super) fn deliver_dequeued(&mut self, message: &mut dyn AnyMessage, permit: Option<u64>) {
@@ -58,7 +52,7 @@ impl Turn {
         if let Some(number) = timer {
             return self.timer_fired(number);
         }
-        if self.ctx().admits(signal) {
+        if self.claim.ctx().admits(signal) {
             self.dispatch(message);
         }
     }
@@ -151,10 +145,10 @@ impl Turn {
         let is_only_caller = scope.is_none() && self.engine().has_context;
         self.dispatch(message);
         drop(scope);
-        if self.pending().is_none() {
+        if !self.claim.is_parked() {
             self.drop_context();
             // Every call from a client has a caller, which must not enlarge idle actors.
-            if is_only_caller && self.is_queue_empty() {
+            if is_only_caller && self.claim.is_queue_empty() {
                 self.free_unused_extras();
             }
         }
@@ -276,16 +270,10 @@ impl Turn {
                 self.trace_step(running.as_ref());
             }
         }
-        let waker = waker(self.base_ptr());
-        let Some((parts, pending)) = self.parts() else {
+        if !self.claim.dispatch(message) {
             drop(running);
             return self.without_state(message);
-        };
-        drop((vtable.dispatch)(
-            parts,
-            message,
-            Slot::new(pending, &waker),
-        ));
+        }
         if let Some(running) = running {
             self.polled_first(running);
         }
@@ -314,7 +302,7 @@ impl Turn {
             .vtable()
             .is_durable()
             .then(|| self.open_step(Access::Write));
-        if let Some((parts, _)) = self.parts() {
+        if let Some(parts) = self.claim.parts() {
             run(parts);
         }
         #[cfg(feature = "cluster")]

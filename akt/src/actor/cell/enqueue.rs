@@ -1,22 +1,12 @@
 //! Enqueues messages and signals for every kind of mailbox.
 //!
-//! # Soundness
-//!
-//! This code runs on sender threads, concurrently with the actor's turns, and accesses only the
-//! cell's head. The sender holds a counted reference throughout: once the message is queued,
-//! another thread may handle it, terminate the actor and release the actor's own reference before
-//! the sender has finished scheduling or waking it.
-//!
-//! [`Head::push_unbounded`] gets the message type from a typed reference's protocol, and a mismatch
-//! would write a message of the wrong type into the queue. The other paths check the type. Only the
-//! push that finds the actor idle may schedule it, and only once. A rejected message is dropped
-//! when nothing is locked or partly written, so its destructor may panic.
+//! This code runs on sender threads, concurrently with the actor's turns. A rejected message is
+//! dropped when nothing is locked or partly written, so its destructor may panic.
 
 use std::any::Any;
-use std::ptr::NonNull;
 
+use super::Base;
 use super::message::AnyMessage;
-use super::{Base, Head};
 use crate::actor::cell::current;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{AskFault, SendFault};
@@ -28,54 +18,9 @@ use crate::actor::refs::any::Counted;
 use crate::actor::remoting::loopback::RoundTripResult;
 use crate::actor::remoting::transport::{InboundCall, WhenFull};
 use crate::actor::reply::refused;
-use crate::queue::Push;
-
-#[allow(unsafe_code)]
-impl<P> Head<P> {
-    /// Enqueues a message without acquiring a permit. `may_flood` is `false` if the sender yields
-    /// regularly, so that a backlog does not call for another worker.
-    ///
-    /// Inlined so that the message is constructed in its queue slot. Passing it through the stack
-    /// causes a store-forwarding stall that costs as much as the rest of the send.
-    ///
-    /// # Safety
-    /// `head` is the start of a cell that lives until this returns.
-    #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(crate) unsafe fn push_unbounded(
-        head: NonNull<Self>,
-        message: P,
-        may_flood: bool,
-    ) -> Result<(), P> {
-        // SAFETY: guaranteed by the caller.
-        let shared = unsafe { head.as_ref() };
-        match shared.lane.push(&shared.base.gate, message) {
-            Ok(Push::Crowded) if !may_flood => {}
-            // SAFETY: as above, and `push` is this thread's result.
-            Ok(push) => unsafe { pushed(head.cast(), push) },
-            Err(message) => return Err(message),
-        }
-        Ok(())
-    }
-}
-
-/// # Safety
-/// `base` is the start of a cell that lives until this returns, and `push` is the result of this
-/// thread's last push to its queue.
-#[cfg_attr(not(debug_assertions), inline(always))]
-#[allow(unsafe_code)]
-unsafe fn pushed(base: NonNull<Base>, push: Push) {
-    match push {
-        Push::Queued => {}
-        // SAFETY: the push said that this caller must schedule.
-        Push::First => unsafe { Base::schedule(base) },
-        // SAFETY: guaranteed by the caller.
-        Push::Crowded => unsafe { base.as_ref() }.home().dispatcher.press(),
-    }
-}
 
 /// The methods that take a `dyn Any` expect an `Option` of the cell's protocol, and leave a
 /// rejected message in it.
-#[allow(unsafe_code)]
 impl Counted {
     fn erase<'a>(&self, message: &'a mut dyn Any) -> &'a mut dyn AnyMessage {
         (self.base().vtable().erase)(message)
@@ -149,8 +94,7 @@ impl Counted {
                 return;
             };
             is_queued = side.signal(message, base.uid);
-            // SAFETY: our count keeps the cell alive.
-            unsafe { Base::wake(self.0) };
+            self.wake();
         });
         is_queued
     }
@@ -158,7 +102,7 @@ impl Counted {
     /// Delivers a call from another node, or returns it.
     pub(crate) fn inbound(&self, call: InboundCall) -> Result<(), (SendFault, InboundCall)> {
         let base = self.base();
-        if base.gate.is_dead() {
+        if base.is_dead() {
             return Err((SendFault::Stopped, call));
         }
         let waits = base.bound.as_ref().filter(|bound| {
@@ -241,21 +185,7 @@ impl Counted {
             Offered::Full => return Err(SendFault::MailboxFull),
             Offered::Closed => return Err(SendFault::Stopped),
         }
-        // SAFETY: our count keeps the cell alive.
-        unsafe { Base::wake(self.0) };
-        Ok(())
-    }
-
-    /// Enqueues a message in the lock-free queue without acquiring a permit.
-    #[inline]
-    fn push(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
-        // SAFETY: our count keeps the cell alive.
-        let queue = unsafe { Base::queue(self.0) };
-        let Some(push) = queue.push(&self.base().gate, message) else {
-            return Err(SendFault::Stopped);
-        };
-        // SAFETY: as above.
-        unsafe { pushed(self.0, push) };
+        self.wake();
         Ok(())
     }
 }

@@ -4,15 +4,9 @@
 //! on the fast path. An actor is also observed while it searches for
 //! [refused](crate::actor::cell::deadlock::refused) messages.
 //!
-//! # Soundness
-//!
-//! Any thread with a counted reference may read statistics while the owner writes the body, so
-//! readers use atomics that the owner publishes and never access the body. The queue length is
-//! computed from the state word and the consumer's position without dereferencing the word's block
-//! pointer, which may dangle. The values may be mutually inconsistent, but memory safety does not
-//! depend on them: the behavior state lookup is bounds-checked.
+//! Other threads read statistics from atomics that the owner of the turn publishes, so the values
+//! may be mutually inconsistent.
 
-use std::ptr::NonNull;
 use std::sync::atomic::Ordering::Relaxed;
 
 use super::Base;
@@ -22,6 +16,7 @@ use crate::actor::cell::services::HomeServices;
 use crate::actor::cell::turn::Turn;
 use crate::actor::meter::{Counter, Measure};
 use crate::actor::metrics::{ActorStats, MetricsLevel};
+use crate::actor::refs::any::Counted;
 use crate::base::time;
 
 impl Base {
@@ -77,35 +72,26 @@ impl Base {
             shared_extras.inside.store(0, Relaxed);
         }
     }
+}
 
+impl Counted {
     /// Returns the number of queued messages, including deferred ones.
-    ///
-    /// # Safety
-    /// `base` is the start of a live cell.
-    #[allow(unsafe_code)]
-    pub(crate) unsafe fn mailbox_len(base: NonNull<Self>) -> usize {
-        // SAFETY: guaranteed by the caller.
-        let shared = unsafe { base.as_ref() };
+    pub(crate) fn mailbox_len(&self) -> usize {
+        let shared = self.base();
         let inside = shared
             .shared_extras
             .get()
             .map_or(0, |shared_extras| shared_extras.inside.load(Relaxed));
         let waiting = match shared.bound.as_ref().and_then(|bound| bound.side()) {
             Some(side) => side.len(),
-            // SAFETY: guaranteed by the caller.
-            None => unsafe { Self::queue(base) }.len(&shared.gate),
+            None => self.queue_len(),
         };
         waiting + usize::try_from(inside).unwrap_or(usize::MAX)
     }
 
     /// Returns the actor's statistics.
-    ///
-    /// # Safety
-    /// `base` is the start of a live cell.
-    #[allow(unsafe_code)]
-    pub(crate) unsafe fn stats(base: NonNull<Self>) -> ActorStats {
-        // SAFETY: guaranteed by the caller.
-        let shared = unsafe { base.as_ref() };
+    pub(crate) fn stats(&self) -> ActorStats {
+        let shared = self.base();
         let vtable = shared.vtable();
         let shared_extras = shared.shared_extras.get();
         let now = time::now();
@@ -114,8 +100,7 @@ impl Base {
             processed: shared.processed(),
             restarts: shared.restarts(),
             failures: shared.failures(),
-            // SAFETY: guaranteed by the caller.
-            mailbox: unsafe { Self::mailbox_len(base) },
+            mailbox: self.mailbox_len(),
             stashed: shared.stashed(),
             children: shared.child_count(),
             state: (vtable.state_name)(shared.state.load(Relaxed)),
@@ -166,13 +151,13 @@ impl Observer {
 
 /// Saves a turn the lookup of a handler's counter for each message.
 #[derive(Clone, Copy)]
-pub(super) struct CachedCounter {
+pub(super) struct CachedCounter<'t> {
     method: &'static str,
-    /// Borrowed from the system's meter, which the actor keeps alive. It must not leave the turn.
-    counter: Counter<'static>,
+    /// Borrowed from the system's meter, which the actor keeps alive.
+    counter: Counter<'t>,
 }
 
-impl Turn {
+impl<'t> Turn<'t> {
     /// Counts a message and returns `true`, unless it needs more: timing, a span or a search.
     #[inline(never)]
     pub(super) fn count_plain(&mut self, method: &'static str) -> bool {
@@ -189,11 +174,8 @@ impl Turn {
 
     /// Returns `None` if each message needs timing or a span, which is fixed when an actor spawns.
     #[inline(never)]
-    #[allow(unsafe_code)]
-    fn find_counter(&mut self, method: &'static str) -> Option<Counter<'static>> {
-        // SAFETY: the cell and its system outlive the turn's last message. The result is kept only
-        // in the turn, which uses it only to count a message.
-        let base: &'static Base = unsafe { self.base_ptr().as_ref() };
+    fn find_counter(&mut self, method: &'static str) -> Option<Counter<'t>> {
+        let base = self.base();
         let (Some(meter), false) = base.services().instruments() else {
             return None;
         };
@@ -218,7 +200,7 @@ impl Turn {
     /// Finishes observing a handler, or keeps observing it if its future is pending.
     pub(super) fn polled_first(&mut self, running: Running) {
         let handling = running.exit();
-        if self.pending().is_none() {
+        if !self.claim.is_parked() {
             return handling.finish(self.base());
         }
         let owns_extras = self.extras_if_any().is_none();

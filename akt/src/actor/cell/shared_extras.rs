@@ -11,10 +11,10 @@ use std::time::Duration;
 use once_cell::race::OnceBox;
 
 use super::{Base, Observation, SystemMessage};
+use crate::actor::cell::WeakPlace;
 use crate::actor::cell::deadlock::Waits;
 use crate::actor::cell::services::Owner;
 use crate::actor::cell::services::Tally;
-use crate::actor::cell::weak::WeakPlace;
 #[cfg(feature = "persistence")]
 use crate::actor::durable::Gate;
 use crate::actor::meter::Measure;

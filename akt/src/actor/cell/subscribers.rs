@@ -71,7 +71,7 @@ pub(super) struct Subscribed {
     is_view_read: bool,
 }
 
-impl Turn {
+impl Turn<'_> {
     #[inline]
     fn subscribed(&mut self) -> Option<&mut Subscribed> {
         if !self.engine().is_observed {
@@ -134,7 +134,7 @@ impl Turn {
         let context = MessageContext::of_caller(call.caller().clone());
         let context_before = self.extras().context.replace(context);
         let mut is_permitted = false;
-        contain(|| is_permitted = self.parts().is_some_and(|(parts, _)| hook(parts, call)));
+        contain(|| is_permitted = self.claim.parts().is_some_and(|parts| hook(parts, call)));
         self.extras().context = context_before;
         is_permitted
     }
@@ -159,7 +159,7 @@ impl Turn {
     /// Follows a handler, hook or callback. For a durable grain, the end of the step does this work.
     #[inline]
     pub(super) fn after_handler(&mut self) {
-        if self.subscribed().is_some() && !self.vtable().is_durable() && self.pending().is_none() {
+        if self.subscribed().is_some() && !self.vtable().is_durable() && !self.claim.is_parked() {
             self.report_change();
         }
     }
@@ -246,7 +246,7 @@ impl Turn {
             Phase::New | Phase::Started | Phase::Running
         );
         // What a durable grain's stop hook commits can revoke access too.
-        let is_checked = is_serving || (self.vtable().is_durable() && self.engine().has_state);
+        let is_checked = is_serving || (self.vtable().is_durable() && self.claim.has_state());
         let Some(subscribed) = self.subscribed().filter(|_| is_checked) else {
             return;
         };

@@ -7,11 +7,11 @@ use crate::actor::cell::log;
 use crate::actor::cell::turn::Turn;
 use crate::base::panic::{catch, discard};
 
-impl Turn {
+impl Turn<'_> {
     /// Clears the wakeup flag and, if it was set, reads the system queue.
     #[inline]
     pub(super) fn poll_system_queue(&mut self) {
-        if self.base().gate.begin() {
+        if self.claim.take_wakeup() {
             self.handle_system_messages();
         }
     }

@@ -283,7 +283,7 @@ impl<P: Protocol> ActorRef<P> {
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         match &self.target {
-            Target::Local(cell) => cell.base().gate.is_dead(),
+            Target::Local(cell) => cell.base().is_dead(),
             // A reference with an address is a grain's, which outlives its activation.
             Target::Port(port) => {
                 port.local().is_some_and(|actor| actor.is_stopped()) && port.address().is_none()

@@ -115,18 +115,18 @@ impl AnyRef {
     /// Returns `true` if the actor has terminated.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
-        self.0.base().gate.is_dead()
+        self.0.base().is_dead()
     }
 
     /// Whether the actor handles nothing now and has no message waiting.
     pub(crate) fn is_idle(&self) -> bool {
-        self.0.base().gate.is_idle()
+        self.0.base().is_idle()
     }
 
     /// Returns whether the actor has pending work, or `None` if that is unknown because it is
     /// scheduled or running.
     pub(crate) fn is_busy(&self) -> Option<bool> {
-        self.0.base().gate.is_busy()
+        self.0.base().is_busy()
     }
 
     /// Describes the type that callers see, which for a pool's supervisor is that of the routees.
@@ -232,8 +232,7 @@ impl AnyRef {
     /// Returns a snapshot of the actor's metrics. See [`ActorRef::stats`].
     #[must_use]
     pub fn stats(&self) -> ActorStats {
-        // SAFETY: our count keeps the cell alive.
-        unsafe { Base::stats(self.0.0) }
+        self.0.stats()
     }
 
     /// Returns `true` if the mailbox is the plain unbounded queue.
@@ -244,8 +243,7 @@ impl AnyRef {
 
     /// How many messages wait in the mailbox: see [`ActorStats::mailbox`].
     pub(crate) fn mailbox_len(&self) -> usize {
-        // SAFETY: our count keeps the cell alive.
-        unsafe { Base::mailbox_len(self.0.0) }
+        self.0.mailbox_len()
     }
 
     /// Suspends the actor: see [`ActorRef::suspend`].
@@ -305,8 +303,7 @@ impl AnyRef {
 
     /// Wakes the actor so that it checks for work.
     pub(crate) fn wake(&self) {
-        // SAFETY: our count keeps the cell alive.
-        unsafe { Base::wake(self.0.0) };
+        self.0.wake();
     }
 
     /// Sends a system message, unless the actor has ended.

@@ -360,7 +360,7 @@ mod tests {
     use loom::thread;
 
     use super::{AnyRef, Callee, Cycle, Edge, Holder, Waits, add};
-    use crate::actor::cell::tests::loom::Model;
+    use crate::actor::cell::raw::tests::model::Model;
 
     /// Adds the edge of an ask from `caller` to `target`.
     fn ask(caller: &AnyRef, target: &AnyRef) -> Result<Edge, Cycle> {

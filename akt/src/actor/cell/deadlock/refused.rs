@@ -41,7 +41,7 @@ impl<A> Ctx<A> {
     }
 }
 
-impl Turn {
+impl Turn<'_> {
     /// Records that one more queued message must be discarded.
     pub(in crate::actor::cell) fn expect_refused(&mut self) {
         self.extras().expect_refused();
@@ -72,7 +72,7 @@ impl Turn {
         let is_kept = self
             .work_if_any()
             .is_some_and(|work| work.stashed() + work.waiting() > 0);
-        if is_kept || !self.is_queue_empty() {
+        if is_kept || !self.claim.is_queue_empty() {
             return;
         }
         if let Some(observer) = self

@@ -46,7 +46,7 @@ pub(super) enum Stage {
     Starting,
 }
 
-impl Turn {
+impl Turn<'_> {
     pub(super) fn set_savepoint(&mut self, stage: Stage) {
         let mut savepoint = Box::new(Savepoint {
             stage,
@@ -171,8 +171,8 @@ impl Turn {
             return false;
         };
         self.enter(Phase::New);
-        self.drop_state();
-        if let Err(payload) = catch(|| self.build_state()) {
+        self.claim.drop_state();
+        if let Err(payload) = catch(|| self.claim.build_state()) {
             self.failed(Failure::from_panic(payload).into());
             return true;
         }
@@ -243,7 +243,7 @@ impl Turn {
     }
 
     fn restore_waits_and_stash(&mut self, savepoint: &Savepoint) {
-        if let Some((parts, _)) = self.parts() {
+        if let Some(parts) = self.claim.parts() {
             parts.untyped().1.take_stop();
         }
         let Some(work) = self.work_if_any() else {

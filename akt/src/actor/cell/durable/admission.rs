@@ -9,7 +9,7 @@ use crate::actor::durable::{Decision, Fact};
 use crate::actor::remoting::codec::decode_into;
 use crate::base::time;
 
-impl Turn {
+impl Turn<'_> {
     /// Refuses or defers the message if the grain or its node is overloaded, and returns `true` if
     /// it did.
     pub(in crate::actor::cell) fn withhold(
@@ -68,7 +68,7 @@ impl Turn {
 
     /// Keeps a later call from passing the write lane with the turn of a call that was refused.
     pub(in crate::actor::cell) fn return_unused_turn(&mut self) {
-        if self.is_queue_empty()
+        if self.claim.is_queue_empty()
             && let Some(gate) = self.gate()
         {
             gate.note(Fact::RefusedLastCall);

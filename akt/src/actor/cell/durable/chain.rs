@@ -5,14 +5,13 @@
 
 use super::with_envelope;
 use crate::actor::cell::turn::{Next, Turn};
-use crate::actor::cell::vtable::AnyQueue;
 use crate::actor::durable::Until;
 
-impl Turn {
+impl Turn<'_> {
     /// Handles the next message if it is a transaction that need not wait, and otherwise waits.
-    pub(super) fn continue_in_transaction(&mut self, queue: &dyn AnyQueue) -> Next {
+    pub(super) fn continue_in_transaction(&mut self) -> Next {
         if self.must_wait_for_outcome() {
-            return self.wait().map_or(Next::Phase, Next::Exit);
+            return Next::Exit(self.wait());
         }
         self.dequeue_ahead(1);
         let gate = self.gate();
@@ -32,9 +31,9 @@ impl Turn {
             }
             // Unlike a waiting actor, an idle one is woken by a message. But it must not passivate.
             None if !self.engine().may_passivate => {
-                self.mailbox_empty(queue).map_or(Next::Phase, Next::Exit)
+                self.mailbox_empty().map_or(Next::Phase, Next::Exit)
             }
-            Some(false) | None => self.wait().map_or(Next::Phase, Next::Exit),
+            Some(false) | None => Next::Exit(self.wait()),
         }
     }
 

@@ -4,7 +4,7 @@ use super::abort::Stage;
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::{Access, Undoable};
 
-impl Turn {
+impl Turn<'_> {
     /// Precedes the user code of the open step, once its `access` is known.
     pub(super) fn prepare_step(&mut self, access: Access, is_handler: bool) {
         let gate = self.gate();

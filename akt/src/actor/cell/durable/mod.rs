@@ -19,12 +19,11 @@ pub(super) use self::start_work::StartWork;
 use self::trace::CommitTrace;
 pub(super) use self::vtable::DurableVTable;
 use super::authorize::Authorization;
-use super::future::Outcome;
 use super::message::AnyMessage;
 use super::observation::Running;
 use super::pending::deferred::{Deferred, Origin};
+use super::raw::Outcome;
 use super::turn::{Next, Turn};
-use super::vtable::AnyQueue;
 use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, TellLog, Ticket};
@@ -152,7 +151,7 @@ fn with_envelope<T>(
     })
 }
 
-impl Turn {
+impl Turn<'_> {
     fn session(&mut self) -> Option<&mut Session> {
         self.unpark_session();
         self.extras_if_any()?.session.as_deref_mut()
@@ -162,7 +161,7 @@ impl Turn {
     /// and the termination ask for the session first, so user code never sees it parked.
     fn park_session(&mut self) {
         if self.base().owner().is_some()
-            && self.is_queue_empty()
+            && self.claim.is_queue_empty()
             && !self.has_waiting_messages()
             && let Some(extras) = self.extras_if_any()
             && let Some(session) = extras.session.take_if(|session| session.open.is_none())
@@ -198,7 +197,7 @@ impl Turn {
     /// Borrows the stored fields. No future may be parked.
     fn stored(&mut self) -> Option<&mut dyn StoredState> {
         let stored = self.vtable().durable.as_ref()?.stored;
-        Some(stored(self.parts()?.0.untyped().0))
+        Some(stored(self.claim.parts()?.untyped().0))
     }
 
     fn ticket(&mut self) -> Option<Ticket> {
@@ -335,7 +334,7 @@ impl Turn {
         }
         let _gated = self.enter_step();
         self.run_handler(message);
-        if self.pending().is_none() {
+        if !self.claim.is_parked() {
             drop(self.end_step(Ok(())));
         }
     }
@@ -541,8 +540,7 @@ impl Turn {
             log::error(&path, Some(&error), "failed to read a durable collection");
         }
         let fault = AskFault::Store(error.clone());
-        let parked = self.pending().take();
-        refused(fault.clone(), || drop(parked));
+        refused(fault.clone(), || self.claim.drop_parked());
         self.roll_back(Some(fault));
         Poll::Ready(Err(error.into()))
     }
@@ -558,8 +556,9 @@ impl Turn {
     }
 
     fn has_failure(&mut self) -> bool {
-        self.parts()
-            .is_some_and(|(parts, _)| parts.untyped().1.has_failure())
+        self.claim
+            .parts()
+            .is_some_and(|parts| parts.untyped().1.has_failure())
     }
 
     /// Continues startup after the state was loaded, or failed to load.
@@ -671,7 +670,7 @@ impl Turn {
     }
 
     /// Checks that the state is valid and the store is keeping up, before the next message.
-    pub(super) fn check_gate(&mut self, queue: &dyn AnyQueue) -> Next {
+    pub(super) fn check_gate(&mut self) -> Next {
         // Supervision decides first, and a kill does not wait for the store.
         if self.engine().is_suspended
             || self.has_failure()
@@ -712,9 +711,9 @@ impl Turn {
                 session.gate.note(Fact::LeftQueue);
                 return Next::Message;
             }
-            Status::InTransaction if !is_stopping => return self.continue_in_transaction(queue),
+            Status::InTransaction if !is_stopping => return self.continue_in_transaction(),
             Status::Busy | Status::InTransaction | Status::Queued => {
-                return self.wait().map_or(Next::Phase, Next::Exit);
+                return Next::Exit(self.wait());
             }
             Status::RolledBack => self.restart_after(Duration::ZERO),
             Status::Failed(error) => match self.base().owner() {

@@ -81,7 +81,7 @@ impl Work {
     }
 }
 
-impl Turn {
+impl Turn<'_> {
     fn start_work(&mut self) -> Option<&mut StartWork> {
         self.work_if_any()?.start.as_deref_mut()
     }
@@ -161,7 +161,7 @@ impl Turn {
 
     /// Follows the delivery of a deferred message, which has no step if it was deferred again.
     pub(in crate::actor::cell) fn leave_work(&mut self) {
-        if self.pending().is_none()
+        if !self.claim.is_parked()
             && let Some(start) = self.start_work()
         {
             start.running = None;

@@ -43,7 +43,7 @@ fn is_passive_or_outdated(call: &InboundCall) -> bool {
     is_passive(call) || call.is_due() || call.is_task_report()
 }
 
-impl Turn {
+impl Turn<'_> {
     fn stays_deleted(&self) -> bool {
         let owner = self.base().owner();
         owner.is_some_and(|owner| owner.stays_deleted().load(Ordering::Relaxed))

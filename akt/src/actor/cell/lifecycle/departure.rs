@@ -34,7 +34,7 @@ impl AnyRef {
     }
 }
 
-impl Turn {
+impl Turn<'_> {
     fn pipes(&mut self) -> Vec<u64> {
         let Some(work) = self.work_if_any() else {
             return Vec::new();
@@ -50,7 +50,7 @@ impl Turn {
 
     fn can_drain(&mut self) -> bool {
         self.engine().is_suspended
-            || (self.is_queue_empty() && self.pending().is_none() && self.pipes().is_empty())
+            || (self.claim.is_queue_empty() && !self.claim.is_parked() && self.pipes().is_empty())
     }
 
     pub(in crate::actor::cell) fn depart(&mut self) {

@@ -66,7 +66,7 @@ impl AnyRef {
     }
 }
 
-impl Turn {
+impl Turn<'_> {
     pub(in crate::actor::cell) fn evict(&mut self, request: &EvictionRequest) {
         let outcome =
             if self.base().processed() != request.processed || self.is_in_use(request.scope) {
@@ -99,18 +99,19 @@ impl Turn {
         let engine = self.engine();
         let is_running =
             engine.phase == Phase::Running && engine.stop.is_none() && !engine.is_suspended;
-        // `parts` requires that no future is parked, so `pending` is checked before it.
+        // `parts` requires that no future is parked, so that is checked first.
         let is_busy = !is_running
             || has_callers
-            || self.pending().is_some()
-            || !self.is_queue_empty()
+            || self.claim.is_parked()
+            || !self.claim.is_queue_empty()
             || self.locked_mailbox().is_some_and(|side| side.len() > 0)
             || self.work_if_any().is_some_and(|work| {
                 work.has_outstanding() || (is_early && work.prevents_passivation())
             })
             || self
+                .claim
                 .parts()
-                .is_none_or(|(parts, _)| parts.untyped().1.has_tasks());
+                .is_none_or(|parts| parts.untyped().1.has_tasks());
         #[cfg(feature = "persistence")]
         let is_busy = is_busy
             || (self.vtable().is_durable() && (self.awaits_flush() || self.has_savepoint()));
@@ -136,7 +137,8 @@ impl Turn {
                 .work_if_any()
                 .is_some_and(|work| work.timers.len() > 0 || !work.states.is_empty())
             || self
+                .claim
                 .parts()
-                .is_some_and(|(parts, _)| parts.untyped().1.is_watching())
+                .is_some_and(|parts| parts.untyped().1.is_watching())
     }
 }

@@ -5,17 +5,8 @@
 //! notify siblings, according to the parent's strategy, and the parent on escalation. They take
 //! effect between messages, or by canceling a pending handler.
 //!
-//! # Soundness
-//!
-//! [`Turn::follow_order`] and [`Turn::child_escalated`] may run while a parked future borrows the state
-//! and context. Only the engine and `extras` are accessed until [`Turn::drop_pending`] drops that
-//! future, and every path that replaces the state calls it first.
-//!
-//! Deciders and factories are user code stored in `extras`, which is borrowed while they run. They
-//! receive no context and the parked future is not polled meanwhile, so `extras` is never aliased.
-//!
-//! `has_state` is cleared before the old state is dropped, and set after the factory returns. If
-//! either panics, the actor has no state.
+//! [`Turn::follow_order`] and [`Turn::child_escalated`] may run while a parked future borrows the
+//! state and context, so every path that replaces the state calls [`Turn::drop_pending`] first.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,13 +19,12 @@ use crate::actor::cell::{Cause, Phase, Start, SystemMessage};
 use crate::actor::error::{SpawnError, StartError};
 use crate::actor::event::Lifecycle;
 use crate::actor::spawn::options::Options;
-use crate::base::panic::{Contained, catch, contain, discard};
+use crate::base::panic::{Contained, catch, discard};
 use crate::base::sync::Ordering;
 use crate::base::time;
 use crate::supervision::{ChildFailure, Directive, ErasedFailure, Failure, HookTimeout, Verdict};
 
-#[allow(unsafe_code)]
-impl Turn {
+impl Turn<'_> {
     pub(in crate::actor::cell) fn options(&mut self) -> Option<&mut Options> {
         self.extras_if_any()?.options.as_deref_mut()
     }
@@ -47,7 +37,7 @@ impl Turn {
 
     /// Takes the failure reported through `ctx.fail(…)`.
     pub(in crate::actor::cell) fn take_failure(&mut self) -> Option<ErasedFailure> {
-        let error = self.ctx().take_failure()?;
+        let error = self.claim.ctx().take_failure()?;
         Some((self.vtable().failure)(error))
     }
 
@@ -378,13 +368,12 @@ impl Turn {
             return None;
         }
         if !self.poll_wakeup() {
-            return self.wait();
+            return Some(self.wait());
         }
         // A restart consumes budget, so that a crash loop cannot monopolize the worker.
-        if self.budget == 0 {
+        if !self.budget.try_spend() {
             return Some(Exit::Again);
         }
-        self.budget -= 1;
         #[cfg(feature = "persistence")]
         if self.rebuild_transient_fields() {
             return None;
@@ -392,12 +381,12 @@ impl Turn {
         // A durable actor without a factory reloads its stored fields in place.
         let keeps_state = self.vtable().is_durable() && !self.has_factory();
         self.clear_work();
-        drop(self.ctx().take_tasks());
+        drop(self.claim.ctx().take_tasks());
         if !keeps_state {
-            self.drop_state();
+            self.claim.drop_state();
         }
-        match catch(|| self.build_state()) {
-            Ok(()) if self.engine().has_state => {
+        match catch(|| self.claim.build_state()) {
+            Ok(()) if self.claim.has_state() => {
                 if self.engine().start != Start::First {
                     self.base().count_restart();
                 }
@@ -415,31 +404,6 @@ impl Turn {
             Err(payload) => self.failed(Failure::from_panic(payload).into()),
         }
         None
-    }
-
-    /// Drops the state, if there is one. Returns `false` if its destructor panicked.
-    pub(in crate::actor::cell) fn drop_state(&mut self) -> bool {
-        if !std::mem::take(&mut self.engine().has_state) {
-            return true;
-        }
-        // SAFETY: the vtable fits the cell.
-        let state = unsafe { (self.vtable().state)(self.base_ptr()) };
-        // SAFETY: the state was initialized, and an actor ends or restarts when no future is parked.
-        contain(|| unsafe { state.drop_in_place() })
-    }
-
-    /// Runs the factory, if there is one. The actor must then have no state.
-    pub(in crate::actor::cell) fn build_state(&mut self) {
-        let rebuild = self.vtable().rebuild;
-        let base = self.base_ptr();
-        if let Some(factory) = self
-            .extras_if_any()
-            .and_then(|extras| extras.factory.as_deref())
-        {
-            // SAFETY: the vtable fits the cell, which this turn owns, and no future is parked.
-            unsafe { rebuild(base, factory) };
-            self.engine().has_state = true;
-        }
     }
 }
 

@@ -5,14 +5,14 @@
 
 use std::time::Duration;
 
-use crate::actor::cell::future::Outcome;
 use crate::actor::cell::log;
+use crate::actor::cell::raw::Outcome;
 use crate::actor::cell::turn::{Next, Turn};
 use crate::actor::cell::{Activity, Phase, Start};
 use crate::base::time;
 use crate::supervision::Failure;
 
-impl Turn {
+impl Turn<'_> {
     /// Begins a restart that builds new state after `pause`.
     pub(in crate::actor::cell) fn begin_restart(&mut self, pause: Duration) {
         if self.vtable().has_restart && self.engine().start != Start::First {

@@ -8,21 +8,14 @@
 //!   └── hook failed ───────────┴───────────────────────────────────────────────────┘
 //! ```
 //!
-//! # Soundness
-//!
 //! A hook borrows the state and context as a handler does, and parks its future in the same slot. A
 //! phase's work starts only when nothing is parked, so a hook never overlaps a handler or another
-//! hook. An immediate result is written to a local of [`Turn::hook`] that no future can borrow; a
-//! parked future returns its result from `poll`.
+//! hook.
 //!
 //! Stop, suspend and reinstate requests arrive on the system queue, possibly while a future is
-//! parked. They are recorded in the engine and `extras`. A kill or a replacement of the state drops
-//! the future first. Requests made through the context are stored there until the next decision.
-//!
-//! A future is removed from its slot before it is dropped. If its destructor panics, its memory is
-//! still freed and the actor continues.
+//! parked, and are only recorded. A kill or a replacement of the state drops the future first.
+//! Requests made through the context are stored there until the next decision.
 
-pub(super) mod alloc;
 #[cfg(feature = "cluster")]
 pub(super) mod departure;
 #[cfg(feature = "cluster")]
@@ -36,15 +29,14 @@ pub(super) mod watchers;
 use std::fmt;
 use std::time::Duration;
 
-use super::{Activity, Base, CellVTable, Due, Phase, Start, SystemMessage};
+use super::{Activity, CellVTable, Due, Phase, Start, SystemMessage};
 use crate::actor::cell::deadlock;
-use crate::actor::cell::future::{HookSlot, Outcome};
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Origin;
+use crate::actor::cell::raw::Outcome;
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::shared_extras::Order;
 use crate::actor::cell::turn::{Exit, Next, Turn};
-use crate::actor::cell::waker::waker;
 #[cfg(feature = "persistence")]
 use crate::actor::durable::Access;
 use crate::actor::error::StartError;
@@ -69,8 +61,7 @@ impl Phase {
     }
 }
 
-#[allow(unsafe_code)]
-impl Turn {
+impl Turn<'_> {
     /// Runs the start hook of a new or restarted actor.
     pub(super) fn run_start_hook(&mut self) {
         if self.poll_stop() {
@@ -121,25 +112,21 @@ impl Turn {
 
     pub(super) fn run_hook(&mut self, activity: Activity) -> Option<Outcome> {
         self.engine().activity = activity;
-        let waker = waker(self.base_ptr());
-        let mut result = None;
-        let vtable = self.vtable();
-        let Some((parts, pending)) = self.parts() else {
+        if !self.claim.has_state() {
             return Some(Ok(()));
-        };
-        let slot = HookSlot::new(pending, &waker, &mut result);
-        let step = match activity {
+        }
+        let vtable = self.vtable();
+        let outcome = self.claim.run_hook(|parts, slot| match activity {
             #[cfg(feature = "persistence")]
             Activity::Recovery if let Some(durable) = &vtable.durable => {
                 super::durable::recover(durable, parts, slot)
             }
             _ => (vtable.hook)(parts, activity, slot),
-        };
-        drop(step);
-        if self.pending().is_none() {
+        });
+        if outcome.is_some() {
             #[cfg(feature = "cluster")]
             self.after_handler();
-            return Some(result.unwrap_or(Ok(())));
+            return outcome;
         }
         // Each store operation of a recovery has its own timeout.
         if activity != Activity::Recovery {
@@ -177,9 +164,8 @@ impl Turn {
             return None;
         }
         let limit = self.hook_limit();
-        let parked = self.pending().take();
         // The hook times out even if the future's destructor panics.
-        contain(|| drop(parked));
+        contain(|| self.claim.drop_parked());
         Some(Err(StartError::new(HookTimeout(limit))))
     }
 
@@ -192,7 +178,7 @@ impl Turn {
                     let engine = self.engine();
                     engine.phase = phase;
                     let before = std::mem::replace(&mut engine.start, Start::Complete);
-                    if self.ctx().stops_at_once() {
+                    if self.claim.ctx().stops_at_once() {
                         // Otherwise the handoff would reactivate the actor for its backlog forever.
                         self.notify_handoff("its start hook stopped it");
                     }
@@ -229,9 +215,7 @@ impl Turn {
             .extras_if_any()
             .is_some_and(|extras| extras.is_vacant())
         {
-            // SAFETY: the hook or handler has completed, ending its context's borrows, and the
-            // borrow above has ended too.
-            unsafe { (*self.body()).extras = None };
+            *self.claim.extras() = None;
         }
     }
 
@@ -284,7 +268,7 @@ impl Turn {
     fn announce(&mut self) {
         let base = self.base();
         if let Some(path) = base.named() {
-            base.services().publish(path, self.to_any_ref());
+            base.services().publish(path, self.claim.to_any_ref());
         }
         base.event(|path, uid| Lifecycle::Started { path, uid });
         if let Some(spawner) = self
@@ -310,7 +294,7 @@ impl Turn {
         {
             engine.stop = Some(kind);
             if kind == StopKind::Drain {
-                let end = self.queue().end(&self.base().gate);
+                let end = self.claim.queue_end();
                 if let Some(side) = self.locked_mailbox() {
                     side.seal();
                 }
@@ -342,9 +326,8 @@ impl Turn {
         if self.vtable().is_durable() {
             self.roll_back(None);
         }
-        let parked = self.pending().take();
         // User destructors may panic.
-        contain(|| drop(parked));
+        contain(|| self.claim.drop_parked());
         self.drop_context();
         self.forget_observed();
     }
@@ -352,7 +335,7 @@ impl Turn {
     /// Returns `true` if the actor should stop now. A drain first waits for the messages queued
     /// before it and for outstanding replies.
     pub(super) fn poll_stop(&mut self) -> bool {
-        let own = self.ctx().take_stop();
+        let own = self.claim.ctx().take_stop();
         if let Some(kind) = own {
             self.base().note_stop_request();
             self.request_stop(kind);
@@ -367,9 +350,7 @@ impl Turn {
             Some(StopKind::Drain) if engine.is_suspended => true,
             Some(StopKind::Drain) => {
                 let end = self.extras().drain;
-                // SAFETY: this turn owns the actor and checks before each message, so before the
-                // queue settles.
-                if end.is_some_and(|end| unsafe { self.queue().is_past(end) }) {
+                if end.is_some_and(|end| self.claim.is_past(end)) {
                     // Remember the result, because the mark is valid only until the queue advances.
                     self.extras().drain = None;
                 }
@@ -396,27 +377,20 @@ impl Turn {
     /// ones are handled, because the replies may depend on them.
     pub(super) fn wait_to_drain(&mut self) -> Next {
         if !self.vtable().has_options {
-            return match self.wait() {
-                Some(exit) => Next::Exit(exit),
-                None => Next::Phase,
-            };
+            return Next::Exit(self.wait());
         }
-        if self.budget == 0 {
+        if self.budget.is_spent() {
             self.return_permits();
             return Next::Exit(Exit::Again);
         }
-        // SAFETY: this turn owns the actor.
-        let queue = unsafe { Base::queue(self.base_ptr()) };
-        // SAFETY: as above.
-        let Some(mut message) = (unsafe { queue.pop() }) else {
-            return match self.mailbox_empty(queue) {
+        let Some(mut message) = self.claim.pop() else {
+            return match self.mailbox_empty() {
                 Some(exit) => Next::Exit(exit),
                 None => Next::Again,
             };
         };
-        self.budget -= 1;
-        self.busy = 0;
-        let permit = self.dequeued_permit();
+        self.budget.spend_on_message();
+        let permit = self.engine().permits.of_dequeued();
         if message.is_special() || message.options().reentrant {
             self.deliver_dequeued(&mut *message, permit);
         } else {
@@ -425,7 +399,7 @@ impl Turn {
             work.after_drain.push(kept);
             self.publish_waiting();
         }
-        if self.pending().is_some() {
+        if self.claim.is_parked() {
             Next::Phase
         } else {
             Next::Again
@@ -507,14 +481,14 @@ impl Turn {
             }
         }
         if self.base().await_children() {
-            deadlock::wait_for_children(&self.to_any_ref());
+            deadlock::wait_for_children(&self.claim.to_any_ref());
             if self.fails_its_spawn() && self.poll_wakeup() {
                 // A hung child may have caused the failed start, and the spawner is waiting.
                 for child in self.base().children() {
                     child.stop(StopKind::Kill);
                 }
             }
-            return self.wait();
+            return Some(self.wait());
         }
         if self.engine().phase == Phase::Stopping {
             self.run_stop_hook();
@@ -527,16 +501,6 @@ impl Turn {
     fn fails_its_spawn(&mut self) -> bool {
         let engine = self.engine();
         engine.start == Start::First && engine.phase == Phase::Stopping
-    }
-
-    /// Releases the actor until it is woken. Returns `None` if a wakeup is already pending.
-    pub(super) fn wait(&mut self) -> Option<Exit> {
-        self.return_permits();
-        if self.base().gate.suspend() {
-            return Some(Exit::Released);
-        }
-        self.poll_system_queue();
-        None
     }
 
     /// Runs the stop hook after the children terminate, unless the actor was killed, failed or
@@ -556,7 +520,7 @@ impl Turn {
         let engine = self.engine();
         let hook =
             has_stop && engine.start == Start::Complete && engine.stop != Some(StopKind::Kill);
-        self.ctx().close();
+        self.claim.ctx().close();
         // The phase is set first: a hook that panics is not run again.
         self.engine().phase = Phase::Ended;
         if hook && let Some(outcome) = self.hook(Activity::StopHook) {
@@ -575,7 +539,7 @@ impl Turn {
     /// Schedules a wakeup at `at`, replacing any previous one.
     pub(super) fn wake_at(&mut self, at: time::Instant) {
         self.cancel_wakeup();
-        let actor = self.to_any_ref();
+        let actor = self.claim.to_any_ref();
         let timer_id = self
             .base()
             .services()

@@ -12,12 +12,8 @@
 //! count. There is at most one timer, and messages do not reset it: if it fires early, it is set
 //! for the remaining time.
 //!
-//! # Soundness
-//!
-//! The check reads the mailbox queue, which the owner may always do, and the context, which
-//! requires that no future is parked. That holds when a turn finds the mailbox empty.
-//! [`Turn::handle_passivation_command`], however, handles a system message and may run while a handler is pending, so it
-//! checks `pending` first to avoid aliasing the handler's `&mut` context.
+//! The check reads the context, so no future may be parked. That holds when a turn finds the mailbox
+//! empty, but a passivation command may arrive while a handler is pending.
 //!
 //! The timer may fire after termination. It holds a counted reference, and the wake has no effect.
 
@@ -136,7 +132,7 @@ impl Idle {
     }
 }
 
-impl Turn {
+impl Turn<'_> {
     pub(in crate::actor::cell) fn idle(&mut self) -> Option<&mut Idle> {
         self.extras_if_any()?.idle.as_deref_mut()
     }
@@ -166,7 +162,7 @@ impl Turn {
                     return false;
                 }
                 // System messages come first, because they may prevent passivation.
-                if self.base().gate.begin() {
+                if self.claim.take_wakeup() {
                     self.handle_system_messages();
                 } else {
                     self.passivate();
@@ -196,7 +192,7 @@ impl Turn {
                 let runs =
                     engine.phase == Phase::Running && engine.stop.is_none() && !engine.is_suspended;
                 let paused = self.idle().is_none_or(|idle| idle.paused);
-                if runs && !paused && self.pending().is_none() && self.poll_passivatable(now) {
+                if runs && !paused && !self.claim.is_parked() && self.poll_passivatable(now) {
                     self.passivate();
                 }
             }
@@ -206,7 +202,8 @@ impl Turn {
     /// Returns `true` if nothing prevents passivation. Otherwise the actor is woken when that may
     /// have changed.
     fn poll_passivatable(&mut self, now: Instant) -> bool {
-        if !self.is_queue_empty() || self.locked_mailbox().is_some_and(|side| side.len() > 0) {
+        if !self.claim.is_queue_empty() || self.locked_mailbox().is_some_and(|side| side.len() > 0)
+        {
             return false;
         }
         // No timer is needed: a reply wakes the actor, and unstashing takes a message.
@@ -216,7 +213,7 @@ impl Turn {
         {
             return false;
         }
-        if self.ctx().has_tasks() {
+        if self.claim.ctx().has_tasks() {
             self.check_by(time::later(now, PASSIVATION_POLL_INTERVAL), now);
             return false;
         }
@@ -259,7 +256,7 @@ impl Turn {
             return;
         }
         self.cancel_idle_timer();
-        let actor = self.to_any_ref();
+        let actor = self.claim.to_any_ref();
         let timer_id = self
             .base()
             .services()

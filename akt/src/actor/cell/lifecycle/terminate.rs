@@ -3,19 +3,10 @@
 //! Termination must complete, so it runs outside the turn's panic guard and guards each call or
 //! drop of a user value separately.
 //!
-//! # Soundness
-//!
-//! A turn gets here from `Phase::Ended` only when no future is parked, so the state and context are
-//! not borrowed. Other threads may still send and wake. The mailbox is closed before the state is
-//! dropped, which marks the state word dead and prevents further claims. The turn remains the owner
-//! until it releases the actor's own reference. That is its last access, because it may free the
-//! cell.
-//!
-//! Values are moved out of the body, or marked as gone, before they are dropped, so a destructor that panics or sends
-//! to this actor never sees a partly dropped value. If something unwinds anyway, the actor's
-//! reference is never released: the cell leaks instead of being freed while in use.
+//! No future is parked when it begins. Other threads may still send and wake, so the mailbox is
+//! closed before the state is dropped. Values are moved out of the cell before they are dropped, so a
+//! destructor that panics or sends to this actor never sees a partly dropped value.
 
-use crate::actor::cell::current::Entered;
 use crate::actor::cell::lifecycle::failure::start_error;
 use crate::actor::cell::lifecycle::watchers::Watchers;
 use crate::actor::cell::log;
@@ -23,7 +14,7 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::{Deferred, DeferredQueue};
 use crate::actor::cell::services::{AnyFactory, Handoff, Tally};
 use crate::actor::cell::turn::Turn;
-use crate::actor::cell::{Base, Cause, SystemMessage};
+use crate::actor::cell::{Cause, SystemMessage};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::SpawnError;
 use crate::actor::event::Lifecycle;
@@ -35,11 +26,9 @@ use crate::actor::spawn::options::Options;
 use crate::base::panic::contain;
 use crate::base::sync::Ordering;
 
-#[allow(unsafe_code)]
-impl Turn {
-    /// Terminates the actor and clears it as the current one. The turn must not access it
-    /// afterwards.
-    pub(in crate::actor::cell) fn terminate(&mut self, entered: Entered) {
+impl Turn<'_> {
+    /// Terminates the actor. This is the last thing that its last turn does.
+    pub(in crate::actor::cell) fn terminate(&mut self) {
         self.attach();
         let engine = self.engine();
         let reason = match engine.cause {
@@ -67,11 +56,11 @@ impl Turn {
         self.cancel_idle_timer();
         self.close_mailbox(reason, handoff.as_deref().filter(|_| inherits));
         if let (Some(handoff), StopReason::Stopped) = (&mut handoff, reason)
-            && let Some((parts, _)) = self.parts()
+            && let Some(parts) = self.claim.parts()
         {
             contain(|| handoff.stopped_with(parts.untyped().0));
         }
-        if !self.drop_state() {
+        if !self.claim.drop_state() {
             log::error(
                 &self.base().log_path(),
                 None,
@@ -79,7 +68,7 @@ impl Turn {
             );
         }
         let uid = self.base().uid;
-        self.ctx().unwatch_all(uid);
+        self.claim.ctx().unwatch_all(uid);
         let keeps = handoff.as_ref().is_some_and(|handoff| handoff.keeps());
         let spawn_parts = keeps.then(|| self.take_spawn_parts()).flatten();
         let (watchers, spawner) = self.take_listeners();
@@ -101,11 +90,6 @@ impl Turn {
         if let Some(pinned) = &self.base().home().pinned {
             pinned.thread.stop();
         }
-        // The release may free the cell and its system, running user destructors on this thread.
-        // They must not see a dangling current actor.
-        drop(entered);
-        // SAFETY: the actor's own count; this turn does not touch the cell again.
-        unsafe { Base::release(self.base_ptr()) };
     }
 
     /// Passes remaining messages to the handoff. Without one, they become dead letters and asks
@@ -159,12 +143,9 @@ impl Turn {
                 leftover(&mut *message, DeadLetterReason::LeftInMailbox);
             }
         }
-        // SAFETY: this turn owns the actor, and nobody can claim it after this.
-        unsafe {
-            self.queue().close(&base.gate, &mut |message| {
-                leftover(message, DeadLetterReason::LeftInMailbox);
-            })
-        };
+        self.claim.close_queue(&mut |message| {
+            leftover(message, DeadLetterReason::LeftInMailbox);
+        });
     }
 
     /// Takes the deferred messages, cancels all timers and drops other pending work.
@@ -295,9 +276,8 @@ impl Turn {
 
     /// Drops user-supplied values now, instead of wherever the last reference frees the cell.
     fn drop_rest(&mut self) {
-        let of_context = self.ctx().take_extras();
-        // SAFETY: this turn owns the actor. The borrow ends before anything is dropped.
-        let extras = unsafe { &mut (*self.body()).extras }.take();
+        let of_context = self.claim.ctx().take_extras();
+        let extras = self.claim.extras().take();
         if extras.is_some() {
             contain(|| drop(extras));
         }

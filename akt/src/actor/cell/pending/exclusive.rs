@@ -8,7 +8,7 @@
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::cell::turn::Turn;
 
-impl Turn {
+impl Turn<'_> {
     /// Returns `true` if a signal must be deferred. Timer callbacks and termination notices wait
     /// for exclusive requests. A notice also waits behind deferred messages, which the terminated
     /// actor may have sent. Timer messages are deferred separately.

@@ -20,14 +20,6 @@
 //! A deferred reminder or durable send is never dropped while the actor runs: it would be read from
 //! the store again, after later ones. Only the oldest are read, which bounds their number.
 //!
-//! # Soundness
-//!
-//! This data is stored in `extras`, which both the turn and a handler's context access.
-//! [`Ctx::extras_of_cell`] requires that the cell is the context's own and that no other reference
-//! to `engine` or `extras` exists. The first holds because a moved context is rejected
-//! ([`Ctx::base_ptr`]), the second because a turn ends such borrows before passing the context to
-//! user code. The result borrows the context, so it cannot be obtained twice.
-//!
 //! Callbacks may stash, ask and cancel, so they are removed before they run, with no queue
 //! borrowed. A panic leaves the queues consistent, because no user code runs while one is being
 //! modified.
@@ -41,12 +33,12 @@ use std::any::{Any, TypeId};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use super::Parts;
 use super::message::AnyMessage;
-use super::{Engine, OwnedExtras, Parts, body_of};
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::pending::deferred::{Deferred, DeferredQueue, Origin};
 use crate::actor::cell::pending::timers::Timers;
-use crate::actor::cell::turn::{Exit, Turn};
+use crate::actor::cell::turn::Turn;
 use crate::actor::context::Ctx;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::AskFault;
@@ -54,9 +46,8 @@ use crate::actor::options::{HandlerOptions, WrongStatePolicy};
 use crate::actor::reply::refused;
 use crate::base::numbered::Numbered;
 use crate::base::panic::contain;
+use crate::dispatch::TimerId;
 use crate::dispatch::task::TaskHandle;
-use crate::dispatch::{Pace, TimerId};
-use crate::queue::Settle;
 
 /// A callback that runs in the actor with a result, or with `None` on timeout.
 pub(crate) type Then = Box<dyn FnOnce(Parts<'_>, Option<Box<dyn Any + Send>>) + Send>;
@@ -238,7 +229,6 @@ impl Work {
     }
 }
 
-#[allow(unsafe_code)]
 impl<A> Ctx<A> {
     /// Returns the pending work, allocating it on first use.
     pub(crate) fn work(&mut self) -> &mut Work {
@@ -248,36 +238,6 @@ impl<A> Ctx<A> {
     /// Returns an ID that is unique across restarts, so that a late result cannot match a new wait.
     pub(crate) fn next_id(&mut self) -> u64 {
         self.extras_of_cell().1.next_id()
-    }
-
-    /// The parts of this context's cell that belong to the actor's engine.
-    pub(super) fn extras_of_cell(&mut self) -> (&mut Engine, &mut OwnedExtras) {
-        // SAFETY: the context is stored in this cell.
-        let body = unsafe { body_of(self.base_ptr()) };
-        // SAFETY: the turn ends its engine borrows before passing out the context, and the engine
-        // is disjoint from the state and context.
-        let engine = unsafe { &mut (*body).engine };
-        // SAFETY: as for the engine, and the two fields are disjoint.
-        let extras = unsafe { &mut (*body).extras };
-        (engine, extras.get_or_insert_default())
-    }
-
-    /// Returns a copy of the context that the current message came with.
-    pub(crate) fn message_context(&self) -> Option<crate::actor::MessageContext> {
-        // SAFETY: as in `extras_of_cell`.
-        let body = unsafe { body_of(self.base_ptr()) };
-        // SAFETY: as in `extras_of_cell`. The borrow ends here.
-        let extras = unsafe { &(*body).extras };
-        extras.as_ref()?.context.clone()
-    }
-
-    /// Returns the index of the behavior state.
-    pub(crate) fn state_index(&self) -> u8 {
-        // SAFETY: as in `extras_of_cell`.
-        let body = unsafe { body_of(self.base_ptr()) };
-        // SAFETY: it is written only through `&mut Ctx` or by a turn while the context is not
-        // borrowed, and `&self` excludes both.
-        unsafe { (*body).engine.state }
     }
 
     /// Queues a message ahead of the mailbox.
@@ -325,25 +285,7 @@ impl<A> Ctx<A> {
     }
 }
 
-impl Turn {
-    /// Ends a turn whose budget is spent. With `Pace::Messages`, an actor with an empty mailbox
-    /// goes idle to avoid an empty turn.
-    #[cold]
-    #[allow(unsafe_code)]
-    pub(super) fn budget_spent(&mut self) -> Exit {
-        if !matches!(self.pace, Pace::Messages(_)) {
-            return Exit::Again;
-        }
-        if self.engine().may_passivate && self.is_queue_empty() && self.check_idle() {
-            return Exit::Again;
-        }
-        // SAFETY: this turn owns the actor, and does not touch it again if it idles.
-        match unsafe { self.queue().settle(&self.base().gate) } {
-            Settle::Idle => Exit::Released,
-            Settle::Nudged | Settle::Busy => Exit::Again,
-        }
-    }
-
+impl Turn<'_> {
     /// Publishes the number of deferred messages.
     pub(super) fn publish_waiting(&mut self) {
         let waiting = self.work_if_any().map_or(0, |work| work.waiting());
@@ -375,13 +317,13 @@ impl Turn {
 
     /// Returns `true` if the last callback requested a stop or reported a failure.
     pub(super) fn has_ctx_request(&mut self) -> bool {
-        self.ctx().has_request()
+        self.claim.ctx().has_request()
     }
 
     /// Returns `true` if deferred replies, requests or pipes are outstanding. The actor is woken
     /// when one completes.
     pub(super) fn awaits_replies(&mut self) -> bool {
-        let ctx = self.ctx();
+        let ctx = self.claim.ctx();
         let later = ctx.count_later() > 0 && ctx.await_later() > 0;
         later
             || self
@@ -522,7 +464,7 @@ impl Turn {
         let limit = usize::try_from(self.vtable().in_flight)
             .unwrap_or(usize::MAX)
             .max(1);
-        let ctx = self.ctx();
+        let ctx = self.claim.ctx();
         waits + ctx.count_later() < limit || waits + ctx.await_later() < limit
     }
 
@@ -547,7 +489,10 @@ impl Turn {
         let Some(sender) = permit else { return };
         match self.locked_mailbox() {
             Some(side) => side.release_permit(sender),
-            None => self.count_dequeued(),
+            None => {
+                let base = self.base();
+                self.engine().permits.release_one(base);
+            }
         }
     }
 
@@ -608,7 +553,7 @@ impl Turn {
         }
         self.touch_idle();
         if wait.only_tells {
-            if let Some((parts, _)) = self.parts() {
+            if let Some(parts) = self.claim.parts() {
                 (wait.then)(parts, answer);
             }
             return true;

@@ -234,7 +234,7 @@ fn most(catch_up: MissedTickPolicy) -> u32 {
     }
 }
 
-impl Turn {
+impl Turn<'_> {
     /// Handles a timer signal.
     pub(in crate::actor::cell) fn timer_fired(&mut self, number: u64) {
         let Some((key, mut timer)) = self
@@ -263,7 +263,7 @@ impl Turn {
         };
         let now = time::now();
         let (due, times) = next(timer.due, interval, now, timer.catch_up);
-        let actor = self.to_any_ref();
+        let actor = self.claim.to_any_ref();
         timer.due = due;
         timer.timer_id = self
             .base()
@@ -315,7 +315,7 @@ impl Turn {
     /// Leaves the missed ticks from `due` on to another signal, which waits for the outcome of a claim.
     #[cfg(feature = "persistence")]
     fn fire_again(&mut self, number: u64, due: Instant) {
-        let actor = self.to_any_ref();
+        let actor = self.claim.to_any_ref();
         let event = TimerEvent::Timer { actor, number };
         let mut timer_id = self.base().services().set_timer_event(due, event);
         if let Some(timer) = self.restorable_timer(number) {

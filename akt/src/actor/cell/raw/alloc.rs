@@ -21,10 +21,11 @@ use std::ptr::NonNull;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use super::{BODY, Base, Body, Cell, CellVTable, Head, body_of};
 use crate::actor::cell::services::{AnyFactory, Handoff};
+use crate::actor::cell::shared_extras::LazyExtras;
 use crate::actor::cell::{
-    Activity, BODY, Base, Body, Cell, CellVTable, Engine, Head, Idle, LazyExtras, Observation,
-    OwnedExtras, Phase, Start, SystemMessage, body_of,
+    Activity, Engine, Idle, Observation, OwnedExtras, Permits, Phase, Start, SystemMessage,
 };
 use crate::actor::context::Ctx;
 use crate::actor::error::SpawnError;
@@ -170,7 +171,8 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
     };
     let body = Body {
         ctx,
-        pending: None,
+        parked: None,
+        has_state: true,
         engine,
         extras,
     };
@@ -206,7 +208,6 @@ fn engine(
         activity: Activity::Message,
         stop: None,
         cause: None,
-        has_state: true,
         start: if vtable.has_startup {
             Start::First
         } else {
@@ -220,8 +221,7 @@ fn engine(
         has_stopped_children: false,
         may_passivate,
         is_observed,
-        taken: 0,
-        batch: bound.map_or(0, MailboxPolicy::batch),
+        permits: Permits::new(bound.map_or(0, MailboxPolicy::batch)),
     }
 }
 
@@ -258,7 +258,7 @@ pub(crate) unsafe fn abort(cell: NonNull<Base>) {
 /// # Safety
 /// `base` is the start of a cell whose count is zero.
 #[allow(unsafe_code)]
-pub(in crate::actor::cell) unsafe fn free(mut base: NonNull<Base>) -> Option<NonNull<Base>> {
+pub(super) unsafe fn free(mut base: NonNull<Base>) -> Option<NonNull<Base>> {
     // SAFETY: the count is zero, and the cell is not freed yet.
     unsafe { base.as_ref() }.forget_weak();
     // SAFETY: as above. Loom checks that every owner has finished.

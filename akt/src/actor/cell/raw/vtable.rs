@@ -16,9 +16,12 @@ use std::error::Error;
 use std::ptr::NonNull;
 
 use super::future::{HookSlot, Slot, Step};
-use super::message::{AnyMessage, downcast, take};
-use super::{Activity, Base, Cell, Head, turn};
+use super::{Base, Cell, Head, run};
 use crate::actor::call::caller::CallInfo;
+use crate::actor::cell::Activity;
+#[cfg(feature = "persistence")]
+use crate::actor::cell::durable::DurableVTable;
+use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::context::Ctx;
 use crate::actor::macro_support::future_size::assert_futures_fit;
 use crate::actor::message::Signal;
@@ -30,12 +33,12 @@ use crate::actor::remoting::name::WireName;
 use crate::actor::spawn::Factory;
 use crate::actor::traits::{Actor, HookEvent, Protocol};
 use crate::dispatch::RunVTable;
-use crate::queue::{AtomicState, Mark, MpscQueue, Push, Settle};
+use crate::queue::{AtomicState, Mark, MpscQueue, Push};
 use crate::supervision::ErasedFailure;
 use crate::wire::MethodId;
 
 /// Receives a message that lives on the caller's stack.
-pub(super) type WithMessage<'a> = &'a mut dyn FnMut(&mut dyn AnyMessage);
+pub(in crate::actor::cell) type WithMessage<'a> = &'a mut dyn FnMut(&mut dyn AnyMessage);
 
 /// The constants and operations of an actor type.
 #[repr(C)]
@@ -49,17 +52,17 @@ pub(crate) struct CellVTable {
     /// Initializes the state from a `Factory`, without dropping a previous one.
     pub(super) rebuild: unsafe fn(NonNull<Base>, &dyn Any),
     pub(super) dispatch: for<'a> fn(Parts<'a>, &mut dyn AnyMessage, Slot<'a>) -> Step<'a>,
-    pub(super) hook: for<'a> fn(Parts<'a>, Activity, HookSlot<'a>) -> Step<'a>,
+    pub(in crate::actor::cell) hook: for<'a> fn(Parts<'a>, Activity, HookSlot<'a>) -> Step<'a>,
     /// Runs the `#[on(call)]` hook.
-    pub(super) call_hook: Option<fn(Parts<'_>, &CallInfo) -> bool>,
+    pub(in crate::actor::cell) call_hook: Option<fn(Parts<'_>, &CallInfo) -> bool>,
     /// Gives a sender's `Option<P>` the operations of this actor's messages.
-    pub(super) erase: fn(&mut dyn Any) -> &mut dyn AnyMessage,
+    pub(in crate::actor::cell) erase: fn(&mut dyn Any) -> &mut dyn AnyMessage,
     /// Creates a message from a signal, or an empty one.
-    pub(super) new_message: fn(Option<Signal>, WithMessage<'_>),
-    pub(super) failure: fn(Box<dyn Error + Send + Sync>) -> ErasedFailure,
-    pub(super) state_name: fn(u8) -> &'static str,
+    pub(in crate::actor::cell) new_message: fn(Option<Signal>, WithMessage<'_>),
+    pub(in crate::actor::cell) failure: fn(Box<dyn Error + Send + Sync>) -> ErasedFailure,
+    pub(in crate::actor::cell) state_name: fn(u8) -> &'static str,
     #[cfg(feature = "persistence")]
-    pub(super) durable: Option<super::durable::DurableVTable>,
+    pub(in crate::actor::cell) durable: Option<DurableVTable>,
     pub(crate) name: fn() -> WireName,
     pub(crate) type_name: fn() -> &'static str,
     pub(crate) protocol: fn() -> TypeId,
@@ -76,16 +79,16 @@ pub(crate) struct CellVTable {
     pub(crate) in_flight: u32,
     pub(crate) remote: bool,
     /// Whether any handler has options.
-    pub(super) has_options: bool,
-    pub(super) takes_all: bool,
+    pub(in crate::actor::cell) has_options: bool,
+    pub(in crate::actor::cell) takes_all: bool,
     /// Whether the actor has work to do before it can be looked up.
     pub(crate) has_startup: bool,
-    pub(super) has_start: bool,
-    pub(super) has_started: bool,
-    pub(super) has_stop: bool,
-    pub(super) has_restart: bool,
-    pub(super) has_passivate: bool,
-    pub(super) has_state_change: bool,
+    pub(in crate::actor::cell) has_start: bool,
+    pub(in crate::actor::cell) has_started: bool,
+    pub(in crate::actor::cell) has_stop: bool,
+    pub(in crate::actor::cell) has_restart: bool,
+    pub(in crate::actor::cell) has_passivate: bool,
+    pub(in crate::actor::cell) has_state_change: bool,
 }
 
 struct VTableOf<A>(std::marker::PhantomData<A>);
@@ -96,9 +99,7 @@ impl<A: Actor> VTableOf<A> {
         Self::REMOTE || A::DURABILITY.is_some() || !A::Protocol::PROTOCOLS.is_empty();
 
     const VTABLE: CellVTable = CellVTable {
-        run: RunVTable {
-            run: turn::run::<A>,
-        },
+        run: RunVTable { run: run::run::<A> },
         layout: Layout::new::<Cell<A>>(),
         queue: queue::<A::Protocol>,
         state: state::<A>,
@@ -115,7 +116,7 @@ impl<A: Actor> VTableOf<A> {
         failure: ErasedFailure::from_error::<A::Fault>,
         state_name: state_name::<A::State>,
         #[cfg(feature = "persistence")]
-        durable: super::durable::DurableVTable::of::<A>(),
+        durable: DurableVTable::of::<A>(),
         name: A::Protocol::name,
         type_name: type_name::<A>,
         protocol: TypeId::of::<A::Protocol>,
@@ -153,14 +154,14 @@ impl<A: Actor> VTableOf<A> {
 impl CellVTable {
     #[cfg(feature = "persistence")]
     #[inline]
-    pub(super) fn is_durable(&self) -> bool {
+    pub(in crate::actor::cell) fn is_durable(&self) -> bool {
         self.durable.is_some()
     }
 
     #[cfg(not(feature = "persistence"))]
     #[inline]
     #[allow(clippy::unused_self, reason = "it is used with `persistence`")]
-    pub(super) fn is_durable(&self) -> bool {
+    pub(in crate::actor::cell) fn is_durable(&self) -> bool {
         false
     }
 
@@ -185,7 +186,7 @@ impl<'a> Parts<'a> {
         Self { state, ctx }
     }
 
-    pub(super) fn untyped(self) -> (&'a mut dyn Any, &'a mut Ctx) {
+    pub(in crate::actor::cell) fn untyped(self) -> (&'a mut dyn Any, &'a mut Ctx) {
         (self.state, self.ctx)
     }
 
@@ -198,12 +199,12 @@ impl<'a> Parts<'a> {
 }
 
 #[cold]
-pub(super) fn wrong_actor() -> ! {
+pub(in crate::actor::cell) fn wrong_actor() -> ! {
     unreachable!("invariant: a cell's callbacks and factory are for its own actor type")
 }
 
 #[inline]
-pub(super) fn actor<A: Actor>(state: &mut dyn Any) -> &mut A {
+pub(in crate::actor::cell) fn actor<A: Actor>(state: &mut dyn Any) -> &mut A {
     match state.downcast_mut() {
         Some(actor) => actor,
         None => wrong_actor(),
@@ -305,8 +306,6 @@ pub(super) trait AnyQueue {
 
     unsafe fn is_past(&self, mark: Mark) -> bool;
 
-    unsafe fn settle(&self, gate: &AtomicState) -> Settle;
-
     unsafe fn pop(&self) -> Option<Box<dyn AnyMessage>>;
 
     unsafe fn close(&self, gate: &AtomicState, leftover: WithMessage<'_>);
@@ -341,12 +340,6 @@ impl<P: WireProtocol + Send> AnyQueue for MpscQueue<P> {
     unsafe fn is_past(&self, mark: Mark) -> bool {
         // SAFETY: guaranteed by the caller.
         unsafe { self.is_past(mark) }
-    }
-
-    #[inline]
-    unsafe fn settle(&self, gate: &AtomicState) -> Settle {
-        // SAFETY: guaranteed by the caller.
-        unsafe { self.settle(gate) }
     }
 
     unsafe fn pop(&self) -> Option<Box<dyn AnyMessage>> {

@@ -51,7 +51,7 @@ impl WeakPlace {
     }
 
     /// The cell is being freed.
-    pub(super) fn clear(&self) {
+    pub(in crate::actor::cell) fn clear(&self) {
         *self.0.lock() = None;
     }
 }

@@ -58,15 +58,18 @@ unsafe fn waker_drop(base: *const ()) {
 }
 
 /// The waker of a turn. It owns no count, so it must not be dropped, only borrowed and cloned.
+///
+/// # Safety
+/// `base` is the start of a cell that outlives the result.
 #[inline]
 #[allow(unsafe_code)]
-pub(super) fn waker(base: NonNull<Base>) -> ManuallyDrop<Waker> {
+pub(super) unsafe fn waker(base: NonNull<Base>) -> ManuallyDrop<Waker> {
     let raw = RawWaker::new(base.as_ptr().cast_const().cast(), &WAKER);
     // SAFETY: the vtable upholds the `RawWaker` contract: it is thread-safe and counts references.
     ManuallyDrop::new(unsafe { Waker::from_raw(raw) })
 }
 
 /// Whether it is the waker of the actor at `base`.
-pub(crate) fn is_waker_of(waker: &Waker, base: *const Base) -> bool {
+pub(super) fn is_waker_of(waker: &Waker, base: *const Base) -> bool {
     ptr::eq(waker.data(), base.cast()) && ptr::eq(waker.vtable(), &raw const WAKER)
 }

@@ -48,7 +48,7 @@ struct Block<F> {
 }
 
 /// A pending future in pooled memory.
-pub(crate) struct Parked(NonNull<BlockHead>);
+pub(super) struct Parked(NonNull<BlockHead>);
 
 // SAFETY: only futures that are Send are parked.
 #[allow(unsafe_code)]
@@ -56,7 +56,7 @@ unsafe impl Send for Parked {}
 
 #[allow(unsafe_code)]
 impl Parked {
-    pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Outcome> {
+    pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Outcome> {
         // SAFETY: the block holds the future that the vtable is for, until `self` is dropped.
         with_own_budget(|| unsafe { (self.vtable().poll)(self.0, cx) })
     }
@@ -177,7 +177,7 @@ pub struct Slot<'a> {
 }
 
 impl<'a> Slot<'a> {
-    pub(crate) fn new(place: &'a mut Option<Parked>, waker: &'a Waker) -> Self {
+    pub(super) fn new(place: &'a mut Option<Parked>, waker: &'a Waker) -> Self {
         Self {
             place,
             waker,
@@ -229,7 +229,7 @@ pub struct HookSlot<'a> {
 }
 
 impl<'a> HookSlot<'a> {
-    pub(crate) fn new(
+    pub(super) fn new(
         place: &'a mut Option<Parked>,
         waker: &'a Waker,
         result: &'a mut Option<Outcome>,
