@@ -242,7 +242,7 @@ impl Turn<'_> {
     fn report_change(&mut self) {
         // A read after a stop hook activates the grain again, so `report_change_at_stop` decides on it.
         let is_serving = matches!(
-            self.engine().phase,
+            self.lifecycle().phase(),
             Phase::New | Phase::Started | Phase::Running
         );
         // What a durable grain's stop hook commits can revoke access too.

@@ -29,7 +29,7 @@ impl Turn<'_> {
 
     #[cold]
     fn system_message_panicked(&mut self, payload: Box<dyn Any + Send>) {
-        match self.engine().phase {
+        match self.lifecycle().phase() {
             Phase::New | Phase::Started | Phase::Running => self.panicked(payload),
             // Its state is gone already, or going.
             Phase::RestartHook

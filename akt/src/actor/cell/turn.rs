@@ -12,9 +12,10 @@ use std::task::Poll;
 use std::time::Duration;
 
 use super::budget::TurnBudget;
+use super::lifecycle::state::LifecycleState;
 use super::metrics::CachedCounter;
 use super::raw::{Claim, Outcome};
-use super::{Activity, Base, Cause, CellVTable, Engine, OwnedExtras, Phase};
+use super::{Activity, Base, CellVTable, Engine, OwnedExtras, Phase};
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Deferred;
 #[cfg(feature = "persistence")]
@@ -126,6 +127,11 @@ impl<'t> Turn<'t> {
         self.claim.engine_mut()
     }
 
+    #[inline]
+    pub(super) fn lifecycle(&mut self) -> &mut LifecycleState {
+        &mut self.engine().lifecycle
+    }
+
     /// Returns the extras, allocating them on first use.
     pub(super) fn extras(&mut self) -> &mut OwnedExtras {
         self.claim.extras().get_or_insert_default()
@@ -138,7 +144,7 @@ impl<'t> Turn<'t> {
     /// Returns `true` in the phase in which messages are handled.
     #[inline]
     pub(super) fn is_running(&self) -> bool {
-        self.claim.engine().phase == Phase::Running
+        self.claim.engine().lifecycle.phase() == Phase::Running
     }
 
     /// Handles the system messages that have arrived since the last turn.
@@ -196,7 +202,7 @@ impl<'t> Turn<'t> {
     /// Advances a phase in which no messages are handled.
     #[inline(never)]
     pub(super) fn advance_phase(&mut self) -> Option<Exit> {
-        let phase = self.engine().phase;
+        let phase = self.lifecycle().phase();
         match phase {
             Phase::Running => {}
             Phase::New => self.run_start_hook(),
@@ -286,18 +292,18 @@ impl<'t> Turn<'t> {
                 return Next::Phase;
             }
         }
-        if self.engine().phase != Phase::Running {
+        if !self.is_running() {
             return Next::Phase;
         }
         if self.poll_stop() {
-            self.enter(Phase::Stopping);
+            self.lifecycle().enter(Phase::Stopping);
             return Next::Phase;
         }
         if self.take_restart() {
             self.restart_after(Duration::ZERO);
             return Next::Phase;
         }
-        if self.engine().is_suspended {
+        if self.lifecycle().is_suspended() {
             return Next::Exit(self.wait());
         }
         if self.vtable().has_state_change
@@ -314,7 +320,7 @@ impl<'t> Turn<'t> {
             return self.wait_to_drain();
         }
         let engine = self.engine();
-        engine.needs_attention = engine.stop.is_some() || engine.has_locked_mailbox;
+        engine.needs_attention = engine.lifecycle.stop().is_some() || engine.has_locked_mailbox;
         #[cfg(feature = "cluster")]
         if self.is_departing() {
             self.engine().needs_attention = true;
@@ -387,7 +393,7 @@ impl<'t> Turn<'t> {
     #[cfg(feature = "persistence")]
     pub(super) fn dequeue_ahead(&mut self, limit: usize) {
         // A drain ends at a position in the queue, and a locked mailbox decides its order late.
-        if self.engine().stop.is_some() || self.engine().has_locked_mailbox {
+        if self.lifecycle().stop().is_some() || self.engine().has_locked_mailbox {
             return;
         }
         for _ in self.work_if_any().map_or(0, |work| work.ready.len())..limit {
@@ -513,10 +519,8 @@ impl<'t> Turn<'t> {
             None,
             "actor stopped: its failure could not be handled",
         );
-        if !matches!(self.engine().phase, Phase::Stopping | Phase::Ended) {
-            self.engine().mark_not_started();
-            self.engine().cause = Some(Cause::Failed);
-            self.enter(Phase::Stopping);
+        if !matches!(self.lifecycle().phase(), Phase::Stopping | Phase::Ended) {
+            self.lifecycle().stop_as_failed();
         }
     }
 }

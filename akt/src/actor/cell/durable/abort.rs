@@ -158,7 +158,7 @@ impl Turn<'_> {
         }
         self.cancel_start_waits();
         self.cancel_wakeup();
-        self.enter(Phase::Restarting);
+        self.lifecycle().enter(Phase::Restarting);
     }
 
     /// Replaces the instance and runs its start hooks, as a restart does, but keeps the work of its
@@ -170,7 +170,7 @@ impl Turn<'_> {
         let Some(stage) = session.and_then(|session| session.rebuild.take()) else {
             return false;
         };
-        self.enter(Phase::New);
+        self.lifecycle().enter(Phase::New);
         self.claim.drop_state();
         if let Err(payload) = catch(|| self.claim.build_state()) {
             self.failed(Failure::from_panic(payload).into());

@@ -29,7 +29,7 @@ impl Turn<'_> {
             }
             is_decoded = self.decode_early(message, budget);
             // A handoff waits for a grain that is stopping.
-            if !is_decoded || self.engine().stop.is_some() || self.is_read_only(message) {
+            if !is_decoded || self.lifecycle().stop().is_some() || self.is_read_only(message) {
                 return false;
             }
             if let Some(owner) = self.base().owner() {

@@ -24,7 +24,7 @@ use super::observation::Running;
 use super::pending::deferred::{Deferred, Origin};
 use super::raw::Outcome;
 use super::turn::{Next, Turn};
-use super::{Activity, HookSlot, Parts, Phase, Start, Step, log};
+use super::{Activity, HookSlot, Parts, Phase, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, TellLog, Ticket};
 use crate::actor::durable::{Access, Fact, Gate, Status, StepNumber, StoredState, Until};
@@ -586,7 +586,7 @@ impl Turn<'_> {
             return self.end_before_start();
         }
         let is_grain = self.base().owner().is_some();
-        let is_first = self.engine().start == Start::First;
+        let is_first = self.lifecycle().is_first_start();
         let Some(cause) = error.inner().downcast_ref::<StoreError>().cloned() else {
             return self.start_hook_ended(Err(error));
         };
@@ -599,7 +599,7 @@ impl Turn<'_> {
         if let Some(session) = self.session() {
             session.outage = Some(cause);
         }
-        self.enter(Phase::Running);
+        self.lifecycle().enter(Phase::Running);
         self.wake_at(time::later(time::now(), STORE_RETRY));
     }
 
@@ -608,14 +608,14 @@ impl Turn<'_> {
         if let Some(owner) = self.base().owner() {
             owner.mark_stale();
         }
-        self.enter(Phase::Running);
+        self.lifecycle().enter(Phase::Running);
         self.request_stop(StopKind::Kill);
     }
 
     /// Returns `true` if a grain was activated only for calls that have been deleted with it. Its start
     /// hook could set a reminder, and so bring it back.
     fn drop_outdated_wakeups(&mut self) -> bool {
-        if self.base().owner().is_none() || self.engine().start != Start::First {
+        if self.base().owner().is_none() || !self.lifecycle().is_first_start() {
             return false;
         }
         self.dequeue_ahead(STORE_PAGE);
@@ -672,10 +672,7 @@ impl Turn<'_> {
     /// Checks that the state is valid and the store is keeping up, before the next message.
     pub(super) fn check_gate(&mut self) -> Next {
         // Supervision decides first, and a kill does not wait for the store.
-        if self.engine().is_suspended
-            || self.has_failure()
-            || self.engine().stop == Some(StopKind::Kill)
-        {
+        if self.lifecycle().is_suspended() || self.has_failure() || self.lifecycle().is_killed() {
             if let Some(session) = self.session() {
                 session.gate.note(Fact::LeftQueue);
                 // The next message has waited for this actor, not for the node.
@@ -683,7 +680,7 @@ impl Turn<'_> {
             }
             return Next::Message;
         }
-        let is_stopping = self.engine().stop.is_some();
+        let is_stopping = self.lifecycle().stop().is_some();
         #[cfg(feature = "cluster")]
         let is_stopping = is_stopping || self.is_departing();
         let Some(session) = self.session() else {
@@ -693,7 +690,7 @@ impl Turn<'_> {
             if !self.poll_wakeup() {
                 return Next::Message;
             }
-            self.enter(Phase::New);
+            self.lifecycle().enter(Phase::New);
             return Next::Phase;
         }
         match session.gate.poll_ready() {
@@ -741,7 +738,6 @@ impl Turn<'_> {
 
     /// Returns `true` if termination must wait for writes or held outputs.
     pub(super) fn awaits_flush(&mut self) -> bool {
-        self.engine().stop != Some(StopKind::Kill)
-            && self.gate().is_some_and(|gate| !gate.poll(Until::Flushed))
+        !self.lifecycle().is_killed() && self.gate().is_some_and(|gate| !gate.poll(Until::Flushed))
     }
 }

@@ -12,7 +12,6 @@
 
 use std::sync::atomic::Ordering;
 
-use crate::actor::cell::Start;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::cell::turn::Turn;
@@ -60,7 +59,7 @@ impl Turn<'_> {
     fn dequeue_passive_calls(&mut self) {
         let has_no_call =
             |side: &LockedMailbox| side.all(|message| is_call(message, is_passive_or_outdated));
-        if self.engine().stop.is_some() || !self.locked_mailbox().is_some_and(has_no_call) {
+        if self.lifecycle().stop().is_some() || !self.locked_mailbox().is_some_and(has_no_call) {
             return;
         }
         let origin = Origin {
@@ -99,7 +98,7 @@ impl Turn<'_> {
         let Some(owner) = self.base().owner().cloned() else {
             return;
         };
-        if self.engine().start != Start::First {
+        if !self.lifecycle().is_first_start() {
             return;
         }
         self.dequeue_ahead(STORE_PAGE);

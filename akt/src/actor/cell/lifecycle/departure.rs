@@ -49,7 +49,7 @@ impl Turn<'_> {
     }
 
     fn can_drain(&mut self) -> bool {
-        self.engine().is_suspended
+        self.lifecycle().is_suspended()
             || (self.claim.is_queue_empty() && !self.claim.is_parked() && self.pipes().is_empty())
     }
 

@@ -7,8 +7,8 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
+use crate::actor::cell::SystemMessage;
 use crate::actor::cell::turn::Turn;
-use crate::actor::cell::{Phase, SystemMessage};
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
 
@@ -96,9 +96,7 @@ impl Turn<'_> {
             let has_replies = owner.open_replies().load(Ordering::Relaxed) > 0;
             owner.open_streams().load(Ordering::Relaxed) > 0 || (is_early && has_replies)
         });
-        let engine = self.engine();
-        let is_running =
-            engine.phase == Phase::Running && engine.stop.is_none() && !engine.is_suspended;
+        let is_running = self.lifecycle().is_available();
         // `parts` requires that no future is parked, so that is checked first.
         let is_busy = !is_running
             || has_callers

@@ -15,7 +15,7 @@ use crate::actor::cell::log;
 use crate::actor::cell::services::RootFailurePolicy;
 use crate::actor::cell::shared_extras::Order;
 use crate::actor::cell::turn::{Exit, Turn};
-use crate::actor::cell::{Cause, Phase, Start, SystemMessage};
+use crate::actor::cell::{Phase, SystemMessage};
 use crate::actor::error::{SpawnError, StartError};
 use crate::actor::event::Lifecycle;
 use crate::actor::spawn::options::Options;
@@ -46,7 +46,7 @@ impl Turn<'_> {
         // Count one failure per message, and do not carry a second one over to the next state.
         drop(self.take_failure());
         self.note_failure(&failure);
-        let phase = self.engine().phase;
+        let phase = self.lifecycle().phase();
         match phase {
             Phase::New | Phase::Started | Phase::Running | Phase::Restarting => {}
             Phase::Stopping | Phase::Ended => {
@@ -55,9 +55,9 @@ impl Turn<'_> {
                     Some(&failure),
                     "actor failed while stopping",
                 );
-                self.engine().mark_not_started();
+                self.lifecycle().mark_not_started();
                 // A panicking stop hook is not run again.
-                self.engine().phase = Phase::Ended;
+                self.lifecycle().enter(Phase::Ended);
                 return;
             }
             // The restart or passivation proceeds.
@@ -65,11 +65,11 @@ impl Turn<'_> {
                 return self.restart_hook_ended(&Err(StartError::new(failure.to_string())));
             }
             Phase::Passivating => {
-                self.engine().mark_not_started();
+                self.lifecycle().mark_not_started();
                 return self.passivate_hook_ended(&Err(StartError::new(failure.to_string())));
             }
         }
-        if self.engine().start == Start::First {
+        if self.lifecycle().is_first_start() {
             self.first_start_failed(failure);
             return;
         }
@@ -94,7 +94,7 @@ impl Turn<'_> {
 
     /// Retries a failed first start, or stops the actor.
     fn first_start_failed(&mut self, failure: ErasedFailure) {
-        self.engine().mark_not_started();
+        self.lifecycle().mark_not_started();
         let (has_factory, tried) = self.extras_if_any().map_or((false, 0), |extras| {
             (extras.factory.is_some(), extras.start_retries)
         });
@@ -178,7 +178,7 @@ impl Turn<'_> {
             Verdict::Stop => {
                 log::error(&path, Some(&failure), "actor failed; stopping");
                 self.order_siblings(Order::Stop);
-                if self.engine().phase == Phase::New {
+                if self.lifecycle().phase() == Phase::New {
                     self.notify_handoff(&failure);
                 }
                 self.stop_as_failed(&failure);
@@ -205,10 +205,7 @@ impl Turn<'_> {
     pub(in crate::actor::cell) fn stop_as_failed(&mut self, failure: &ErasedFailure) {
         self.drop_pending();
         self.base().set_ended_by(failure.erased());
-        let engine = self.engine();
-        engine.mark_not_started();
-        engine.cause = Some(Cause::Failed);
-        self.enter(Phase::Stopping);
+        self.lifecycle().stop_as_failed();
     }
 
     /// Suspends an actor whose state must not be reused.
@@ -216,10 +213,7 @@ impl Turn<'_> {
         self.drop_pending();
         self.suspend();
         self.extras().suspended_by_failure = true;
-        let engine = self.engine();
-        engine.mark_not_started();
-        // Suspension is part of the `Running` phase.
-        engine.phase = Phase::Running;
+        self.lifecycle().await_decision();
     }
 
     /// Escalates to the parent, or applies the root failure policy.
@@ -239,10 +233,8 @@ impl Turn<'_> {
             } else {
                 // A starting or restarting actor has no state to resume, so reinstatement must
                 // restart it.
-                self.extras().suspended_by_failure = self.engine().phase != Phase::Running;
-                let engine = self.engine();
-                engine.mark_not_started();
-                engine.phase = Phase::Running;
+                self.extras().suspended_by_failure = !self.is_running();
+                self.lifecycle().await_decision();
             }
             self.suspend();
             let failure = ChildFailure {
@@ -267,7 +259,7 @@ impl Turn<'_> {
 
     /// Treats a child's escalated failure as this actor's own.
     pub(in crate::actor::cell) fn child_escalated(&mut self, child: Arc<ChildFailure>) {
-        match self.engine().phase {
+        match self.lifecycle().phase() {
             // It is going to be stopped anyway.
             Phase::RestartHook
             | Phase::Restarting
@@ -278,7 +270,7 @@ impl Turn<'_> {
                 let failure = Failure::Child(child).into();
                 self.note_failure(&failure);
                 let verdict = self.verdict(&failure);
-                let starting = self.engine().start == Start::First;
+                let starting = self.lifecycle().is_first_start();
                 if starting && matches!(verdict, Verdict::Suspend | Verdict::Escalate) {
                     // The spawner must not wait for a decision that may never come.
                     self.first_start_failed(failure);
@@ -292,8 +284,8 @@ impl Turn<'_> {
 
     /// Applies the parent's strategy after a sibling failed.
     pub(in crate::actor::cell) fn follow_order(&mut self, order: Order) {
-        let starting = self.engine().start == Start::First;
-        let phase = self.engine().phase;
+        let starting = self.lifecycle().is_first_start();
+        let phase = self.lifecycle().phase();
         let is_fresh = starting || matches!(phase, Phase::RestartHook | Phase::Restarting);
         if matches!(phase, Phase::Passivating | Phase::Stopping | Phase::Ended)
             || (is_fresh && matches!(order, Order::Restart(_)))
@@ -307,9 +299,9 @@ impl Turn<'_> {
             Order::Restart(_) | Order::Stop => {
                 self.drop_pending();
                 if phase != Phase::Running {
-                    self.engine().mark_not_started();
+                    self.lifecycle().mark_not_started();
                 }
-                self.enter(Phase::Stopping);
+                self.lifecycle().enter(Phase::Stopping);
             }
         }
     }
@@ -342,9 +334,7 @@ impl Turn<'_> {
     /// Restarts the actor, once its children have terminated and `pause` has elapsed.
     pub(in crate::actor::cell) fn restart_after(&mut self, pause: Duration) {
         self.drop_pending();
-        let engine = self.engine();
-        engine.mark_not_started();
-        if std::mem::take(&mut engine.is_suspended) {
+        if self.lifecycle().discard_state() {
             self.base().suspended.store(false, Ordering::Release);
         }
         if let Some(extras) = self.extras_if_any() {
@@ -364,7 +354,7 @@ impl Turn<'_> {
     pub(in crate::actor::cell) fn rebuild(&mut self) -> Option<Exit> {
         if self.poll_stop() {
             self.cancel_wakeup();
-            self.enter(Phase::Stopping);
+            self.lifecycle().enter(Phase::Stopping);
             return None;
         }
         if !self.poll_wakeup() {
@@ -387,20 +377,17 @@ impl Turn<'_> {
         }
         match catch(|| self.claim.build_state()) {
             Ok(()) if self.claim.has_state() => {
-                if self.engine().start != Start::First {
+                if !self.lifecycle().is_first_start() {
                     self.base().count_restart();
                 }
                 if !self.vtable().has_startup {
-                    self.engine().start = Start::Complete;
+                    self.lifecycle().mark_started();
                     self.publish_restart();
                 }
-                self.enter(if self.vtable().has_startup {
-                    Phase::New
-                } else {
-                    Phase::after_start(self.vtable())
-                });
+                let phase = Phase::first(self.vtable());
+                self.lifecycle().enter(phase);
             }
-            Ok(()) => self.enter(Phase::Stopping),
+            Ok(()) => self.lifecycle().enter(Phase::Stopping),
             Err(payload) => self.failed(Failure::from_panic(payload).into()),
         }
         None

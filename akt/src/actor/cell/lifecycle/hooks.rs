@@ -8,23 +8,23 @@ use std::time::Duration;
 use crate::actor::cell::log;
 use crate::actor::cell::raw::Outcome;
 use crate::actor::cell::turn::{Next, Turn};
-use crate::actor::cell::{Activity, Phase, Start};
+use crate::actor::cell::{Activity, Phase};
 use crate::base::time;
 use crate::supervision::Failure;
 
 impl Turn<'_> {
     /// Begins a restart that builds new state after `pause`.
     pub(in crate::actor::cell) fn begin_restart(&mut self, pause: Duration) {
-        if self.vtable().has_restart && self.engine().start != Start::First {
+        if self.vtable().has_restart && !self.lifecycle().is_first_start() {
             self.extras().pause = pause;
-            self.enter(Phase::RestartHook);
+            self.lifecycle().enter(Phase::RestartHook);
         } else {
             self.rebuild_after(pause);
         }
     }
 
     fn rebuild_after(&mut self, pause: Duration) {
-        self.enter(Phase::Restarting);
+        self.lifecycle().enter(Phase::Restarting);
         #[cfg(feature = "cluster")]
         self.note_interruption();
         if pause.is_zero() {
@@ -56,7 +56,7 @@ impl Turn<'_> {
 
     pub(in crate::actor::cell) fn passivate_hook_ended(&mut self, outcome: &Outcome) {
         self.log_hook_failure("passivate", outcome);
-        self.enter(Phase::Stopping);
+        self.lifecycle().enter(Phase::Stopping);
     }
 
     fn log_hook_failure(&self, hook: &str, outcome: &Outcome) {

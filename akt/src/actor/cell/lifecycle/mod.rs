@@ -1,12 +1,7 @@
 //! The actor lifecycle: starting, suspending and stopping.
 //!
-//! ```text
-//!  New ── start hook ──▶ Started ── started hook ──▶ Running ── stop / drain ──▶ Stopping ── children ended ──▶ Ended
-//!   │ ▲                                              │  │ ▲                        ▲         and stop hook
-//!   │ └── fresh state ◀── Restarting ◀── failure ────┘  │ └── reinstated ── held   │
-//!   │                          ▲                        └──────── suspended ──▶┘   │ no restart left
-//!   └── hook failed ───────────┴───────────────────────────────────────────────────┘
-//! ```
+//! [`state`] has the phases and records what was requested. The other modules run the hooks, and tell
+//! the children, the watchers and the system.
 //!
 //! A hook borrows the state and context as a handler does, and parks its future in the same slot. A
 //! phase's work starts only when nothing is parked, so a hook never overlaps a handler or another
@@ -23,13 +18,14 @@ pub(super) mod eviction;
 pub(super) mod failure;
 pub(super) mod hooks;
 pub(super) mod passivation;
+pub(super) mod state;
 pub(super) mod terminate;
 pub(super) mod watchers;
 
 use std::fmt;
 use std::time::Duration;
 
-use super::{Activity, CellVTable, Due, Phase, Start, SystemMessage};
+use super::{Activity, Due, Phase, SystemMessage};
 use crate::actor::cell::deadlock;
 use crate::actor::cell::log;
 use crate::actor::cell::pending::deferred::Origin;
@@ -49,23 +45,11 @@ use crate::base::sync::Ordering;
 use crate::base::time;
 use crate::supervision::{Failure, HookTimeout};
 
-impl Phase {
-    /// Returns the phase that follows the start hook.
-    #[inline]
-    pub(super) fn after_start(vtable: &CellVTable) -> Self {
-        if vtable.has_started {
-            Self::Started
-        } else {
-            Self::Running
-        }
-    }
-}
-
 impl Turn<'_> {
     /// Runs the start hook of a new or restarted actor.
     pub(super) fn run_start_hook(&mut self) {
         if self.poll_stop() {
-            self.enter(Phase::Stopping);
+            self.lifecycle().enter(Phase::Stopping);
             return;
         }
         #[cfg(feature = "persistence")]
@@ -85,7 +69,7 @@ impl Turn<'_> {
     /// Runs the `started` hook, once the actor is visible to lookups.
     pub(super) fn run_started_hook(&mut self) {
         if self.poll_stop() {
-            self.enter(Phase::Stopping);
+            self.lifecycle().enter(Phase::Stopping);
             return;
         }
         if let Some(outcome) = self.hook(Activity::StartedHook) {
@@ -175,14 +159,15 @@ impl Turn<'_> {
             Ok(()) => match self.take_failure() {
                 None => {
                     let phase = Phase::after_start(self.vtable());
-                    let engine = self.engine();
-                    engine.phase = phase;
-                    let before = std::mem::replace(&mut engine.start, Start::Complete);
+                    let lifecycle = self.lifecycle();
+                    let is_first = lifecycle.is_first_start();
+                    lifecycle.enter(phase);
+                    lifecycle.mark_started();
                     if self.claim.ctx().stops_at_once() {
                         // Otherwise the handoff would reactivate the actor for its backlog forever.
                         self.notify_handoff("its start hook stopped it");
                     }
-                    if before == Start::First {
+                    if is_first {
                         self.announce();
                     } else {
                         self.publish_restart();
@@ -201,7 +186,7 @@ impl Turn<'_> {
     pub(super) fn started_hook_ended(&mut self, outcome: Outcome) {
         match outcome {
             Ok(()) => {
-                self.engine().phase = Phase::Running;
+                self.lifecycle().enter(Phase::Running);
                 self.free_unused_extras();
             }
             Err(error) => self.failed(Failure::Start(error.shared()).into()),
@@ -235,7 +220,7 @@ impl Turn<'_> {
     /// Kills a grain whose state may have been superseded on another node.
     #[inline]
     pub(super) fn kill_if_superseded(&mut self) {
-        if self.base().is_superseded() && self.engine().stop != Some(StopKind::Kill) {
+        if self.base().is_superseded() && !self.lifecycle().is_killed() {
             self.request_stop(StopKind::Kill);
         }
     }
@@ -281,42 +266,20 @@ impl Turn<'_> {
 
     /// Records a stop request.
     pub(super) fn request_stop(&mut self, kind: StopKind) {
-        let stronger = |kind| match kind {
-            StopKind::Drain => 0,
-            StopKind::Stop => 1,
-            StopKind::Kill => 2,
-        };
-        let engine = self.engine();
-        engine.needs_attention = true;
-        if engine
-            .stop
-            .is_none_or(|before| stronger(before) < stronger(kind))
-        {
-            engine.stop = Some(kind);
-            if kind == StopKind::Drain {
-                let end = self.claim.queue_end();
-                if let Some(side) = self.locked_mailbox() {
-                    side.seal();
-                }
-                if let Some(bound) = &self.base().bound {
-                    bound.drain();
-                }
-                self.extras().drain = Some(end);
+        self.engine().needs_attention = true;
+        if self.lifecycle().request_stop(kind) && kind == StopKind::Drain {
+            let end = self.claim.queue_end();
+            if let Some(side) = self.locked_mailbox() {
+                side.seal();
             }
+            if let Some(bound) = &self.base().bound {
+                bound.drain();
+            }
+            self.extras().drain = Some(end);
         }
         if kind == StopKind::Kill {
             self.drop_pending();
-            match self.engine().phase {
-                // A stop in progress continues, but skips its hook and kills the children.
-                Phase::New
-                | Phase::Started
-                | Phase::Running
-                | Phase::RestartHook
-                | Phase::Restarting
-                | Phase::Passivating
-                | Phase::Stopping => self.enter(Phase::Stopping),
-                Phase::Ended => {}
-            }
+            self.lifecycle().stop_as_killed();
         }
     }
 
@@ -342,12 +305,11 @@ impl Turn<'_> {
         }
         #[cfg(feature = "cluster")]
         self.drain_if_pipes_ended();
-        let engine = self.engine();
-        match engine.stop {
+        match self.lifecycle().stop() {
             None => false,
             Some(StopKind::Stop | StopKind::Kill) => true,
             // A suspended actor would never finish draining.
-            Some(StopKind::Drain) if engine.is_suspended => true,
+            Some(StopKind::Drain) if self.lifecycle().is_suspended() => true,
             Some(StopKind::Drain) => {
                 let end = self.extras().drain;
                 if end.is_some_and(|end| self.claim.is_past(end)) {
@@ -368,7 +330,7 @@ impl Turn<'_> {
     /// Always `false` for a locked mailbox, which rejects later messages instead.
     pub(super) fn is_past_drain(&mut self) -> bool {
         let engine = self.engine();
-        engine.stop == Some(StopKind::Drain)
+        engine.lifecycle.stop() == Some(StopKind::Drain)
             && !engine.has_locked_mailbox
             && self.extras().drain.is_none()
     }
@@ -410,7 +372,7 @@ impl Turn<'_> {
     pub(super) fn suspend(&mut self) {
         let engine = self.engine();
         engine.needs_attention = true;
-        if !std::mem::replace(&mut engine.is_suspended, true) {
+        if engine.lifecycle.suspend() {
             let base = self.base();
             base.suspended.store(true, Ordering::Release);
             base.event(|path, uid| Lifecycle::Suspended { path, uid });
@@ -419,13 +381,8 @@ impl Turn<'_> {
 
     /// Resumes a suspended actor. If it exceeded its restart limit, it restarts with a new budget.
     pub(super) fn reinstate(&mut self) {
-        let engine = self.engine();
-        if !std::mem::take(&mut engine.is_suspended) {
+        if !self.lifecycle().reinstate() {
             return;
-        }
-        if engine.phase == Phase::Running {
-            // The actor keeps its state, so its stop hook must run.
-            engine.start = Start::Complete;
         }
         let base = self.base();
         base.suspended.store(false, Ordering::Release);
@@ -456,25 +413,14 @@ impl Turn<'_> {
         }
     }
 
-    pub(super) fn enter(&mut self, phase: Phase) {
-        let engine = self.engine();
-        engine.phase = phase;
-        engine.has_stopped_children = false;
-    }
-
     /// Stops the children and continues once all have terminated. Returns `Some` if the turn must
     /// end.
     pub(super) fn wait_for_children(&mut self) -> Option<Exit> {
-        let kind = match self.engine().stop {
-            Some(StopKind::Kill) => StopKind::Kill,
-            _ => StopKind::Stop,
-        };
-        if !self.engine().has_stopped_children {
-            self.engine().has_stopped_children = true;
+        if let Some(kind) = self.lifecycle().take_stop_for_children() {
             for child in self.base().children() {
                 child.stop(kind);
             }
-            if self.fails_its_spawn() {
+            if self.lifecycle().fails_its_spawn() {
                 let limit = self.options().and_then(|options| options.stop_timeout);
                 let limit = limit.unwrap_or(STOP_TIMEOUT);
                 self.wake_at(time::later(time::now(), limit));
@@ -482,7 +428,7 @@ impl Turn<'_> {
         }
         if self.base().await_children() {
             deadlock::wait_for_children(&self.claim.to_any_ref());
-            if self.fails_its_spawn() && self.poll_wakeup() {
+            if self.lifecycle().fails_its_spawn() && self.poll_wakeup() {
                 // A hung child may have caused the failed start, and the spawner is waiting.
                 for child in self.base().children() {
                     child.stop(StopKind::Kill);
@@ -490,17 +436,11 @@ impl Turn<'_> {
             }
             return Some(self.wait());
         }
-        if self.engine().phase == Phase::Stopping {
+        if self.lifecycle().phase() == Phase::Stopping {
             self.run_stop_hook();
             return None;
         }
         self.rebuild()
-    }
-
-    /// Returns `true` if the actor is stopping before its first start completed.
-    fn fails_its_spawn(&mut self) -> bool {
-        let engine = self.engine();
-        engine.start == Start::First && engine.phase == Phase::Stopping
     }
 
     /// Runs the stop hook after the children terminate, unless the actor was killed, failed or
@@ -510,19 +450,16 @@ impl Turn<'_> {
         if self.vtable().is_durable() {
             self.leave_admission_queue();
             if self.is_state_lost() {
-                self.engine().mark_not_started();
+                self.lifecycle().mark_not_started();
             }
         }
         if self.vtable().remote {
             self.kill_if_superseded();
         }
-        let has_stop = self.vtable().has_stop;
-        let engine = self.engine();
-        let hook =
-            has_stop && engine.start == Start::Complete && engine.stop != Some(StopKind::Kill);
+        let hook = self.vtable().has_stop && self.lifecycle().may_run_stop_hook();
         self.claim.ctx().close();
         // The phase is set first: a hook that panics is not run again.
-        self.engine().phase = Phase::Ended;
+        self.lifecycle().enter(Phase::Ended);
         if hook && let Some(outcome) = self.hook(Activity::StopHook) {
             self.stop_hook_ended(&outcome);
         }
@@ -533,7 +470,7 @@ impl Turn<'_> {
         if let Err(error) = outcome {
             log::hook_failed(&self.base().log_path(), "stop", &error);
         }
-        self.engine().phase = Phase::Ended;
+        self.lifecycle().enter(Phase::Ended);
     }
 
     /// Schedules a wakeup at `at`, replacing any previous one.

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::turn::Turn;
-use crate::actor::cell::{Cause, Due, Phase, log};
+use crate::actor::cell::{Due, log};
 use crate::actor::event::Lifecycle;
 use crate::actor::message::StopReason;
 use crate::actor::options::Passivation;
@@ -188,9 +188,7 @@ impl Turn<'_> {
                 idle.touched = true;
             }
             Leave::Now => {
-                let engine = self.engine();
-                let runs =
-                    engine.phase == Phase::Running && engine.stop.is_none() && !engine.is_suspended;
+                let runs = self.lifecycle().is_available();
                 let paused = self.idle().is_none_or(|idle| idle.paused);
                 if runs && !paused && !self.claim.is_parked() && self.poll_passivatable(now) {
                     self.passivate();
@@ -222,14 +220,10 @@ impl Turn<'_> {
     }
 
     fn passivate(&mut self) {
-        self.engine().cause = Some(Cause::Passivated);
         self.base()
             .event(|path, uid| Lifecycle::Passivated { path, uid });
-        self.enter(if self.vtable().has_passivate {
-            Phase::Passivating
-        } else {
-            Phase::Stopping
-        });
+        let has_hook = self.vtable().has_passivate;
+        self.lifecycle().passivate(has_hook);
     }
 
     /// Warns, once for each type, if passivation ends a timer that has not fired. A repeating timer

@@ -7,6 +7,7 @@
 //! closed before the state is dropped. Values are moved out of the cell before they are dropped, so a
 //! destructor that panics or sends to this actor never sees a partly dropped value.
 
+use crate::actor::cell::SystemMessage;
 use crate::actor::cell::lifecycle::failure::start_error;
 use crate::actor::cell::lifecycle::watchers::Watchers;
 use crate::actor::cell::log;
@@ -14,13 +15,11 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::deferred::{Deferred, DeferredQueue};
 use crate::actor::cell::services::{AnyFactory, Handoff, Tally};
 use crate::actor::cell::turn::Turn;
-use crate::actor::cell::{Cause, SystemMessage};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::SpawnError;
 use crate::actor::event::Lifecycle;
 use crate::actor::message::StopReason;
 use crate::actor::path::ActorPath;
-use crate::actor::refs::target::StopKind;
 use crate::actor::reply::{Reply, unhandled};
 use crate::actor::spawn::options::Options;
 use crate::base::panic::contain;
@@ -30,13 +29,7 @@ impl Turn<'_> {
     /// Terminates the actor. This is the last thing that its last turn does.
     pub(in crate::actor::cell) fn terminate(&mut self) {
         self.attach();
-        let engine = self.engine();
-        let reason = match engine.cause {
-            Some(Cause::Failed) => StopReason::Failed,
-            _ if engine.stop == Some(StopKind::Kill) => StopReason::Killed,
-            Some(Cause::Passivated) => StopReason::Passivated,
-            None => StopReason::Stopped,
-        };
+        let reason = self.lifecycle().stop_reason();
         // Before the handoff, which can start the grain's next activation and clear its mark.
         self.report_canceled_timer(reason);
         let mut handoff = self

@@ -24,9 +24,7 @@ use std::sync::atomic::AtomicU64;
 use super::{BODY, Base, Body, Cell, CellVTable, Head, body_of};
 use crate::actor::cell::services::{AnyFactory, Handoff};
 use crate::actor::cell::shared_extras::LazyExtras;
-use crate::actor::cell::{
-    Activity, Engine, Idle, Observation, OwnedExtras, Permits, Phase, Start, SystemMessage,
-};
+use crate::actor::cell::{Engine, Idle, Observation, OwnedExtras, SystemMessage};
 use crate::actor::context::Ctx;
 use crate::actor::error::SpawnError;
 use crate::actor::mailbox::policy::MailboxPolicy;
@@ -122,7 +120,7 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
         ..
     } = cell_init;
     let may_passivate = idle.is_some();
-    let engine = engine(
+    let engine = Engine::new(
         vtable,
         bound.as_deref(),
         observation.is_needed(),
@@ -188,41 +186,6 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
     let ctx = unsafe { &mut (*body).ctx };
     // SAFETY: the context was created for this cell, and is in its final place.
     unsafe { ctx.stays_here() };
-}
-
-/// The engine of a new actor.
-#[cfg_attr(not(debug_assertions), inline(always))]
-fn engine(
-    vtable: &CellVTable,
-    bound: Option<&MailboxPolicy>,
-    is_observed: bool,
-    may_passivate: bool,
-) -> Engine {
-    let has_locked_mailbox = bound.is_some_and(|bound| bound.side().is_some());
-    Engine {
-        phase: if vtable.has_startup {
-            Phase::New
-        } else {
-            Phase::after_start(vtable)
-        },
-        activity: Activity::Message,
-        stop: None,
-        cause: None,
-        start: if vtable.has_startup {
-            Start::First
-        } else {
-            Start::Complete
-        },
-        is_suspended: false,
-        state: 0,
-        has_locked_mailbox,
-        has_context: false,
-        needs_attention: has_locked_mailbox,
-        has_stopped_children: false,
-        may_passivate,
-        is_observed,
-        permits: Permits::new(bound.map_or(0, MailboxPolicy::batch)),
-    }
 }
 
 /// Terminates, on this thread, an actor that was never shared or run. Its handoff is not notified,
