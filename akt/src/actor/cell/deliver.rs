@@ -14,8 +14,8 @@ use super::message::AnyMessage;
 use super::turn::Turn;
 use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::call::requester::{Requester, Verdict};
+use crate::actor::cell::backlog::{Deferred, Origin, Position};
 use crate::actor::cell::log;
-use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 #[cfg(feature = "persistence")]
 use crate::actor::durable::Access;
@@ -63,10 +63,10 @@ impl Turn<'_> {
             mut message,
             mut origin,
         } = kept;
-        if origin.place >= Origin::AHEAD {
-            origin.place = match message.signal() {
-                Some(_) => 0,
-                None => self.extras().next_id(),
+        if origin.position.is_provisional() {
+            origin.position = match message.signal() {
+                Some(_) => Position::NEW,
+                None => Position::from_id(self.extras().next_id()),
             };
         }
         if message.signal().is_some() {
@@ -126,7 +126,7 @@ impl Turn<'_> {
                 self.release_permit(origin.permit);
                 return self.drop_context();
             };
-            if !self.admits(options, origin.place) || self.is_late(options, origin.place) {
+            if !self.admits(options, origin.position) || self.is_late(options, origin.position) {
                 if let Some(mut context) = self.extras().context.take() {
                     if let Some(requester) = requester {
                         context = context.with_requester(requester);

@@ -15,6 +15,7 @@
 //! allocated.
 
 mod authorize;
+mod backlog;
 mod base;
 mod budget;
 pub(crate) mod current;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::Phase;
-use super::pending::deferred::Origin;
+use super::backlog::Origin;
 use super::turn::Turn;
 use crate::actor::call::caller::{CallInfo, Caller};
 use crate::actor::call::message_context::MessageContext;

@@ -16,10 +16,10 @@ use super::lifecycle::state::LifecycleState;
 use super::metrics::CachedCounter;
 use super::raw::{Claim, Outcome};
 use super::{Activity, Base, CellVTable, Engine, OwnedExtras, Phase};
-use crate::actor::cell::log;
-use crate::actor::cell::pending::deferred::Deferred;
+use crate::actor::cell::backlog::Deferred;
 #[cfg(feature = "persistence")]
-use crate::actor::cell::pending::deferred::Origin;
+use crate::actor::cell::backlog::{Origin, Position, Reason};
+use crate::actor::cell::log;
 use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::Actor;
@@ -347,7 +347,7 @@ impl<'t> Turn<'t> {
         if let Some(kept) = kept.or_else(|| self.next_at_in_flight_limit()) {
             self.publish_waiting();
             #[cfg(feature = "persistence")]
-            self.enter_work(kept.origin.place);
+            self.enter_work(kept.origin.position.id());
             self.deliver_deferred(kept);
             #[cfg(feature = "persistence")]
             self.leave_work();
@@ -396,7 +396,10 @@ impl<'t> Turn<'t> {
         if self.lifecycle().stop().is_some() || self.engine().has_locked_mailbox {
             return;
         }
-        for _ in self.work_if_any().map_or(0, |work| work.ready.len())..limit {
+        for _ in self
+            .work_if_any()
+            .map_or(0, |work| work.backlog.count(Reason::Ready))..limit
+        {
             let Some(message) = self.claim.pop() else {
                 return;
             };
@@ -405,7 +408,7 @@ impl<'t> Turn<'t> {
                 None => self.engine().permits.of_dequeued(),
             };
             let mut origin = Origin::mailbox(permit);
-            origin.place = Origin::AHEAD + 1;
+            origin.position = Position::READ_AHEAD;
             self.queue_ready(Deferred { message, origin });
         }
     }

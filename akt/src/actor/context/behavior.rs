@@ -74,7 +74,7 @@ impl<A: Actor> Ctx<A> {
     ) -> Result<(), StashFull<A::Protocol>> {
         let limit = self.stash_limit();
         let message = call.into_message();
-        let place = self.next_id();
+        let id = self.next_id();
         let caller = self.caller();
         if self.stashed() >= limit {
             return Err(StashFull(Box::new(message)));
@@ -90,7 +90,7 @@ impl<A: Actor> Ctx<A> {
         } else {
             message.carry(Box::new(MessageContext::of_caller(caller)))
         };
-        self.work().stash_message(Box::new(Some(message)), place);
+        self.stash_message(Box::new(Some(message)), id);
         self.publish_stash();
         Ok(())
     }
@@ -98,7 +98,7 @@ impl<A: Actor> Ctx<A> {
     /// Requeues the oldest stashed message ahead of newer ones. Returns `false` if there is none.
     pub fn unstash(&mut self) -> bool {
         self.look();
-        let is_back = self.work().unstash();
+        let is_back = self.release_oldest_stashed();
         self.publish_stash();
         is_back
     }
@@ -106,7 +106,7 @@ impl<A: Actor> Ctx<A> {
     /// Requeues all stashed messages in order, ahead of newer ones, and returns their count.
     pub fn unstash_all(&mut self) -> usize {
         self.look();
-        let count = self.work().unstash_all();
+        let count = self.release_stashed();
         self.publish_stash();
         count
     }
@@ -114,7 +114,7 @@ impl<A: Actor> Ctx<A> {
     /// Returns the number of messages deferred by [`stash`](Self::stash) or by the current state.
     #[must_use]
     pub fn stashed(&mut self) -> usize {
-        self.work().stashed()
+        self.count_stashed()
     }
 }
 

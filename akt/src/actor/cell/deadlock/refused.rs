@@ -71,7 +71,7 @@ impl Turn<'_> {
         }
         let is_kept = self
             .work_if_any()
-            .is_some_and(|work| work.stashed() + work.waiting() > 0);
+            .is_some_and(|work| work.backlog.in_stash() + work.backlog.waiting() > 0);
         if is_kept || !self.claim.is_queue_empty() {
             return;
         }

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::Turn;
 use crate::actor::cell::{Activity, Phase, Timer, Wait};
 use crate::actor::durable::{Transient, Undone};
@@ -56,7 +57,7 @@ impl Turn<'_> {
             children: self.base().children().iter().map(AnyRef::uid).collect(),
         });
         if let Some(work) = self.work_if_any() {
-            savepoint.stashed = work.stash.places().collect();
+            savepoint.stashed = work.backlog.ids(Reason::Stashed).collect();
             work.timers.keep_displaced();
             work.canceled = Some(Box::default());
         }
@@ -206,7 +207,7 @@ impl Turn<'_> {
                         .canceled
                         .as_ref()
                         .is_some_and(|waits| !waits.is_empty())
-                    || work.stash.len() != savepoint.stashed.len()
+                    || work.backlog.count(Reason::Stashed) != savepoint.stashed.len()
             })
     }
 
@@ -259,13 +260,10 @@ impl Turn<'_> {
         let added = work.waits.numbers_after(savepoint.last_id).into_iter();
         let added: Vec<_> = added.filter_map(|id| work.end_wait(id)).collect();
 
-        let is_added = |place| savepoint.last_id < place && place < super::Origin::AHEAD;
-        let unstashed = work
-            .ready
-            .extract(|place| savepoint.stashed.contains(&place) || is_added(place));
-        work.stash.merge(unstashed);
-        let stashed = work.stash.extract(is_added);
-        let count = work.stashed();
+        let stashed = work
+            .backlog
+            .restore_stash(&savepoint.stashed, savepoint.last_id);
+        let count = work.backlog.in_stash();
         self.base().set_stashed(count);
         self.publish_waiting();
         self.discard_waits(added);

@@ -2,8 +2,8 @@
 
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::time_budget::TimeBudget;
+use crate::actor::cell::backlog::Origin;
 use crate::actor::cell::message::AnyMessage;
-use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::{Decision, Fact};
 use crate::actor::remoting::codec::decode_into;

@@ -4,6 +4,7 @@
 //! Any other message or work waits for the outcomes, and no transaction overtakes it.
 
 use super::with_envelope;
+use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::{Next, Turn};
 use crate::actor::durable::Until;
 
@@ -17,7 +18,7 @@ impl Turn<'_> {
         let gate = self.gate();
         let next = self
             .work_if_any()
-            .and_then(|work| work.ready.messages_mut().next());
+            .and_then(|work| work.backlog.ready_mut().next());
         let can_continue = gate.zip(next).map(|(gate, message)| {
             with_envelope(&mut **message, |call| gate.poll(Until::Chained(call))) == Some(true)
         });
@@ -40,9 +41,9 @@ impl Turn<'_> {
     fn must_wait_for_outcome(&mut self) -> bool {
         let has_other_work = self.work_if_any().is_some_and(|work| {
             work.exclusive > 0
-                || !(work.answers.is_empty()
-                    && work.behind_exclusive.is_empty()
-                    && work.at_in_flight_limit.is_empty())
+                || !work.answers.is_empty()
+                || work.backlog.has(Reason::BehindExclusive)
+                || work.backlog.has(Reason::InFlightLimit)
         });
         has_other_work
             // The hook's refusal is not held, so it could reveal uncommitted changes.

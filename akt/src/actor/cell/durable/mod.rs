@@ -19,9 +19,9 @@ pub(super) use self::start_work::StartWork;
 use self::trace::CommitTrace;
 pub(super) use self::vtable::DurableVTable;
 use super::authorize::Authorization;
+use super::backlog::{Deferred, Origin, Position, Reason};
 use super::message::AnyMessage;
 use super::observation::Running;
-use super::pending::deferred::{Deferred, Origin};
 use super::raw::Outcome;
 use super::turn::{Next, Turn};
 use super::{Activity, HookSlot, Parts, Phase, Step, log};
@@ -252,7 +252,7 @@ impl Turn<'_> {
         self.dequeue_ahead(STORE_PAGE);
         gate.look_up(&mut |visit| {
             if let Some(work) = self.work_if_any() {
-                for message in work.ready.messages_mut().take(STORE_PAGE) {
+                for message in work.backlog.ready_mut().take(STORE_PAGE) {
                     with_envelope(&mut **message, visit);
                 }
             }
@@ -265,14 +265,14 @@ impl Turn<'_> {
         let Some(gate) = self.gate() else {
             return;
         };
-        let stored = &mut self.extras().work.get_or_insert_default().stored_calls;
-        stored.push(call);
+        let backlog = &mut self.extras().work.get_or_insert_default().backlog;
+        backlog.defer(call, Reason::StoredCall);
         // Each reminder that is canceled or replaced while it waits leaves an empty envelope.
-        if stored.len().is_multiple_of(STORE_PAGE) {
-            for mut kept in std::mem::take(stored).take_all() {
+        if backlog.count(Reason::StoredCall).is_multiple_of(STORE_PAGE) {
+            for mut kept in backlog.take(Reason::StoredCall) {
                 let call = with_envelope(&mut *kept.message, |envelope| gate.peek(envelope));
                 if call.flatten().is_some() {
-                    stored.push(kept);
+                    backlog.defer(kept, Reason::StoredCall);
                 }
             }
         }
@@ -316,8 +316,8 @@ impl Turn<'_> {
 
     /// Makes a dequeued message the next one again.
     pub(super) fn put_back(&mut self, message: &mut dyn AnyMessage, mut origin: Origin) {
-        if origin.place == 0 {
-            origin.place = Origin::AHEAD;
+        if origin.position.is_new() {
+            origin.position = Position::PUT_BACK;
         }
         let kept = self.assign_position(message.boxed(), origin);
         self.queue_ready(kept);
@@ -621,17 +621,20 @@ impl Turn<'_> {
         self.dequeue_ahead(STORE_PAGE);
         #[cfg(feature = "cluster")]
         self.stay_deleted_unless_called();
-        let Some(work) = self.work_if_any().filter(|work| !work.ready.is_empty()) else {
+        let Some(work) = self
+            .work_if_any()
+            .filter(|work| work.backlog.has(Reason::Ready))
+        else {
             return false;
         };
         let is_wakeup =
             |call: &InboundCall| call.is_wake() || call.is_due() || call.is_task_report();
         let are_outdated = work
-            .ready
-            .messages_mut()
+            .backlog
+            .ready_mut()
             .all(|message| with_envelope(&mut **message, is_wakeup) == Some(true));
         if are_outdated {
-            drop(work.ready.extract(|_| true));
+            drop(work.backlog.take(Reason::Ready));
             self.publish_waiting();
         }
         are_outdated

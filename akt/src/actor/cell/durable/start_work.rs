@@ -11,6 +11,7 @@ use std::sync::{Arc, Weak};
 use super::abort::Behavior;
 use crate::actor::call::message_context::MessageToken;
 use crate::actor::cell::Work;
+use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::Access;
 use crate::actor::durable::ticket::TellLog;
@@ -75,7 +76,7 @@ impl Work {
             start.ids.retain(|id| {
                 self.waits.contains(*id)
                     || self.timers.has_number(*id)
-                    || self.ready.places().any(|place| place == *id)
+                    || self.backlog.ids(Reason::Ready).any(|ready| ready == *id)
             });
         }
     }
@@ -94,14 +95,17 @@ impl Turn<'_> {
     }
 
     /// Notes the wait or deferred message that is about to be handled.
-    pub(in crate::actor::cell) fn enter_work(&mut self, id: u64) {
+    pub(in crate::actor::cell) fn enter_work(&mut self, id: Option<u64>) {
         let Some(start) = self.start_work() else {
             return;
         };
-        if start.ids.contains(&id) {
+        if id.is_some_and(|id| start.ids.contains(&id)) {
             return self.enter_callback(false);
         }
-        if self.work_if_any().is_some_and(|work| work.stashed() > 0) {
+        if self
+            .work_if_any()
+            .is_some_and(|work| work.backlog.in_stash() > 0)
+        {
             let behavior = self.behavior();
             if let Some(start) = self.start_work() {
                 start.had_waiters |= behavior == start.initial;
@@ -145,7 +149,9 @@ impl Turn<'_> {
         }
         let last_id = self.extras().last_id;
         let behavior = self.behavior();
-        let has_stashed = self.work_if_any().is_some_and(|work| work.stashed() > 0);
+        let has_stashed = self
+            .work_if_any()
+            .is_some_and(|work| work.backlog.in_stash() > 0);
         if let Some(start) = self.start_work() {
             let is_awaited = !start.has_handled
                 || ((has_stashed || follows_hook)
@@ -228,9 +234,11 @@ impl Turn<'_> {
             return;
         };
         start.ids.extend(work.waits.numbers_after(callback.last_id));
-        start
-            .ids
-            .extend(work.ready.places().filter(|place| added.contains(place)));
+        start.ids.extend(
+            work.backlog
+                .ids(Reason::Ready)
+                .filter(|id| added.contains(id)),
+        );
         let is_ready = start.ready.as_ref() == Some(&behavior);
         let interrupted = start.interrupted.take_if(|_| is_ready);
         if callback.is_awaited && behavior != start.initial {

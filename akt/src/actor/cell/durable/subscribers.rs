@@ -12,8 +12,8 @@
 
 use std::sync::atomic::Ordering;
 
+use crate::actor::cell::backlog::{Deferred, Origin, Position, Reason};
 use crate::actor::cell::message::AnyMessage;
-use crate::actor::cell::pending::deferred::{Deferred, Origin};
 use crate::actor::cell::turn::Turn;
 use crate::actor::durable::{Access, Gate};
 use crate::actor::error::SendFault;
@@ -63,7 +63,7 @@ impl Turn<'_> {
             return;
         }
         let origin = Origin {
-            place: Origin::AHEAD + 1,
+            position: Position::READ_AHEAD,
             ..Origin::default()
         };
         for _ in 0..STORE_PAGE {
@@ -83,7 +83,7 @@ impl Turn<'_> {
             return;
         };
         let mut has_subscriber = false;
-        for message in work.ready.messages_mut() {
+        for message in work.backlog.ready_mut() {
             if !is_call(&mut **message, is_passive_or_outdated) {
                 return;
             }
@@ -103,10 +103,13 @@ impl Turn<'_> {
         }
         self.dequeue_ahead(STORE_PAGE);
         self.dequeue_passive_calls();
-        let Some(work) = self.work_if_any().filter(|work| !work.ready.is_empty()) else {
+        let Some(work) = self
+            .work_if_any()
+            .filter(|work| work.backlog.has(Reason::Ready))
+        else {
             return;
         };
-        let are_all_earlier = work.ready.messages_mut().all(|message| {
+        let are_all_earlier = work.backlog.ready_mut().all(|message| {
             is_call(&mut **message, |call| {
                 owner.is_from_earlier_subscriber(call)
             })
@@ -169,9 +172,9 @@ impl Turn<'_> {
         let Some(work) = self.work_if_any() else {
             return;
         };
-        for mut kept in std::mem::take(&mut work.ready).take_all() {
+        for mut kept in work.backlog.take(Reason::Ready) {
             if !is_call(&mut *kept.message, InboundCall::is_from_subscriber) {
-                work.ready.push(kept);
+                work.backlog.defer(kept, Reason::Ready);
                 continue;
             }
             drop(kept.message.take_context());

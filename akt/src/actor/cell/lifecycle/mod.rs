@@ -26,9 +26,9 @@ use std::fmt;
 use std::time::Duration;
 
 use super::{Activity, Due, Phase, SystemMessage};
+use crate::actor::cell::backlog::{Origin, Reason};
 use crate::actor::cell::deadlock;
 use crate::actor::cell::log;
-use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::raw::Outcome;
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::shared_extras::Order;
@@ -357,9 +357,7 @@ impl Turn<'_> {
             self.deliver_dequeued(&mut *message, permit);
         } else {
             let kept = self.assign_position(message, Origin::mailbox(permit));
-            let work = self.extras().work.get_or_insert_default();
-            work.after_drain.push(kept);
-            self.publish_waiting();
+            self.defer(kept, Reason::AfterDrain);
         }
         if self.claim.is_parked() {
             Next::Phase

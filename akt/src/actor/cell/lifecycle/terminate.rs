@@ -7,12 +7,14 @@
 //! closed before the state is dropped. Values are moved out of the cell before they are dropped, so a
 //! destructor that panics or sends to this actor never sees a partly dropped value.
 
+use std::collections::VecDeque;
+
 use crate::actor::cell::SystemMessage;
+use crate::actor::cell::backlog::{Deferred, Reason};
 use crate::actor::cell::lifecycle::failure::start_error;
 use crate::actor::cell::lifecycle::watchers::Watchers;
 use crate::actor::cell::log;
 use crate::actor::cell::message::AnyMessage;
-use crate::actor::cell::pending::deferred::{Deferred, DeferredQueue};
 use crate::actor::cell::services::{AnyFactory, Handoff, Tally};
 use crate::actor::cell::turn::Turn;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
@@ -88,7 +90,9 @@ impl Turn<'_> {
     /// Passes remaining messages to the handoff. Without one, they become dead letters and asks
     /// fail with `Stopped`.
     fn close_mailbox(&mut self, reason: StopReason, handoff: Option<&dyn Handoff>) {
-        let stashed = self.work_if_any().map(|work| work.stashed_places());
+        let stashed = self
+            .work_if_any()
+            .map(|work| work.backlog.positions_in_stash());
         let kept = self.take_deferred();
         let base = self.base();
         if let Some(bound) = &base.bound {
@@ -116,11 +120,11 @@ impl Turn<'_> {
             for Deferred {
                 mut message,
                 origin,
-            } in kept.take_all()
+            } in kept
             {
                 let is_stashed = stashed
                     .as_ref()
-                    .is_some_and(|all| all.contains(&origin.place));
+                    .is_some_and(|all| all.contains(&origin.position));
                 let why = if is_stashed {
                     DeadLetterReason::LeftInStash
                 } else {
@@ -142,16 +146,16 @@ impl Turn<'_> {
     }
 
     /// Takes the deferred messages, cancels all timers and drops other pending work.
-    fn take_deferred(&mut self) -> Option<DeferredQueue> {
+    fn take_deferred(&mut self) -> Option<VecDeque<Deferred>> {
         let mut work = self.extras_if_any()?.work.take()?;
         self.cancel_timers(&mut work);
         self.base().set_stashed(0);
         self.base().set_inside(0);
-        let mut kept = work.take_messages();
-        kept.merge(std::mem::take(&mut work.after_drain));
+        let mut backlog = work.take_backlog();
+        backlog.release(Reason::AfterDrain);
         // User destructors may panic.
         contain(|| drop(work));
-        Some(kept)
+        Some(backlog.take(Reason::Ready))
     }
 
     /// Takes the watchers and the spawner's reply.

@@ -5,7 +5,7 @@
 //! only newer messages, so deferred ones go first. A locked mailbox takes them back, because
 //! priority or sender fairness may favor a newer message.
 
-use crate::actor::cell::pending::deferred::{Deferred, Origin};
+use crate::actor::cell::backlog::{Deferred, Origin, Reason};
 use crate::actor::cell::turn::Turn;
 
 impl Turn<'_> {
@@ -21,24 +21,22 @@ impl Turn<'_> {
             Some(number) => self.is_exclusive() && self.runs_callback(number),
             None => {
                 self.is_exclusive()
-                    || (origin.place == 0
+                    || (origin.position.is_new()
                         && self
                             .work_if_any()
-                            .is_some_and(|work| !work.at_in_flight_limit.is_empty()))
+                            .is_some_and(|work| work.backlog.has(Reason::InFlightLimit)))
             }
         }
     }
 
     /// Defers a signal behind the messages that must precede it.
     pub(in crate::actor::cell) fn defer_signal(&mut self, kept: Deferred) {
-        let is_exclusive = self.is_exclusive();
-        let work = self.extras().work.get_or_insert_default();
-        if is_exclusive {
-            work.behind_exclusive.push(kept);
+        let reason = if self.is_exclusive() {
+            Reason::BehindExclusive
         } else {
-            work.at_in_flight_limit.push(kept);
-        }
-        self.publish_waiting();
+            Reason::InFlightLimit
+        };
+        self.defer(kept, reason);
     }
 
     /// Returns deferred messages to a locked mailbox after an exclusive request, and reports
@@ -53,34 +51,35 @@ impl Turn<'_> {
         can_resume
     }
 
-    /// Moves messages from `behind_exclusive` into the mailbox if it is a locked one, and otherwise to
-    /// `ready`.
+    /// Moves the messages behind an exclusive request into the mailbox if it is a locked one, and
+    /// otherwise makes them ready.
     pub(in crate::actor::cell) fn requeue_behind_exclusive(&mut self) {
-        let bound = self.base().bound.clone();
+        let side = self.locked_mailbox();
         let me = self.base().uid;
         let Some(work) = self.work_if_any() else {
             return;
         };
-        let mut deferred = std::mem::take(&mut work.behind_exclusive);
-        let Some(side) = bound.as_ref().and_then(|bound| bound.side()) else {
-            return work.ready.merge(deferred);
+        let Some(side) = side else {
+            work.backlog.release(Reason::BehindExclusive);
+            return;
         };
+        let mut deferred = work.backlog.take(Reason::BehindExclusive);
         // A stored call must not return to a mailbox that could drop it. That mailbox is FIFO, so the
         // order is the same if the messages before the call stay out too.
         let last_stored = deferred
-            .messages_mut()
-            .rposition(|message| side.drops_oldest() && message.is_stored_call());
+            .iter_mut()
+            .rposition(|kept| side.drops_oldest() && kept.message.is_stored_call());
         let mut taken = Vec::with_capacity(deferred.len());
-        for (index, kept) in deferred.take_all().enumerate() {
+        for (index, kept) in deferred.into_iter().enumerate() {
             if last_stored.is_some_and(|last| index <= last) {
-                work.ready.push(kept);
+                work.backlog.defer(kept, Reason::Ready);
                 continue;
             }
             // Unstashed messages and timer ticks hold no permit and precede the mailbox.
             match kept.origin.permit {
                 Some(permit) => taken.push((kept.message, permit)),
                 None if kept.message.signal().is_some() => taken.push((kept.message, 0)),
-                None => work.ready.push(kept),
+                None => work.backlog.defer(kept, Reason::Ready),
             }
         }
         side.take_back(taken, me);

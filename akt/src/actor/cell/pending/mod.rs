@@ -1,42 +1,24 @@
 //! Pending work outside the mailbox: deferred messages, replies and timers.
 //!
-//! ```text
-//!   mailbox ──┬──▶ handler ◀── ready ◀─┬── stash               by `ctx.unstash()`
-//!             │       ▲                └── wrong_state, stored_calls
-//!             │       │                                        when the behavior state changes
-//!             │       ├── behind_exclusive                     when no exclusive request remains (*)
-//!             │       └── at_in_flight_limit                   when below the limit
-//!             └──▶ after_drain                                 never handled
-//! ```
-//!
-//! Messages in `ready` are handled before the mailbox. A message gets a sequence number (`place`)
-//! when it is first deferred, which preserves order however often it is deferred again.
-//!
-//! (*) Messages from a locked mailbox return to it, to be ordered among newer ones.
-//!
-//! Stashed and postponed messages share the stash limit. Other deferred messages keep their mailbox
-//! permits, so the mailbox's capacity, if any, bounds them.
-//!
-//! A deferred reminder or durable send is never dropped while the actor runs: it would be read from
-//! the store again, after later ones. Only the oldest are read, which bounds their number.
+//! The [backlog](super::backlog) holds the deferred messages and their order. This module decides
+//! whether a message must wait, and why.
 //!
 //! Callbacks may stash, ask and cancel, so they are removed before they run, with no queue
 //! borrowed. A panic leaves the queues consistent, because no user code runs while one is being
 //! modified.
 
-pub(super) mod deferred;
 pub(super) mod exclusive;
 pub(crate) mod in_flight;
 pub(super) mod timers;
 
 use std::any::{Any, TypeId};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::Parts;
 use super::message::AnyMessage;
+use crate::actor::cell::backlog::{Backlog, Deferred, Origin, Position, Reason};
 use crate::actor::cell::deadlock::request::Open;
-use crate::actor::cell::pending::deferred::{Deferred, DeferredQueue, Origin};
 use crate::actor::cell::pending::timers::Timers;
 use crate::actor::cell::turn::Turn;
 use crate::actor::context::Ctx;
@@ -76,21 +58,7 @@ pub(crate) struct Wait {
 /// An actor's deferred messages, pending requests and timers.
 #[derive(Default)]
 pub(crate) struct Work {
-    /// To be handled before the mailbox.
-    pub(super) ready: DeferredQueue,
-    /// Deferred during an exclusive request. These keep their mailbox permits.
-    pub(super) behind_exclusive: DeferredQueue,
-    /// Messages for deferred-reply handlers, held at the in-flight limit. These keep their permits.
-    pub(super) at_in_flight_limit: DeferredQueue,
-    /// Messages that arrived after a drain began and will not be handled. These keep their permits.
-    pub(super) after_drain: DeferredQueue,
-    /// Deferred until the behavior state changes.
-    pub(super) wrong_state: DeferredQueue,
-    /// Stored calls that wait for a state change outside the stash, because it is full or their
-    /// handlers do not use it. They remain in the store, so they do not prevent passivation.
-    pub(super) stored_calls: DeferredQueue,
-    /// Deferred by `ctx.stash(…)`.
-    pub(super) stash: DeferredQueue,
+    pub(super) backlog: Backlog,
     /// The states under the current one.
     pub(crate) states: Vec<u8>,
     /// The previous behavior state, until the state-change hook runs.
@@ -110,7 +78,7 @@ pub(crate) struct Work {
 impl Work {
     /// Returns `true` if pending work precedes the next mailbox message.
     fn is_urgent(&self, has_options: bool) -> bool {
-        !self.ready.is_empty()
+        self.backlog.has(Reason::Ready)
             || !self.answers.is_empty()
             || self.can_resume()
             || (self.exclusive > 0 && !has_options)
@@ -118,22 +86,12 @@ impl Work {
 
     /// Returns `true` if messages deferred by an exclusive request can now be handled.
     pub(super) fn can_resume(&self) -> bool {
-        self.exclusive == 0 && !self.behind_exclusive.is_empty()
+        self.exclusive == 0 && self.backlog.has(Reason::BehindExclusive)
     }
 
-    /// Takes the oldest deferred message that is ready, from `ready` or `behind_exclusive`.
+    /// Takes the oldest deferred message that can be handled now.
     pub(super) fn next_ready(&mut self) -> Option<Deferred> {
-        let deferred = self
-            .behind_exclusive
-            .first_place()
-            .filter(|_| self.exclusive == 0);
-        let front = self.ready.first_place();
-        let row = match (deferred, front) {
-            (Some(deferred), Some(front)) if deferred < front => &mut self.behind_exclusive,
-            (Some(_), None) => &mut self.behind_exclusive,
-            _ => &mut self.ready,
-        };
-        row.pop()
+        self.backlog.next(self.exclusive > 0)
     }
 
     /// Returns `true` if a request or pipe is outstanding.
@@ -143,49 +101,7 @@ impl Work {
 
     /// Returns `true` if pending work prevents passivation.
     pub(super) fn prevents_passivation(&self) -> bool {
-        self.has_outstanding()
-            || !(self.ready.is_empty()
-                && self.behind_exclusive.is_empty()
-                && self.at_in_flight_limit.is_empty())
-            || self.stashed() > 0
-    }
-
-    /// Returns the number of stashed and postponed messages.
-    pub(crate) fn stashed(&self) -> usize {
-        self.stash.len() + self.wrong_state.len()
-    }
-
-    /// Returns the number of deferred messages outside the stash.
-    pub(super) fn waiting(&self) -> usize {
-        self.ready.len()
-            + self.behind_exclusive.len()
-            + self.at_in_flight_limit.len()
-            + self.after_drain.len()
-    }
-
-    /// Stashes a message.
-    pub(crate) fn stash_message(&mut self, message: Box<dyn AnyMessage>, place: u64) {
-        self.stash.push(Deferred::new(message, place));
-    }
-
-    /// Unstashes the oldest message.
-    pub(crate) fn unstash(&mut self) -> bool {
-        let first = self.stash.pop();
-        first.map(|first| self.ready.push(first)).is_some()
-    }
-
-    /// Unstashes all messages and returns their number.
-    pub(crate) fn unstash_all(&mut self) -> usize {
-        let all = std::mem::take(&mut self.stash);
-        let count = all.len();
-        self.ready.merge(all);
-        count
-    }
-
-    /// Requeues postponed messages after a state change.
-    pub(crate) fn state_changed(&mut self) {
-        self.ready.merge(std::mem::take(&mut self.wrong_state));
-        self.ready.merge(std::mem::take(&mut self.stored_calls));
+        self.has_outstanding() || self.backlog.has_unhandled() || self.backlog.in_stash() > 0
     }
 
     /// Removes a wait. If it was the last exclusive one, deferred messages resume at the next
@@ -208,24 +124,13 @@ impl Work {
         None
     }
 
-    /// Returns the sequence numbers of stashed and postponed messages.
-    pub(super) fn stashed_places(&self) -> BTreeSet<u64> {
-        let all = self.stash.places().chain(self.wrong_state.places());
-        all.collect()
-    }
-
-    /// Takes the deferred messages in order, except those in `after_drain`. Ticks are dropped, because
-    /// timers end with the state that set them.
-    pub(super) fn take_messages(&mut self) -> DeferredQueue {
-        let mut all = std::mem::take(&mut self.ready);
-        all.merge(std::mem::take(&mut self.behind_exclusive));
-        all.merge(std::mem::take(&mut self.at_in_flight_limit));
-        all.merge(std::mem::take(&mut self.wrong_state));
-        all.merge(std::mem::take(&mut self.stored_calls));
-        all.merge(std::mem::take(&mut self.stash));
-        let messages = all.without_ticks();
-        all.take_all().for_each(|mut tick| tick.message.discard());
-        messages
+    /// Takes the backlog, [reset](Backlog::reset) for a new state.
+    pub(super) fn take_backlog(&mut self) -> Backlog {
+        let mut backlog = std::mem::take(&mut self.backlog);
+        for mut tick in backlog.reset() {
+            tick.message.discard();
+        }
+        backlog
     }
 }
 
@@ -242,11 +147,31 @@ impl<A> Ctx<A> {
 
     /// Queues a message ahead of the mailbox.
     pub(crate) fn handle_next(&mut self, message: Box<dyn AnyMessage>) {
-        let place = self.next_id();
-        let work = self.work();
-        work.ready.push(Deferred::new(message, place));
+        let message = Deferred::new(message, Position::from_id(self.next_id()));
+        self.work().backlog.defer(message, Reason::Ready);
         self.publish_stash();
         self.look();
+    }
+
+    /// Stashes a message with an ID from [`next_id`](Self::next_id).
+    pub(crate) fn stash_message(&mut self, message: Box<dyn AnyMessage>, id: u64) {
+        let message = Deferred::new(message, Position::from_id(id));
+        self.work().backlog.defer(message, Reason::Stashed);
+    }
+
+    /// Makes the oldest stashed message ready. Returns `false` if there is none.
+    pub(crate) fn release_oldest_stashed(&mut self) -> bool {
+        self.work().backlog.unstash_oldest()
+    }
+
+    /// Makes all stashed messages ready, and returns their number.
+    pub(crate) fn release_stashed(&mut self) -> usize {
+        self.work().backlog.release(Reason::Stashed)
+    }
+
+    /// Returns the number of messages that count against the stash limit.
+    pub(crate) fn count_stashed(&mut self) -> usize {
+        self.work().backlog.in_stash()
     }
 
     /// Returns the capacity of the stash.
@@ -259,7 +184,9 @@ impl<A> Ctx<A> {
     /// Publishes the numbers of stashed and deferred messages.
     pub(crate) fn publish_stash(&mut self) {
         let work = self.extras_of_cell().1.work.as_ref();
-        let (stashed, waiting) = work.map_or((0, 0), |work| (work.stashed(), work.waiting()));
+        let (stashed, waiting) = work.map_or((0, 0), |work| {
+            (work.backlog.in_stash(), work.backlog.waiting())
+        });
         self.base().set_stashed(stashed);
         self.base().set_inside(waiting);
     }
@@ -273,7 +200,8 @@ impl<A> Ctx<A> {
             work.previous_state.get_or_insert(before);
         }
         if let Some(work) = &mut extras.work {
-            work.state_changed();
+            work.backlog.release(Reason::WrongState);
+            work.backlog.release(Reason::StoredCall);
             #[cfg(feature = "persistence")]
             if let Some(start) = &mut work.start {
                 start.note_state_set();
@@ -288,7 +216,7 @@ impl<A> Ctx<A> {
 impl Turn<'_> {
     /// Publishes the number of deferred messages.
     pub(super) fn publish_waiting(&mut self) {
-        let waiting = self.work_if_any().map_or(0, |work| work.waiting());
+        let waiting = self.work_if_any().map_or(0, |work| work.backlog.waiting());
         self.base().set_inside(waiting);
     }
 
@@ -308,11 +236,9 @@ impl Turn<'_> {
 
     /// Returns `true` if deferred messages or messages in a locked mailbox remain to be handled.
     pub(super) fn has_waiting_messages(&mut self) -> bool {
-        self.work_if_any().is_some_and(|work| {
-            !(work.ready.is_empty()
-                && work.behind_exclusive.is_empty()
-                && work.at_in_flight_limit.is_empty())
-        }) || self.locked_mailbox().is_some_and(|side| side.len() > 0)
+        self.work_if_any()
+            .is_some_and(|work| work.backlog.has_unhandled())
+            || self.locked_mailbox().is_some_and(|side| side.len() > 0)
     }
 
     /// Returns `true` if the last callback requested a stop or reported a failure.
@@ -336,31 +262,29 @@ impl Turn<'_> {
         self.work_if_any().is_some_and(|work| work.exclusive > 0)
     }
 
-    /// Returns `true` if a message can be handled now. `place` is its sequence number, or 0 if it
-    /// was never deferred.
-    pub(super) fn admits(&mut self, options: HandlerOptions, place: u64) -> bool {
+    /// Returns `true` if a message can be handled now.
+    pub(super) fn admits(&mut self, options: HandlerOptions, position: Position) -> bool {
         if self.vtable().takes_all {
             return true;
         }
         let state = self.engine().state;
         (options.states >> state) & 1 == 1
             && (options.reentrant || !self.is_exclusive())
-            && (!options.later || !self.waits_for_capacity(place))
+            && (!options.later || !self.waits_for_capacity(position))
             && (!options.blocking || self.may_block())
     }
 
     /// Returns `true` for a non-reentrant message that arrived after a drain began.
-    pub(super) fn is_late(&mut self, options: HandlerOptions, place: u64) -> bool {
-        place == 0 && !options.reentrant && self.is_past_drain()
+    pub(super) fn is_late(&mut self, options: HandlerOptions, position: Position) -> bool {
+        position.is_new() && !options.reentrant && self.is_past_drain()
     }
 
     /// Returns `true` if a deferred-reply message must wait for in-flight capacity, or behind older
     /// ones. Those may still be queued although capacity has just been freed.
-    fn waits_for_capacity(&mut self, place: u64) -> bool {
-        let first = self
-            .work_if_any()
-            .and_then(|work| work.at_in_flight_limit.first_place());
-        first.is_some_and(|first| place == 0 || first < place) || !self.has_in_flight_capacity()
+    fn waits_for_capacity(&mut self, position: Position) -> bool {
+        let work = self.work_if_any();
+        work.is_some_and(|work| work.backlog.has_older(Reason::InFlightLimit, position))
+            || !self.has_in_flight_capacity()
     }
 
     /// Defers or rejects a message that cannot be handled now.
@@ -371,30 +295,22 @@ impl Turn<'_> {
         origin: Origin,
     ) {
         let state = self.engine().state;
-        let is_late = self.is_late(options, origin.place);
-        let place = origin.place;
+        let fits_state = (options.states >> state) & 1 == 1;
         let mut kept = self.assign_position(message, origin);
-        if is_late {
-            let work = self.extras().work.get_or_insert_default();
-            work.after_drain.push(kept);
-            return self.publish_waiting();
+        if self.is_late(options, origin.position) {
+            return self.defer(kept, Reason::AfterDrain);
         }
-        if (options.states >> state) & 1 == 1 && !options.reentrant && self.is_exclusive() {
-            let work = self.extras().work.get_or_insert_default();
-            work.behind_exclusive.push(kept);
-            return self.publish_waiting();
+        if fits_state && !options.reentrant && self.is_exclusive() {
+            return self.defer(kept, Reason::BehindExclusive);
         }
-        if (options.states >> state) & 1 == 1 && options.later && self.waits_for_capacity(place) {
-            let work = self.extras().work.get_or_insert_default();
-            work.at_in_flight_limit.push(kept);
+        if fits_state && options.later && self.waits_for_capacity(origin.position) {
             // There may be capacity for the oldest one.
             self.engine().needs_attention = true;
-            return self.publish_waiting();
+            return self.defer(kept, Reason::InFlightLimit);
         }
         self.release_permit(kept.origin.permit.take());
-        if (options.states >> state) & 1 == 1 {
-            self.defer_to_blocking_thread(kept);
-            return;
+        if fits_state {
+            return self.defer_to_blocking_thread(kept);
         }
         #[cfg(feature = "persistence")]
         if kept.message.is_stored_call()
@@ -406,9 +322,9 @@ impl Turn<'_> {
             WrongStatePolicy::Stash => {
                 let limit = self.stash_limit();
                 let work = self.extras().work.get_or_insert_default();
-                if work.stashed() < limit {
-                    work.wrong_state.push(kept);
-                    let stashed = work.stashed();
+                if work.backlog.in_stash() < limit {
+                    work.backlog.defer(kept, Reason::WrongState);
+                    let stashed = work.backlog.in_stash();
                     self.base().set_stashed(stashed);
                     return;
                 }
@@ -432,29 +348,34 @@ impl Turn<'_> {
         }
     }
 
-    /// Assigns a sequence number to a message that has none.
+    /// Assigns a position to a message that has none.
     pub(super) fn assign_position(
         &mut self,
         message: Box<dyn AnyMessage>,
         mut origin: Origin,
     ) -> Deferred {
-        if origin.place == 0 {
-            origin.place = self.extras().next_id();
+        if origin.position.is_new() {
+            origin.position = Position::from_id(self.extras().next_id());
         }
         Deferred { message, origin }
     }
 
+    /// Adds a message to those that count as part of the mailbox.
+    pub(super) fn defer(&mut self, kept: Deferred, reason: Reason) {
+        let work = self.extras().work.get_or_insert_default();
+        work.backlog.defer(kept, reason);
+        self.publish_waiting();
+    }
+
     /// Queues a message ahead of the mailbox.
     pub(super) fn queue_ready(&mut self, kept: Deferred) {
-        let work = self.extras().work.get_or_insert_default();
-        work.ready.push(kept);
         self.engine().needs_attention = true;
-        self.publish_waiting();
+        self.defer(kept, Reason::Ready);
     }
 
     /// Returns `true` if the next message from a locked mailbox may need to keep its permit.
     pub(super) fn may_keep_permit(&mut self) -> bool {
-        self.vtable().has_options && (self.is_exclusive() || self.waits_for_capacity(0))
+        self.vtable().has_options && (self.is_exclusive() || self.waits_for_capacity(Position::NEW))
     }
 
     /// Returns `true` below the in-flight limit. Otherwise the actor is woken when capacity is
@@ -471,7 +392,7 @@ impl Turn<'_> {
     /// Returns `true` if a message held at the in-flight limit can now be handled.
     fn can_resume_in_flight(&mut self) -> bool {
         self.work_if_any()
-            .is_some_and(|work| !work.at_in_flight_limit.is_empty() && work.exclusive == 0)
+            .is_some_and(|work| work.backlog.has(Reason::InFlightLimit) && work.exclusive == 0)
             && self.has_in_flight_capacity()
     }
 
@@ -481,7 +402,7 @@ impl Turn<'_> {
             return None;
         }
         self.work_if_any()
-            .and_then(|work| work.at_in_flight_limit.pop())
+            .and_then(|work| work.backlog.next_at_in_flight_limit())
     }
 
     /// Releases a message's mailbox permit.
@@ -559,7 +480,7 @@ impl Turn<'_> {
             return true;
         }
         #[cfg(feature = "persistence")]
-        self.enter_work(id);
+        self.enter_work(Some(id));
         self.run_callback(|parts| (wait.then)(parts, answer));
         true
     }
@@ -574,13 +495,11 @@ impl Turn<'_> {
         let Some(mut work) = self.extras_if_any().and_then(|extras| extras.work.take()) else {
             return;
         };
-        let ready = work.take_messages();
-        let after_drain = std::mem::take(&mut work.after_drain);
+        let backlog = work.take_backlog();
         self.cancel_timers(&mut work);
-        if !ready.is_empty() || !after_drain.is_empty() {
+        if backlog.waiting() > 0 {
             let fresh = Work {
-                ready,
-                after_drain,
+                backlog,
                 ..Work::default()
             };
             self.extras().work = Some(Box::new(fresh));

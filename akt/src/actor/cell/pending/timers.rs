@@ -11,8 +11,8 @@ use std::panic::resume_unwind;
 use std::time::Duration;
 
 use crate::actor::cell::Parts;
+use crate::actor::cell::backlog::Origin;
 use crate::actor::cell::message::AnyMessage;
-use crate::actor::cell::pending::deferred::Origin;
 use crate::actor::cell::services::{Services, TimerEvent};
 use crate::actor::cell::turn::Turn;
 use crate::base::catch_up::MissedTickPolicy;

@@ -22,6 +22,7 @@ use super::current::Entered;
 use super::future::Slot;
 use super::waker::waker;
 use super::{Base, Cell, Claim};
+use crate::actor::cell::backlog::Position;
 use crate::actor::cell::turn::{Exit, Next, Turn};
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::catch;
@@ -176,7 +177,8 @@ unsafe fn handle<A: Actor>(turn: &mut Turn<'_>, message: Popped<A::Protocol>) {
     let peeked = unsafe { message.peek() };
     let is_plain = !peeked.is_special()
         && const { A::DURABILITY.is_none() && !A::HAS_CALL }
-        && (!A::Protocol::MANNERS || inspect(turn, |turn| turn.admits(peeked.manner(), 0)))
+        && (!A::Protocol::MANNERS
+            || inspect(turn, |turn| turn.admits(peeked.manner(), Position::NEW)))
         && turn.claim.has_state()
         && (!turn.claim.engine().is_observed
             || inspect(turn, |turn| turn.count_plain(peeked.method())));
