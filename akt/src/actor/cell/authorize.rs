@@ -1,5 +1,7 @@
 //! Runs an actor's `#[on(call)]` hook.
 
+use std::ops::ControlFlow;
+
 use super::message::AnyMessage;
 use super::turn::Turn;
 use crate::actor::call::caller::{CallInfo, Caller};
@@ -28,10 +30,10 @@ impl Turn<'_> {
             return Authorization::Granted;
         }
         if let Some(call) = message.take_inbound() {
-            #[cfg(feature = "persistence")]
-            if call.is_envelope() && self.vtable().is_durable() {
-                return self.authorize_envelope(message, call);
-            }
+            let call = match self.intercept_authorization(message, call) {
+                ControlFlow::Break(authorization) => return authorization,
+                ControlFlow::Continue(call) => call,
+            };
             if !decode_into(message, *call, self.base()) {
                 return Authorization::Refused;
             }

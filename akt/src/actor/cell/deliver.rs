@@ -17,8 +17,6 @@ use crate::actor::call::requester::{Requester, Verdict};
 use crate::actor::cell::backlog::{Deferred, Origin, Position};
 use crate::actor::cell::log;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-#[cfg(feature = "persistence")]
-use crate::actor::durable::Access;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::message::Signal;
 use crate::actor::options::HandlerOptions;
@@ -85,23 +83,14 @@ impl Turn<'_> {
             // Its caller already has the error.
             return message.discard();
         }
-        #[cfg(all(feature = "cluster", feature = "persistence"))]
-        if self.vtable().is_durable() {
-            self.note_sender(message, origin);
-        }
-        #[cfg(feature = "persistence")]
-        if self.vtable().is_durable()
-            && (self.leave_to_successor(message, origin)
-                || self.defer_for_verification(message, origin)
-                || self.withhold(message, origin)
-                || self.defer_for_gate(message, origin))
-        {
+        if self.intercept(message, origin) {
             return;
         }
         let context = match message.take_inbound() {
-            #[cfg(feature = "cluster")]
-            Some(call) if call.is_subscription() => return self.subscribe(*call, origin),
             Some(call) => {
+                let Some(call) = self.intercept_call(call, origin) else {
+                    return;
+                };
                 let context = call.context_with_caller();
                 message.set_inbound(call);
                 context
@@ -168,9 +157,7 @@ impl Turn<'_> {
     /// Returns the handler's options. That requires decoding a remote call, which may fail.
     fn options_of(&mut self, message: &mut dyn AnyMessage) -> Option<HandlerOptions> {
         match message.take_inbound() {
-            #[cfg(feature = "persistence")]
-            Some(call) if self.vtable().is_durable() && call.is_envelope() => {
-                let options = self.envelope_options(&call);
+            Some(call) if let Some(options) = self.options_in_envelope(&call) => {
                 message.set_inbound(call);
                 Some(options)
             }
@@ -208,11 +195,7 @@ impl Turn<'_> {
     #[cold]
     pub(super) fn refuse_overloaded(&mut self, message: &mut dyn AnyMessage, origin: &Origin) {
         self.release_permit(origin.permit);
-        #[cfg(feature = "persistence")]
-        self.base()
-            .count(crate::actor::meter::Measure::CALL_REFUSED);
-        #[cfg(feature = "persistence")]
-        self.return_unused_turn();
+        self.after_overload();
         drop(message.take_context());
         let fault = SendFault::Overloaded.into();
         match message.take_inbound() {
@@ -237,13 +220,7 @@ impl Turn<'_> {
         if authorization == Authorization::Refused {
             return;
         }
-        #[cfg(feature = "persistence")]
-        if self.vtable().is_durable() {
-            return self.dispatch_step(message, authorization);
-        }
-        self.run_handler(message);
-        #[cfg(feature = "cluster")]
-        self.after_handler();
+        self.around_handler(message, authorization);
     }
 
     pub(super) fn run_handler(&mut self, message: &mut dyn AnyMessage) {
@@ -260,15 +237,7 @@ impl Turn<'_> {
             {
                 return;
             }
-            #[cfg(feature = "cluster")]
-            if !message.is_read_only() {
-                self.note_change();
-            }
-            running = self.observe(message);
-            #[cfg(feature = "persistence")]
-            if vtable.is_durable() {
-                self.trace_step(running.as_ref());
-            }
+            running = self.around_observation(message, Self::observe);
         }
         if !self.claim.dispatch(message) {
             drop(running);
@@ -297,22 +266,10 @@ impl Turn<'_> {
 
     /// Runs a callback in the actor.
     pub(super) fn run_callback(&mut self, run: impl FnOnce(Parts<'_>)) {
-        #[cfg(feature = "persistence")]
-        let step = self
-            .vtable()
-            .is_durable()
-            .then(|| self.open_step(Access::Write));
-        if let Some(parts) = self.claim.parts() {
-            run(parts);
-        }
-        #[cfg(feature = "cluster")]
-        {
-            self.note_change();
-            self.after_handler();
-        }
-        #[cfg(feature = "persistence")]
-        if step.is_some() {
-            drop(self.end_step(Ok(())));
-        }
+        self.around_callback(|turn| {
+            if let Some(parts) = turn.claim.parts() {
+                run(parts);
+            }
+        });
     }
 }

@@ -136,7 +136,7 @@ pub(super) struct Observer {
     /// Whether the actor's extras were allocated only for `pending`.
     owns_extras: bool,
     #[cfg(feature = "cluster")]
-    pub(super) subscribed: Option<super::subscribers::Subscribed>,
+    pub(super) subscribed: Option<super::hosted::subscribers::Subscribed>,
 }
 
 impl Observer {

@@ -4,8 +4,10 @@
 //!
 //! - `lifecycle` starts, restarts and stops the actor.
 //! - `deliver` takes a message to its handler.
-//! - `pending` holds deferred messages, requests and timers.
+//! - `pending` defers messages, and holds requests and timers.
+//! - `backlog` keeps the deferred messages in order.
 //! - `deadlock` detects wait cycles.
+//! - `hosted` adds what durable actors and grains need.
 //!
 //! All of that is safe code. `raw` alone holds the pointer to the cell, and releases the actor.
 //!
@@ -21,10 +23,9 @@ mod budget;
 pub(crate) mod current;
 pub(crate) mod deadlock;
 mod deliver;
-#[cfg(feature = "persistence")]
-mod durable;
 mod engine;
 mod enqueue;
+mod hosted;
 mod lifecycle;
 mod log;
 pub(crate) mod message;
@@ -36,8 +37,6 @@ mod permits;
 mod raw;
 pub(crate) mod services;
 mod shared_extras;
-#[cfg(feature = "cluster")]
-pub(crate) mod subscribers;
 mod system_queue;
 mod turn;
 
@@ -56,7 +55,11 @@ use owned_extras::{Due, OwnedExtras};
 use shared_extras::Order;
 
 #[cfg(feature = "cluster")]
-pub(crate) use lifecycle::eviction::{EvictionOutcome, EvictionRequest, EvictionScope};
+pub(crate) use hosted::{
+    HostedMessage,
+    eviction::{EvictionOutcome, EvictionRequest, EvictionScope},
+    subscribers,
+};
 pub(crate) use lifecycle::passivation::{Idle, Leave};
 pub(crate) use lifecycle::watchers::{Watcher, notify};
 pub(crate) use metrics::Observation;
@@ -96,17 +99,8 @@ pub(crate) enum SystemMessage {
     },
     /// Control passivation.
     Leave(Leave),
-    /// Stop a grain's activation if it is idle.
     #[cfg(feature = "cluster")]
-    Evict(Arc<EvictionRequest>),
-    /// The grain had subscribers before this activation.
-    #[cfg(feature = "cluster")]
-    Subscribed,
-    /// Drain a moving grain once its pipes have ended.
-    #[cfg(feature = "cluster")]
-    Depart,
-    #[cfg(feature = "cluster")]
-    InterruptPipes,
+    Hosted(HostedMessage),
     /// An ask failed with a deadlock error, and its queued message must be discarded.
     Refused,
     /// Metrics were turned on after the actor was spawned.

@@ -28,7 +28,7 @@ pub(super) struct OwnedExtras {
     /// The queue position at which a drain ends.
     pub(super) drain: Option<Mark>,
     #[cfg(feature = "cluster")]
-    pub(super) departure: Option<super::lifecycle::departure::Departure>,
+    pub(super) departure: Option<super::hosted::departure::Departure>,
     /// Takes the messages that are left when the actor ends, instead of the dead letters.
     pub(super) handoff: Option<Box<dyn Handoff>>,
     /// The wakeup for a restart backoff or hook timeout.
@@ -53,7 +53,7 @@ pub(super) struct OwnedExtras {
     /// Per-message instrumentation.
     pub(super) observer: Option<Box<Observer>>,
     #[cfg(feature = "persistence")]
-    pub(super) session: Option<Box<super::durable::Session>>,
+    pub(super) session: Option<Box<super::hosted::durable::Session>>,
 }
 
 /// A scheduled wakeup.

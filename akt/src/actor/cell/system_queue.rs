@@ -72,16 +72,7 @@ impl Turn<'_> {
             SystemMessage::Late { id } => self.queue_answer(id, None),
             SystemMessage::Leave(what) => self.handle_passivation_command(what),
             #[cfg(feature = "cluster")]
-            SystemMessage::Evict(request) => self.evict(&request),
-            #[cfg(feature = "cluster")]
-            SystemMessage::Subscribed => {
-                self.attach_subscribers();
-                self.note_change();
-            }
-            #[cfg(feature = "cluster")]
-            SystemMessage::Depart => self.depart(),
-            #[cfg(feature = "cluster")]
-            SystemMessage::InterruptPipes => self.begin_interruption(),
+            SystemMessage::Hosted(message) => self.handle_hosted_message(message),
             SystemMessage::Refused => self.expect_refused(),
             #[cfg(feature = "metrics")]
             SystemMessage::Observe => self.engine().start_observing(),

@@ -12,14 +12,14 @@ use std::task::Poll;
 use std::time::Duration;
 
 use super::budget::TurnBudget;
+use super::hosted::Fence;
 use super::lifecycle::state::LifecycleState;
 use super::metrics::CachedCounter;
 use super::raw::{Claim, Outcome};
 use super::{Activity, Base, CellVTable, Engine, OwnedExtras, Phase};
 use crate::actor::cell::backlog::Deferred;
-#[cfg(feature = "persistence")]
-use crate::actor::cell::backlog::{Origin, Position, Reason};
 use crate::actor::cell::log;
+use crate::actor::error::AskFault;
 use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::codec::Remoting;
 use crate::actor::traits::Actor;
@@ -72,32 +72,6 @@ pub(super) enum Next {
     Phase,
     /// The turn must end.
     Exit(Exit),
-}
-
-/// Checks this thread's sends against the actor's grant, if it has one, until it is dropped.
-pub(super) struct Fence {
-    #[cfg(feature = "cluster")]
-    fenced: Option<crate::actor::grant::Fenced>,
-}
-
-impl Fence {
-    #[inline]
-    #[cfg_attr(not(feature = "cluster"), allow(unused_variables))]
-    fn enter(base: &Base) -> Self {
-        Self {
-            #[cfg(feature = "cluster")]
-            fenced: base.grant().map(|_| crate::actor::grant::Fenced::enter()),
-        }
-    }
-
-    #[inline]
-    fn has_grant(&self) -> bool {
-        #[cfg(feature = "cluster")]
-        if self.fenced.is_some() {
-            return true;
-        }
-        false
-    }
 }
 
 impl<'t> Turn<'t> {
@@ -162,7 +136,7 @@ impl<'t> Turn<'t> {
     /// Follows a hook, a resumed handler or an attempt to release the actor. None of them uses budget,
     /// so `before_message` would take the next message for the first of the turn, and not check again.
     #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(super) fn after_interruption<A: Actor>(&mut self) {
+    pub(super) fn recheck_superseded<A: Actor>(&mut self) {
         if <A::Remoting as Remoting>::REMOTE && !self.claim.is_parked() && self.is_running() {
             self.kill_if_superseded();
         }
@@ -207,20 +181,10 @@ impl<'t> Turn<'t> {
             Phase::Running => {}
             Phase::New => self.run_start_hook(),
             Phase::Started => self.run_started_hook(),
-            // These hooks are steps, so they must not see the changes of an undecided transaction.
-            #[cfg(feature = "persistence")]
-            Phase::RestartHook | Phase::Passivating
-                if self.vtable().is_durable() && self.is_in_transaction() =>
-            {
-                return Some(self.wait());
-            }
+            _ if self.phase_awaits_store(phase) => return Some(self.wait()),
             Phase::RestartHook => self.run_restart_hook(),
             Phase::Passivating => self.run_passivate_hook(),
             Phase::Restarting | Phase::Stopping => return self.wait_for_children(),
-            #[cfg(feature = "persistence")]
-            Phase::Ended if self.vtable().is_durable() && self.awaits_flush() => {
-                return Some(self.wait());
-            }
             Phase::Ended => return Some(Exit::End),
         }
         None
@@ -248,12 +212,9 @@ impl<'t> Turn<'t> {
         if self.may_be_superseded::<A>() {
             self.kill_if_superseded();
         }
-        #[cfg(feature = "persistence")]
-        if const { A::DURABILITY.is_some() } && self.is_running() {
-            match self.check_gate() {
-                Next::Message => {}
-                other => return other,
-            }
+        match self.check_store::<A>() {
+            Next::Message => {}
+            other => return other,
         }
         if self.claim.ctx().take_request() || self.engine().needs_attention {
             match self.check_signals() {
@@ -321,8 +282,7 @@ impl<'t> Turn<'t> {
         }
         let engine = self.engine();
         engine.needs_attention = engine.lifecycle.stop().is_some() || engine.has_locked_mailbox;
-        #[cfg(feature = "cluster")]
-        if self.is_departing() {
+        if self.is_waiting_to_move() {
             self.engine().needs_attention = true;
         }
         Next::Message
@@ -346,11 +306,7 @@ impl<'t> Turn<'t> {
         let kept = self.work_if_any().and_then(|work| work.next_ready());
         if let Some(kept) = kept.or_else(|| self.next_at_in_flight_limit()) {
             self.publish_waiting();
-            #[cfg(feature = "persistence")]
-            self.enter_work(kept.origin.position.id());
-            self.deliver_deferred(kept);
-            #[cfg(feature = "persistence")]
-            self.leave_work();
+            self.around_deferred(kept, Self::deliver_deferred);
         } else if self.is_exclusive()
             && self
                 .locked_mailbox()
@@ -386,31 +342,6 @@ impl<'t> Turn<'t> {
     pub(super) fn defer_to_blocking_thread(&mut self, kept: Deferred) {
         self.queue_ready(kept);
         self.wants_thread = true;
-    }
-
-    /// Moves messages from the mailbox to the deferred ones that precede it, until there are `limit`
-    /// of those. They keep their order and their permits.
-    #[cfg(feature = "persistence")]
-    pub(super) fn dequeue_ahead(&mut self, limit: usize) {
-        // A drain ends at a position in the queue, and a locked mailbox decides its order late.
-        if self.lifecycle().stop().is_some() || self.engine().has_locked_mailbox {
-            return;
-        }
-        for _ in self
-            .work_if_any()
-            .map_or(0, |work| work.backlog.count(Reason::Ready))..limit
-        {
-            let Some(message) = self.claim.pop() else {
-                return;
-            };
-            let permit = match message.signal() {
-                Some(_) => None,
-                None => self.engine().permits.of_dequeued(),
-            };
-            let mut origin = Origin::mailbox(permit);
-            origin.position = Position::READ_AHEAD;
-            self.queue_ready(Deferred { message, origin });
-        }
     }
 
     /// Whether this turn may block.
@@ -449,36 +380,19 @@ impl<'t> Turn<'t> {
     fn poll_pending(&mut self) -> Poll<Outcome> {
         let _scope = self.scope();
         let _entered = self.observe_poll();
-        #[cfg(feature = "persistence")]
-        let _gated = self.vtable().is_durable().then(|| self.enter_step());
-        let polled = self.claim.poll_parked();
-        #[cfg(feature = "persistence")]
-        if polled.is_pending() && self.vtable().is_durable() {
-            return self.cancel_after_failed_read();
-        }
-        polled
+        self.around_poll(|turn| turn.claim.poll_parked())
     }
 
     /// Handles completion of the pending future, which ends its borrows of the state and context.
     fn parked_future_ended(&mut self, outcome: Outcome) {
-        #[cfg(feature = "cluster")]
-        self.after_handler();
-        #[cfg(feature = "persistence")]
-        let outcome = if self.vtable().is_durable() {
-            self.end_step(outcome)
-        } else {
-            outcome
-        };
+        let outcome = self.after_future(outcome);
         if self.engine().activity != Activity::Message {
             self.cancel_wakeup();
         }
         self.drop_context();
         match self.engine().activity {
             Activity::Message => self.handler_ended(),
-            #[cfg(feature = "persistence")]
-            Activity::Recovery => self.recovered(outcome),
-            #[cfg(not(feature = "persistence"))]
-            Activity::Recovery => unreachable!("invariant: only durable actors recover"),
+            Activity::Recovery => self.after_recovery(outcome),
             Activity::StartHook => self.start_hook_ended(outcome),
             Activity::StartedHook => self.started_hook_ended(outcome),
             Activity::StopHook => self.stop_hook_ended(&outcome),
@@ -502,15 +416,11 @@ impl<'t> Turn<'t> {
             .extras_if_any()
             .and_then(|extras| extras.context.as_ref());
         let is_of_delivery = context.is_some_and(crate::actor::MessageContext::is_delivery);
-        #[cfg(feature = "persistence")]
-        if self.vtable().is_durable() {
-            self.roll_back(Some(crate::actor::AskFault::Panicked));
-        }
+        self.before_cancel(Some(AskFault::Panicked));
         self.drop_context();
         // A second panic in the future's destructor counts as the same failure.
         self.drop_pending();
-        #[cfg(feature = "cluster")]
-        self.note_interruption();
+        self.after_cancel();
         let mut failure = ErasedFailure::from(Failure::from_panic(payload));
         failure.is_of_delivery = is_of_delivery;
         if contain(|| self.failed(failure)) {

@@ -290,7 +290,8 @@ impl Registration<'_> {
             .owner()
             .is_some_and(|owner| owner.subscribers().is_some())
         {
-            new_reference().send_system(cell::SystemMessage::Subscribed);
+            let subscribed = cell::HostedMessage::Subscribed;
+            new_reference().send_system(cell::SystemMessage::Hosted(subscribed));
         }
         if begins {
             // SAFETY: the cell was created open, so this is its one claim.

@@ -364,8 +364,7 @@ impl Turn<'_> {
         if !self.budget.try_spend() {
             return Some(Exit::Again);
         }
-        #[cfg(feature = "persistence")]
-        if self.rebuild_transient_fields() {
+        if self.intercept_rebuild() {
             return None;
         }
         // A durable actor without a factory reloads its stored fields in place.

@@ -25,8 +25,7 @@ impl Turn<'_> {
 
     fn rebuild_after(&mut self, pause: Duration) {
         self.lifecycle().enter(Phase::Restarting);
-        #[cfg(feature = "cluster")]
-        self.note_interruption();
+        self.after_cancel();
         if pause.is_zero() {
             self.cancel_wakeup();
         } else {

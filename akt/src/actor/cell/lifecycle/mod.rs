@@ -11,10 +11,6 @@
 //! parked, and are only recorded. A kill or a replacement of the state drops the future first.
 //! Requests made through the context are stored there until the next decision.
 
-#[cfg(feature = "cluster")]
-pub(super) mod departure;
-#[cfg(feature = "cluster")]
-pub(super) mod eviction;
 pub(super) mod failure;
 pub(super) mod hooks;
 pub(super) mod passivation;
@@ -25,7 +21,7 @@ pub(super) mod watchers;
 use std::fmt;
 use std::time::Duration;
 
-use super::{Activity, Due, Phase, SystemMessage};
+use super::{Activity, Due, Phase, SystemMessage, hosted};
 use crate::actor::cell::backlog::{Origin, Reason};
 use crate::actor::cell::deadlock;
 use crate::actor::cell::log;
@@ -33,8 +29,6 @@ use crate::actor::cell::raw::Outcome;
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::shared_extras::Order;
 use crate::actor::cell::turn::{Exit, Next, Turn};
-#[cfg(feature = "persistence")]
-use crate::actor::durable::Access;
 use crate::actor::error::StartError;
 use crate::actor::event::Lifecycle;
 use crate::actor::meter::Measure;
@@ -52,13 +46,7 @@ impl Turn<'_> {
             self.lifecycle().enter(Phase::Stopping);
             return;
         }
-        #[cfg(feature = "persistence")]
-        if self.vtable().is_durable() {
-            // The new gate must wait for the writes of the previous one.
-            self.unpark_session();
-            if let Some(outcome) = self.run_hook(Activity::Recovery) {
-                self.recovered(outcome);
-            }
+        if self.intercept_start() {
             return;
         }
         if let Some(outcome) = self.hook(Activity::StartHook) {
@@ -79,19 +67,7 @@ impl Turn<'_> {
 
     /// Runs a hook and returns its outcome if it completes immediately.
     pub(super) fn hook(&mut self, activity: Activity) -> Option<Outcome> {
-        #[cfg(feature = "cluster")]
-        self.note_change();
-        #[cfg(feature = "persistence")]
-        if self.vtable().is_durable()
-            && (self.vtable().has_start || activity != Activity::StartHook)
-        {
-            let starts = matches!(activity, Activity::StartHook | Activity::StartedHook);
-            let _gated = self.open_step(if starts { Access::Start } else { Access::Hook });
-            return self
-                .run_hook(activity)
-                .map(|outcome| self.end_step(outcome));
-        }
-        self.run_hook(activity)
+        self.around_hook(activity, Self::run_hook)
     }
 
     pub(super) fn run_hook(&mut self, activity: Activity) -> Option<Outcome> {
@@ -100,16 +76,11 @@ impl Turn<'_> {
             return Some(Ok(()));
         }
         let vtable = self.vtable();
-        let outcome = self.claim.run_hook(|parts, slot| match activity {
-            #[cfg(feature = "persistence")]
-            Activity::Recovery if let Some(durable) = &vtable.durable => {
-                super::durable::recover(durable, parts, slot)
-            }
-            _ => (vtable.hook)(parts, activity, slot),
-        });
+        let outcome = self
+            .claim
+            .run_hook(|parts, slot| hosted::start_hook_or_recovery(vtable, activity, parts, slot));
         if outcome.is_some() {
-            #[cfg(feature = "cluster")]
-            self.after_handler();
+            self.after_user_code();
             return outcome;
         }
         // Each store operation of a recovery has its own timeout.
@@ -227,8 +198,7 @@ impl Turn<'_> {
 
     /// Publishes the `Restarted` event.
     pub(super) fn publish_restart(&mut self) {
-        #[cfg(feature = "persistence")]
-        if self.has_savepoint() {
+        if self.is_undoing_a_step() {
             return;
         }
         let count = self.base().restarts();
@@ -285,10 +255,7 @@ impl Turn<'_> {
 
     /// Drops the pending future, whatever it was doing.
     pub(super) fn drop_pending(&mut self) {
-        #[cfg(feature = "persistence")]
-        if self.vtable().is_durable() {
-            self.roll_back(None);
-        }
+        self.before_cancel(None);
         // User destructors may panic.
         contain(|| self.claim.drop_parked());
         self.drop_context();
@@ -303,8 +270,7 @@ impl Turn<'_> {
             self.base().note_stop_request();
             self.request_stop(kind);
         }
-        #[cfg(feature = "cluster")]
-        self.drain_if_pipes_ended();
+        self.before_stop_check();
         match self.lifecycle().stop() {
             None => false,
             Some(StopKind::Stop | StopKind::Kill) => true,
@@ -319,8 +285,7 @@ impl Turn<'_> {
                 if self.extras().drain.is_some() || self.has_waiting_messages() {
                     return false;
                 }
-                #[cfg(feature = "cluster")]
-                self.end_late_pipes();
+                self.after_drained();
                 !self.awaits_replies()
             }
         }
@@ -444,13 +409,7 @@ impl Turn<'_> {
     /// Runs the stop hook after the children terminate, unless the actor was killed, failed or
     /// never started.
     fn run_stop_hook(&mut self) {
-        #[cfg(feature = "persistence")]
-        if self.vtable().is_durable() {
-            self.leave_admission_queue();
-            if self.is_state_lost() {
-                self.lifecycle().mark_not_started();
-            }
-        }
+        self.before_stop_hook();
         if self.vtable().remote {
             self.kill_if_superseded();
         }

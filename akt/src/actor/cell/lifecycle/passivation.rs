@@ -45,10 +45,10 @@ pub(crate) enum Leave {
 /// The actor's passivation policy and state.
 pub(crate) struct Idle {
     when: Passivation,
-    pub(super) paused: bool,
+    pub(in crate::actor::cell) paused: bool,
     /// Whether a repeating schedule has been created for this activation of a grain.
     #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
-    pub(super) has_schedule: bool,
+    pub(in crate::actor::cell) has_schedule: bool,
     /// The processed-message count at the last check.
     seen: u64,
     /// The actor's own timer ticks since the last check. They do not count as activity.

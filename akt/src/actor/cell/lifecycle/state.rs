@@ -136,7 +136,7 @@ impl LifecycleState {
     }
 
     /// Returns `true` if the actor handles messages, and has not been asked to stop doing so.
-    pub(super) fn is_available(&self) -> bool {
+    pub(in crate::actor::cell) fn is_available(&self) -> bool {
         self.phase == Phase::Running && self.stop.is_none() && !self.is_suspended
     }
 

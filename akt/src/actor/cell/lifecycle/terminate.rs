@@ -229,10 +229,7 @@ impl Turn<'_> {
                 | SystemMessage::Leave(_)
                 | SystemMessage::Refused => {}
                 #[cfg(feature = "cluster")]
-                SystemMessage::Evict(_)
-                | SystemMessage::Subscribed
-                | SystemMessage::Depart
-                | SystemMessage::InterruptPipes => {}
+                SystemMessage::Hosted(_) => {}
                 #[cfg(feature = "metrics")]
                 SystemMessage::Observe => {}
                 // User destructors may panic.

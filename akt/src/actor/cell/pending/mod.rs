@@ -72,7 +72,7 @@ pub(crate) struct Work {
     pub(crate) exclusive: u32,
     pub(crate) timers: Timers,
     #[cfg(feature = "persistence")]
-    pub(super) start: Option<Box<super::durable::StartWork>>,
+    pub(super) start: Option<Box<super::hosted::durable::StartWork>>,
 }
 
 impl Work {
@@ -312,12 +312,7 @@ impl Turn<'_> {
         if fits_state {
             return self.defer_to_blocking_thread(kept);
         }
-        #[cfg(feature = "persistence")]
-        if kept.message.is_stored_call()
-            && let Some(gate) = self.gate()
-        {
-            gate.note(crate::actor::durable::Fact::DeferredStoredCall);
-        }
+        self.before_wrong_state(&mut kept);
         let reason = match options.otherwise {
             WrongStatePolicy::Stash => {
                 let limit = self.stash_limit();
@@ -332,10 +327,9 @@ impl Turn<'_> {
             }
             WrongStatePolicy::Reject | WrongStatePolicy::DeadLetter => DeadLetterReason::WrongState,
         };
-        #[cfg(feature = "persistence")]
-        if kept.message.is_stored_call() {
-            return self.defer_stored_call(kept);
-        }
+        let Some(kept) = self.intercept_rejection(kept) else {
+            return;
+        };
         let name = (self.vtable().state_name)(state);
         let message = kept.message;
         let method = message.method();
@@ -479,8 +473,7 @@ impl Turn<'_> {
             }
             return true;
         }
-        #[cfg(feature = "persistence")]
-        self.enter_work(Some(id));
+        self.before_answer(id);
         self.run_callback(|parts| (wait.then)(parts, answer));
         true
     }

@@ -284,8 +284,7 @@ impl Turn<'_> {
             Action::Run(run) => {
                 for left in (0..times).rev() {
                     self.run_callback(&mut *run);
-                    #[cfg(feature = "persistence")]
-                    if left > 0 && self.has_claim_savepoint() {
+                    if left > 0 && self.step_awaits_outcome() {
                         return self.fire_again(number, due - interval * left);
                     }
                     if left == 0 || self.has_ctx_request() || !self.is_timer_set(number) {
@@ -313,7 +312,6 @@ impl Turn<'_> {
     }
 
     /// Leaves the missed ticks from `due` on to another signal, which waits for the outcome of a claim.
-    #[cfg(feature = "persistence")]
     fn fire_again(&mut self, number: u64, due: Instant) {
         let actor = self.claim.to_any_ref();
         let event = TimerEvent::Timer { actor, number };

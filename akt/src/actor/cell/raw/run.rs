@@ -102,7 +102,7 @@ unsafe fn advance<A: Actor>(turn: &mut Turn<'_>) -> Option<After> {
             Some(Exit::Blocking) => return Some(After::Blocking),
             Some(Exit::End) => return None,
         }
-        turn.after_interruption::<A>();
+        turn.recheck_superseded::<A>();
     }
 }
 

@@ -4,8 +4,8 @@
 //! handling messages until its pipes have ended, and only then drains. Its slot is closed meanwhile.
 //! If that keeps calls waiting, the grain service has the pipes interrupted.
 
-use crate::actor::cell::SystemMessage;
 use crate::actor::cell::turn::Turn;
+use crate::actor::cell::{HostedMessage, SystemMessage};
 use crate::actor::context::pipe::Interrupted;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
@@ -25,12 +25,12 @@ pub(crate) enum Departure {
 impl AnyRef {
     /// Drains the activation of a grain that is moving.
     pub(crate) fn depart(&self) {
-        self.send_system(SystemMessage::Depart);
+        self.send_system(SystemMessage::Hosted(HostedMessage::Depart));
     }
 
     /// Makes such an activation stop waiting for its pipes.
     pub(crate) fn interrupt_pipes(&self) {
-        self.send_system(SystemMessage::InterruptPipes);
+        self.send_system(SystemMessage::Hosted(HostedMessage::InterruptPipes));
     }
 }
 
@@ -53,7 +53,7 @@ impl Turn<'_> {
             || (self.claim.is_queue_empty() && !self.claim.is_parked() && self.pipes().is_empty())
     }
 
-    pub(in crate::actor::cell) fn depart(&mut self) {
+    pub(super) fn depart(&mut self) {
         if self.can_drain() {
             self.request_stop(StopKind::Drain);
         } else {
@@ -63,12 +63,12 @@ impl Turn<'_> {
     }
 
     /// While this holds, the actor must check after each message whether it can drain.
-    pub(in crate::actor::cell) fn is_departing(&mut self) -> bool {
+    pub(super) fn is_departing(&mut self) -> bool {
         self.extras_if_any()
             .is_some_and(|extras| extras.departure.is_some())
     }
 
-    pub(in crate::actor::cell) fn begin_interruption(&mut self) {
+    pub(super) fn begin_interruption(&mut self) {
         if matches!(self.extras().departure, None | Some(Departure::AfterPipes)) {
             self.extras().departure = Some(Departure::Interrupting);
             self.interrupt_pipes();

@@ -12,7 +12,7 @@ use crate::base::time;
 impl Turn<'_> {
     /// Refuses or defers the message if the grain or its node is overloaded, and returns `true` if
     /// it did.
-    pub(in crate::actor::cell) fn withhold(
+    pub(in crate::actor::cell::hosted) fn withhold(
         &mut self,
         message: &mut dyn AnyMessage,
         origin: Origin,
@@ -67,7 +67,7 @@ impl Turn<'_> {
     }
 
     /// Keeps a later call from passing the write lane with the turn of a call that was refused.
-    pub(in crate::actor::cell) fn return_unused_turn(&mut self) {
+    pub(in crate::actor::cell::hosted) fn return_unused_turn(&mut self) {
         if self.claim.is_queue_empty()
             && let Some(gate) = self.gate()
         {
@@ -76,7 +76,7 @@ impl Turn<'_> {
     }
 
     /// Gives up any permit, which a stop hook would keep from other grains.
-    pub(in crate::actor::cell) fn leave_admission_queue(&mut self) {
+    pub(in crate::actor::cell::hosted) fn leave_admission_queue(&mut self) {
         if let Some(gate) = self.gate() {
             gate.note(Fact::LeftQueue);
         }

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::Phase;
-use super::backlog::Origin;
-use super::turn::Turn;
 use crate::actor::call::caller::{CallInfo, Caller};
 use crate::actor::call::message_context::MessageContext;
+use crate::actor::cell::Phase;
+use crate::actor::cell::backlog::Origin;
+use crate::actor::cell::turn::Turn;
 #[cfg(feature = "persistence")]
 use crate::actor::durable::{Access, Fact, Gate};
 use crate::actor::error::{AskFault, SendFault};
@@ -56,7 +56,7 @@ pub(crate) trait Subscribers: Send + Sync {
 }
 
 /// An activation's side of its grain's subscriptions.
-pub(super) struct Subscribed {
+pub(in crate::actor::cell) struct Subscribed {
     subscribers: Arc<dyn Subscribers>,
     /// The state may have changed since the subscriptions were checked.
     has_changed: bool,
@@ -201,7 +201,7 @@ impl Turn<'_> {
     /// the next activation, which starts after the commit.
     #[cfg(feature = "persistence")]
     pub(super) fn report_change_at_stop(&mut self, gate: &dyn Gate, access: Access) {
-        use super::Activity;
+        use crate::actor::cell::Activity;
 
         let is_stopping = matches!(
             self.engine().activity,

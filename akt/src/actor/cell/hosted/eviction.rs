@@ -7,8 +7,8 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
-use crate::actor::cell::SystemMessage;
 use crate::actor::cell::turn::Turn;
+use crate::actor::cell::{HostedMessage, SystemMessage};
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
 
@@ -61,13 +61,14 @@ impl AnyRef {
             processed,
             outcome: OnceLock::new(),
         });
-        self.send_system(SystemMessage::Evict(Arc::clone(&request)));
+        let evict = HostedMessage::Evict(Arc::clone(&request));
+        self.send_system(SystemMessage::Hosted(evict));
         Some(request)
     }
 }
 
 impl Turn<'_> {
-    pub(in crate::actor::cell) fn evict(&mut self, request: &EvictionRequest) {
+    pub(super) fn evict(&mut self, request: &EvictionRequest) {
         let outcome =
             if self.base().processed() != request.processed || self.is_in_use(request.scope) {
                 EvictionOutcome::Busy

@@ -118,7 +118,7 @@ impl Turn<'_> {
     }
 
     /// Records whether anyone but subscribers uses the activation. Decoding loses that information.
-    pub(in crate::actor::cell) fn note_sender(
+    pub(in crate::actor::cell::hosted) fn note_sender(
         &mut self,
         message: &mut dyn AnyMessage,
         origin: Origin,
@@ -133,7 +133,7 @@ impl Turn<'_> {
         }
     }
 
-    pub(in crate::actor::cell) fn would_store_state(
+    pub(in crate::actor::cell::hosted) fn would_store_state(
         &mut self,
         gate: &dyn Gate,
         access: Access,

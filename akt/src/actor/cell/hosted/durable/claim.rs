@@ -27,7 +27,7 @@ impl Turn<'_> {
     }
 
     /// After a step, returns `true` if the gate must be checked before the next one.
-    pub(in crate::actor::cell) fn has_claim_savepoint(&mut self) -> bool {
+    pub(in crate::actor::cell::hosted) fn has_claim_savepoint(&mut self) -> bool {
         let session = self
             .extras_if_any()
             .and_then(|extras| extras.session.as_ref());

@@ -71,7 +71,7 @@ impl Turn<'_> {
     }
 
     /// Also counts one that was released early, because its transaction may still be undone.
-    pub(in crate::actor::cell) fn has_savepoint(&mut self) -> bool {
+    pub(in crate::actor::cell::hosted) fn has_savepoint(&mut self) -> bool {
         let session = self
             .extras_if_any()
             .and_then(|extras| extras.session.as_ref());
@@ -164,7 +164,7 @@ impl Turn<'_> {
 
     /// Replaces the instance and runs its start hooks, as a restart does, but keeps the work of its
     /// handlers. Returns `false` if no abort has asked for that.
-    pub(in crate::actor::cell) fn rebuild_transient_fields(&mut self) -> bool {
+    pub(in crate::actor::cell::hosted) fn rebuild_transient_fields(&mut self) -> bool {
         let session = self
             .extras_if_any()
             .and_then(|extras| extras.session.as_mut());

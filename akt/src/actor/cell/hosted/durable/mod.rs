@@ -15,16 +15,16 @@ use std::task::Poll;
 use std::time::Duration;
 
 use self::abort::{Savepoint, Stage};
-pub(super) use self::start_work::StartWork;
+pub(in crate::actor::cell) use self::start_work::StartWork;
 use self::trace::CommitTrace;
-pub(super) use self::vtable::DurableVTable;
-use super::authorize::Authorization;
-use super::backlog::{Deferred, Origin, Position, Reason};
-use super::message::AnyMessage;
-use super::observation::Running;
-use super::raw::Outcome;
-use super::turn::{Next, Turn};
-use super::{Activity, HookSlot, Parts, Phase, Step, log};
+pub(in crate::actor::cell) use self::vtable::DurableVTable;
+use crate::actor::cell::authorize::Authorization;
+use crate::actor::cell::backlog::{Deferred, Origin, Position, Reason};
+use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::observation::Running;
+use crate::actor::cell::raw::Outcome;
+use crate::actor::cell::turn::{Next, Turn};
+use crate::actor::cell::{Activity, HookSlot, Parts, Phase, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::{Gated, TellLog, Ticket};
 use crate::actor::durable::{Access, Fact, Gate, Status, StepNumber, StoredState, Until};
@@ -42,7 +42,7 @@ use crate::base::time;
 use crate::supervision::Failure;
 
 /// The engine's side of a durable activation.
-pub(super) struct Session {
+pub(in crate::actor::cell) struct Session {
     gate: Arc<dyn Gate>,
     /// The step that is running.
     open: Option<(StepNumber, Access)>,
@@ -100,7 +100,7 @@ impl<A> Ctx<A> {
         }
         let mut slot = None::<P>;
         slot.set_inbound(Box::new(gate.stash(loopback.into_call())));
-        super::message::take(&mut slot)
+        crate::actor::cell::message::take(&mut slot)
     }
 }
 
@@ -312,6 +312,30 @@ impl Turn<'_> {
         origin.is_verified = true;
         self.put_back(message, origin);
         true
+    }
+
+    /// Moves messages from the mailbox to the deferred ones that precede it, until there are `limit`
+    /// of those. They keep their order and their permits.
+    fn dequeue_ahead(&mut self, limit: usize) {
+        // A drain ends at a position in the queue, and a locked mailbox decides its order late.
+        if self.lifecycle().stop().is_some() || self.engine().has_locked_mailbox {
+            return;
+        }
+        for _ in self
+            .work_if_any()
+            .map_or(0, |work| work.backlog.count(Reason::Ready))..limit
+        {
+            let Some(message) = self.claim.pop() else {
+                return;
+            };
+            let permit = match message.signal() {
+                Some(_) => None,
+                None => self.engine().permits.of_dequeued(),
+            };
+            let mut origin = Origin::mailbox(permit);
+            origin.position = Position::READ_AHEAD;
+            self.queue_ready(Deferred { message, origin });
+        }
     }
 
     /// Makes a dequeued message the next one again.

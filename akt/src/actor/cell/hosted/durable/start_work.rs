@@ -95,7 +95,7 @@ impl Turn<'_> {
     }
 
     /// Notes the wait or deferred message that is about to be handled.
-    pub(in crate::actor::cell) fn enter_work(&mut self, id: Option<u64>) {
+    pub(in crate::actor::cell::hosted) fn enter_work(&mut self, id: Option<u64>) {
         let Some(start) = self.start_work() else {
             return;
         };
@@ -166,7 +166,7 @@ impl Turn<'_> {
     }
 
     /// Follows the delivery of a deferred message, which has no step if it was deferred again.
-    pub(in crate::actor::cell) fn leave_work(&mut self) {
+    pub(in crate::actor::cell::hosted) fn leave_work(&mut self) {
         if !self.claim.is_parked()
             && let Some(start) = self.start_work()
         {

@@ -1,0 +1,31 @@
+//! The system messages that only the activation of a grain receives.
+
+use std::sync::Arc;
+
+use super::eviction::EvictionRequest;
+use crate::actor::cell::turn::Turn;
+
+pub(crate) enum HostedMessage {
+    /// Stop the activation if it is idle.
+    Evict(Arc<EvictionRequest>),
+    /// The grain had subscribers before this activation.
+    Subscribed,
+    /// Drain a moving grain once its pipes have ended.
+    Depart,
+    /// Stop waiting for those pipes.
+    InterruptPipes,
+}
+
+impl Turn<'_> {
+    pub(in crate::actor::cell) fn handle_hosted_message(&mut self, message: HostedMessage) {
+        match message {
+            HostedMessage::Evict(request) => self.evict(&request),
+            HostedMessage::Subscribed => {
+                self.attach_subscribers();
+                self.note_change();
+            }
+            HostedMessage::Depart => self.depart(),
+            HostedMessage::InterruptPipes => self.begin_interruption(),
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! What durable actors and grains add to a turn.
+//!
+//! The rest of the cell calls this module only through the methods in [`points`], and for a
+//! `HostedMessage`. Without the features `persistence` and `cluster`, those methods add nothing.
+
+#[cfg(feature = "cluster")]
+pub(super) mod departure;
+#[cfg(feature = "persistence")]
+pub(super) mod durable;
+#[cfg(feature = "cluster")]
+pub(super) mod eviction;
+#[cfg(feature = "cluster")]
+mod message;
+mod points;
+#[cfg(feature = "cluster")]
+pub(crate) mod subscribers;
+
+use super::Base;
+
+pub(super) use points::start_hook_or_recovery;
+
+#[cfg(feature = "cluster")]
+pub(crate) use message::HostedMessage;
+
+/// Checks this thread's sends against the actor's grant, if it has one, until it is dropped.
+pub(super) struct Fence {
+    #[cfg(feature = "cluster")]
+    fenced: Option<crate::actor::grant::Fenced>,
+}
+
+impl Fence {
+    #[inline]
+    #[cfg_attr(not(feature = "cluster"), allow(unused_variables))]
+    pub(super) fn enter(base: &Base) -> Self {
+        Self {
+            #[cfg(feature = "cluster")]
+            fenced: base.grant().map(|_| crate::actor::grant::Fenced::enter()),
+        }
+    }
+
+    #[inline]
+    pub(super) fn has_grant(&self) -> bool {
+        #[cfg(feature = "cluster")]
+        if self.fenced.is_some() {
+            return true;
+        }
+        false
+    }
+}

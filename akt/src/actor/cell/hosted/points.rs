@@ -1,0 +1,408 @@
+//! Every point at which the local runtime calls the code for durable actors and grains.
+//!
+//! `before_…` and `after_…` always let the caller continue. `around_…` runs what it is given, as a
+//! step if the actor is durable. `intercept…` may take over, and then the caller must not continue.
+
+#![cfg_attr(
+    not(all(feature = "cluster", feature = "persistence")),
+    allow(
+        unused_mut,
+        unused_variables,
+        clippy::extra_unused_type_parameters,
+        reason = "the features use them"
+    )
+)]
+
+use std::ops::ControlFlow;
+use std::task::Poll;
+
+use crate::actor::cell::authorize::Authorization;
+use crate::actor::cell::backlog::{Deferred, Origin};
+use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::observation::Running;
+use crate::actor::cell::raw::Outcome;
+use crate::actor::cell::turn::{Next, Turn};
+use crate::actor::cell::{Activity, CellVTable, HookSlot, Parts, Phase, Step};
+#[cfg(feature = "persistence")]
+use crate::actor::durable::{Access, Fact};
+use crate::actor::error::AskFault;
+use crate::actor::options::HandlerOptions;
+use crate::actor::remoting::transport::InboundCall;
+use crate::actor::traits::Actor;
+
+/// On the way from the mailbox to the handler, in this order.
+impl Turn<'_> {
+    /// Holds back the next message while the state is invalid or the store is behind.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(in crate::actor::cell) fn check_store<A: Actor>(&mut self) -> Next {
+        #[cfg(feature = "persistence")]
+        if const { A::DURABILITY.is_some() } && self.is_running() {
+            return self.check_gate();
+        }
+        Next::Message
+    }
+
+    #[inline]
+    pub(in crate::actor::cell) fn around_deferred(
+        &mut self,
+        kept: Deferred,
+        deliver: impl FnOnce(&mut Self, Deferred),
+    ) {
+        #[cfg(feature = "persistence")]
+        self.enter_work(kept.origin.position.id());
+        deliver(self, kept);
+        #[cfg(feature = "persistence")]
+        self.leave_work();
+    }
+
+    /// Returns `true` if it has deferred or refused the message.
+    #[inline]
+    pub(in crate::actor::cell) fn intercept(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        origin: Origin,
+    ) -> bool {
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            #[cfg(feature = "cluster")]
+            self.note_sender(message, origin);
+            return self.leave_to_successor(message, origin)
+                || self.defer_for_verification(message, origin)
+                || self.withhold(message, origin)
+                || self.defer_for_gate(message, origin);
+        }
+        false
+    }
+
+    /// Handles a request to subscribe, and returns any other call.
+    #[inline]
+    pub(in crate::actor::cell) fn intercept_call(
+        &mut self,
+        call: Box<InboundCall>,
+        origin: Origin,
+    ) -> Option<Box<InboundCall>> {
+        #[cfg(feature = "cluster")]
+        if call.is_subscription() {
+            self.subscribe(*call, origin);
+            return None;
+        }
+        Some(call)
+    }
+
+    /// Follows the refusal of a call because of overload.
+    #[inline]
+    pub(in crate::actor::cell) fn after_overload(&mut self) {
+        #[cfg(feature = "persistence")]
+        {
+            self.base()
+                .count(crate::actor::meter::Measure::CALL_REFUSED);
+            self.return_unused_turn();
+        }
+    }
+
+    /// Returns the handler options of an envelope, which must not be decoded like other calls.
+    #[inline]
+    pub(in crate::actor::cell) fn options_in_envelope(
+        &mut self,
+        call: &InboundCall,
+    ) -> Option<HandlerOptions> {
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() && call.is_envelope() {
+            return Some(self.envelope_options(call));
+        }
+        None
+    }
+
+    /// Precedes the stashing or rejection of a message that the behavior state does not accept.
+    #[inline]
+    pub(in crate::actor::cell) fn before_wrong_state(&mut self, kept: &mut Deferred) {
+        #[cfg(feature = "persistence")]
+        if kept.message.is_stored_call()
+            && let Some(gate) = self.gate()
+        {
+            gate.note(Fact::DeferredStoredCall);
+        }
+    }
+
+    /// Keeps a stored call that would be rejected, and returns any other message.
+    #[inline]
+    pub(in crate::actor::cell) fn intercept_rejection(
+        &mut self,
+        mut kept: Deferred,
+    ) -> Option<Deferred> {
+        #[cfg(feature = "persistence")]
+        if kept.message.is_stored_call() {
+            self.defer_stored_call(kept);
+            return None;
+        }
+        Some(kept)
+    }
+
+    /// Offers an envelope to the `#[on(call)]` hook, and returns any other call.
+    #[inline]
+    pub(in crate::actor::cell) fn intercept_authorization(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        call: Box<InboundCall>,
+    ) -> ControlFlow<Authorization, Box<InboundCall>> {
+        #[cfg(feature = "persistence")]
+        if call.is_envelope() && self.vtable().is_durable() {
+            return ControlFlow::Break(self.authorize_envelope(message, call));
+        }
+        ControlFlow::Continue(call)
+    }
+
+    /// Calls [`run_handler`](Self::run_handler), unless the step turns out to need no handler.
+    #[inline]
+    pub(in crate::actor::cell) fn around_handler(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        authorization: Authorization,
+    ) {
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            return self.dispatch_step(message, authorization);
+        }
+        self.run_handler(message);
+        self.after_user_code();
+    }
+
+    /// Surrounds the start of an observed handler's timing and span.
+    #[inline]
+    pub(in crate::actor::cell) fn around_observation(
+        &mut self,
+        message: &dyn AnyMessage,
+        observe: impl FnOnce(&mut Self, &dyn AnyMessage) -> Option<Running>,
+    ) -> Option<Running> {
+        #[cfg(feature = "cluster")]
+        if !message.is_read_only() {
+            self.note_change();
+        }
+        let running = observe(self, message);
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            self.trace_step(running.as_ref());
+        }
+        running
+    }
+}
+
+/// Around callbacks, hooks and parked futures.
+impl Turn<'_> {
+    /// Precedes the callback of the request or pipe `id`.
+    #[inline]
+    pub(in crate::actor::cell) fn before_answer(&mut self, id: u64) {
+        #[cfg(feature = "persistence")]
+        self.enter_work(Some(id));
+    }
+
+    #[inline]
+    pub(in crate::actor::cell) fn around_callback(&mut self, run: impl FnOnce(&mut Self)) {
+        #[cfg(feature = "persistence")]
+        let step = self
+            .vtable()
+            .is_durable()
+            .then(|| self.open_step(Access::Write));
+        run(self);
+        #[cfg(feature = "cluster")]
+        self.note_change();
+        self.after_user_code();
+        #[cfg(feature = "persistence")]
+        if step.is_some() {
+            drop(self.end_step(Ok(())));
+        }
+    }
+
+    /// Returns `true` if another callback must not follow before the store has decided on the last.
+    #[inline]
+    pub(in crate::actor::cell) fn step_awaits_outcome(&mut self) -> bool {
+        #[cfg(feature = "persistence")]
+        if self.has_claim_savepoint() {
+            return true;
+        }
+        false
+    }
+
+    /// `run` returns `None` if the hook has parked a future, whose end then ends the step.
+    #[inline]
+    pub(in crate::actor::cell) fn around_hook(
+        &mut self,
+        activity: Activity,
+        run: impl FnOnce(&mut Self, Activity) -> Option<Outcome>,
+    ) -> Option<Outcome> {
+        #[cfg(feature = "cluster")]
+        self.note_change();
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable()
+            && (self.vtable().has_start || activity != Activity::StartHook)
+        {
+            let starts = matches!(activity, Activity::StartHook | Activity::StartedHook);
+            let _gated = self.open_step(if starts { Access::Start } else { Access::Hook });
+            return run(self, activity).map(|outcome| self.end_step(outcome));
+        }
+        run(self, activity)
+    }
+
+    /// Follows a handler, hook or callback, whether or not it has parked a future.
+    #[inline]
+    pub(in crate::actor::cell) fn after_user_code(&mut self) {
+        #[cfg(feature = "cluster")]
+        self.after_handler();
+    }
+
+    #[inline]
+    pub(in crate::actor::cell) fn around_poll(
+        &mut self,
+        poll: impl FnOnce(&mut Self) -> Poll<Outcome>,
+    ) -> Poll<Outcome> {
+        #[cfg(feature = "persistence")]
+        let _gated = self.vtable().is_durable().then(|| self.enter_step());
+        let polled = poll(self);
+        #[cfg(feature = "persistence")]
+        if polled.is_pending() && self.vtable().is_durable() {
+            return self.cancel_after_failed_read();
+        }
+        polled
+    }
+
+    /// Follows the end of a parked future. A failed commit replaces its outcome.
+    #[inline]
+    pub(in crate::actor::cell) fn after_future(&mut self, outcome: Outcome) -> Outcome {
+        self.after_user_code();
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            return self.end_step(outcome);
+        }
+        outcome
+    }
+
+    /// Precedes the cancellation of whatever is running. `fault` is what its caller is told.
+    #[inline]
+    pub(in crate::actor::cell) fn before_cancel(&mut self, fault: Option<AskFault>) {
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            self.roll_back(fault);
+        }
+    }
+
+    /// Follows a panic or the start of a restart, either of which may have changed the state.
+    #[inline]
+    pub(in crate::actor::cell) fn after_cancel(&mut self) {
+        #[cfg(feature = "cluster")]
+        self.note_interruption();
+    }
+}
+
+/// From the start of an actor to its end, in this order.
+impl Turn<'_> {
+    /// Returns `true` if it has begun to load the state. The start hook then follows the load.
+    #[inline]
+    pub(in crate::actor::cell) fn intercept_start(&mut self) -> bool {
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            // The new gate must wait for the writes of the previous one.
+            self.unpark_session();
+            if let Some(outcome) = self.run_hook(Activity::Recovery) {
+                self.recovered(outcome);
+            }
+            return true;
+        }
+        false
+    }
+
+    /// Follows a load that had to wait.
+    #[inline]
+    pub(in crate::actor::cell) fn after_recovery(&mut self, outcome: Outcome) {
+        debug_assert!(self.vtable().is_durable(), "only durable actors recover");
+        #[cfg(feature = "persistence")]
+        self.recovered(outcome);
+    }
+
+    /// Returns `true` if the work of `phase` must wait until the store wakes the actor.
+    #[inline]
+    pub(in crate::actor::cell) fn phase_awaits_store(&mut self, phase: Phase) -> bool {
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            return match phase {
+                // These hooks are steps, so they must not see the changes of an undecided transaction.
+                Phase::RestartHook | Phase::Passivating => self.is_in_transaction(),
+                Phase::Ended => self.awaits_flush(),
+                _ => false,
+            };
+        }
+        false
+    }
+
+    /// Returns `true` if it has replaced the instance after an abort, which is no restart.
+    #[inline]
+    pub(in crate::actor::cell) fn intercept_rebuild(&mut self) -> bool {
+        #[cfg(feature = "persistence")]
+        if self.rebuild_transient_fields() {
+            return true;
+        }
+        false
+    }
+
+    /// After a start hook, returns `true` if it ran for such a replacement.
+    #[inline]
+    pub(in crate::actor::cell) fn is_undoing_a_step(&mut self) -> bool {
+        #[cfg(feature = "persistence")]
+        if self.has_savepoint() {
+            return true;
+        }
+        false
+    }
+
+    /// Returns `true` if the actor must check after each message whether it can leave its node.
+    #[inline]
+    pub(in crate::actor::cell) fn is_waiting_to_move(&mut self) -> bool {
+        #[cfg(feature = "cluster")]
+        if self.is_departing() {
+            return true;
+        }
+        false
+    }
+
+    /// Runs between messages, before the actor decides whether to stop.
+    #[inline]
+    pub(in crate::actor::cell) fn before_stop_check(&mut self) {
+        #[cfg(feature = "cluster")]
+        self.drain_if_pipes_ended();
+    }
+
+    /// Runs when a drain has no more messages to handle.
+    #[inline]
+    pub(in crate::actor::cell) fn after_drained(&mut self) {
+        #[cfg(feature = "cluster")]
+        self.end_late_pipes();
+    }
+
+    /// Precedes the decision on the stop hook, which must not see a state that may never be committed.
+    #[inline]
+    pub(in crate::actor::cell) fn before_stop_hook(&mut self) {
+        #[cfg(feature = "persistence")]
+        if self.vtable().is_durable() {
+            self.leave_admission_queue();
+            if self.is_state_lost() {
+                self.lifecycle().mark_not_started();
+            }
+        }
+    }
+}
+
+/// Starts the actor's hook for `activity`, or the load of its state, which is parked like a hook.
+#[inline]
+pub(in crate::actor::cell) fn start_hook_or_recovery<'a>(
+    vtable: &'static CellVTable,
+    activity: Activity,
+    parts: Parts<'a>,
+    slot: HookSlot<'a>,
+) -> Step<'a> {
+    #[cfg(feature = "persistence")]
+    if activity == Activity::Recovery
+        && let Some(durable) = &vtable.durable
+    {
+        return super::durable::recover(durable, parts, slot);
+    }
+    (vtable.hook)(parts, activity, slot)
+}
