@@ -110,6 +110,22 @@ jobs:
       - uses: ./.github/actions/setup
       - run: ${{ matrix.command }}
 
+  # Miri needs a nightly compiler, so it is not a step of `.ci/full`. `akt_sanitize` disables the memory pools.
+  miri:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    env:
+      RUSTFLAGS: --cfg akt_sanitize
+      # The state word holds a block's address as an integer, and the tests read clocks.
+      MIRIFLAGS: -Zmiri-permissive-provenance -Zmiri-disable-isolation
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install nightly --no-self-update --profile minimal --component miri,rust-src
+      - run: cargo +nightly miri test --locked -p akt --lib --no-default-features -- queue::tests actor::reply::tests cell::raw::tests
+
   deny:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

@@ -5,9 +5,9 @@
 //! The pthread calls query the current thread and write only to local variables. The inline
 //! assembly only reads a register.
 
-#[cfg(not(all(target_os = "linux", not(akt_shuttle))))]
+#[cfg(not(all(target_os = "linux", not(any(akt_shuttle, miri)))))]
 pub(in crate::dispatch) use common::left;
-#[cfg(all(target_os = "linux", not(akt_shuttle)))]
+#[cfg(all(target_os = "linux", not(any(akt_shuttle, miri))))]
 pub(in crate::dispatch) use linux::left;
 
 /// Returns the remaining stack in bytes, unless it is unknown or unlimited.
@@ -17,7 +17,7 @@ pub(in crate::dispatch) fn known_left() -> Option<usize> {
     Some(left()).filter(|left| *left <= LARGEST_STACK)
 }
 
-#[cfg(all(target_os = "linux", not(akt_shuttle)))]
+#[cfg(all(target_os = "linux", not(any(akt_shuttle, miri))))]
 mod linux {
     use std::cell::Cell;
     use std::mem::MaybeUninit;
@@ -85,7 +85,7 @@ mod linux {
     }
 }
 
-#[cfg(not(all(target_os = "linux", not(akt_shuttle))))]
+#[cfg(not(all(target_os = "linux", not(any(akt_shuttle, miri)))))]
 mod common {
     /// The stack limit is unknown on this platform.
     pub(in crate::dispatch) fn left() -> usize {
@@ -93,7 +93,7 @@ mod common {
     }
 }
 
-#[cfg(all(test, target_os = "linux", not(any(akt_shuttle, akt_loom))))]
+#[cfg(all(test, target_os = "linux", not(any(akt_shuttle, akt_loom, miri))))]
 mod tests {
     use super::left;
     use crate::dispatch::task;

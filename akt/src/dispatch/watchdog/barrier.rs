@@ -12,12 +12,12 @@
 //!
 //! The system calls take no pointers and affect only the ordering of memory accesses.
 
-#[cfg(any(not(target_os = "linux"), akt_loom, akt_shuttle))]
+#[cfg(any(not(target_os = "linux"), akt_loom, akt_shuttle, miri))]
 pub(in crate::dispatch) use common::{heavy, light, prepare};
-#[cfg(all(target_os = "linux", not(any(akt_loom, akt_shuttle))))]
+#[cfg(all(target_os = "linux", not(any(akt_loom, akt_shuttle, miri))))]
 pub(in crate::dispatch) use linux::{heavy, light, prepare};
 
-#[cfg(all(target_os = "linux", not(any(akt_loom, akt_shuttle))))]
+#[cfg(all(target_os = "linux", not(any(akt_loom, akt_shuttle, miri))))]
 mod linux {
     use std::sync::LazyLock;
     use std::sync::atomic::{AtomicBool, Ordering, compiler_fence, fence};
@@ -83,7 +83,7 @@ mod linux {
 }
 
 /// The fallback, with a full fence on both sides. Loom supports no other kind.
-#[cfg(any(not(target_os = "linux"), akt_loom, akt_shuttle))]
+#[cfg(any(not(target_os = "linux"), akt_loom, akt_shuttle, miri))]
 mod common {
     use crate::base::sync::{Ordering, fence};
 
