@@ -20,6 +20,7 @@
 
 extern crate proc_macro;
 
+mod conditions;
 mod diagnostic;
 mod expand;
 mod model;
@@ -38,6 +39,9 @@ use diagnostic::{Code, Diagnostics};
 
 /// Expands `#[message]` on a struct or an enum.
 pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
+    if let Some(invocations) = conditions::resolve_next("message", &args, &item) {
+        return invocations;
+    }
     let mut diagnostics = Diagnostics::new();
     let model = parse::message::message(args, &item, &mut diagnostics);
     let mut item = parse::message::without_helpers(&item);
@@ -65,6 +69,9 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
 
 /// Expands `#[actor]` on a struct or an enum.
 pub fn actor(args: TokenStream, item: TokenStream) -> TokenStream {
+    if let Some(invocations) = conditions::resolve_next("actor", &args, &item) {
+        return invocations;
+    }
     let mut diagnostics = Diagnostics::new();
     let model = parse::actor::actor(args, &item, &mut diagnostics);
     finish_actor(model, diagnostics, item)
@@ -72,6 +79,9 @@ pub fn actor(args: TokenStream, item: TokenStream) -> TokenStream {
 
 /// Expands `#[grain]` on a struct or an enum.
 pub fn grain(args: TokenStream, item: TokenStream) -> TokenStream {
+    if let Some(invocations) = conditions::resolve_next("grain", &args, &item) {
+        return invocations;
+    }
     let mut diagnostics = Diagnostics::new();
     let model = parse::actor::grain(args, &item, &mut diagnostics);
     finish_actor(model, diagnostics, item)

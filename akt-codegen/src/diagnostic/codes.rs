@@ -48,7 +48,7 @@ codes! {
          call to supply dependencies."
     HELPER_OUTSIDE "AKT0008" "misplaced helper attribute"
         "Use `#[handler]` and `#[on(…)]` on methods of an `impl` block marked `#[handlers]`. \
-         Helper attributes cannot be used inside `cfg_attr`."
+         They cannot be used inside `cfg_attr`."
     UNKNOWN_HELPER "AKT0009" "unknown helper attribute"
         "Methods accept `#[handler]` and `#[on(…)]`. Arguments accept `#[ctx]`, `#[default(…)]`, \
          `#[rename_from]` and `#[redact]`."

@@ -236,6 +236,19 @@ impl Options {
     }
 }
 
+/// Returns the path to `akt::__private` that the options select. Their errors are not reported.
+pub(crate) fn akt_path(args: &TokenStream) -> TokenStream {
+    const ONLY_CRATE: Spec = Spec {
+        attribute: "",
+        known: &["crate"],
+        foreign: &[],
+    };
+    let mut ignored = Diagnostics::new();
+    let akt = Options::parse(args.clone(), &ONLY_CRATE, &mut ignored).akt(&mut ignored);
+    drop(ignored.finish());
+    akt
+}
+
 impl Entry {
     pub(crate) fn assigned(&self) -> Option<&TokenStream> {
         match &self.value {

@@ -171,7 +171,8 @@ fn part_is(part: &TokenStream, names: &[&str]) -> bool {
     }
 }
 
-fn split(tokens: TokenStream) -> Vec<TokenStream> {
+/// Splits at the commas outside groups.
+pub(crate) fn split(tokens: TokenStream) -> Vec<TokenStream> {
     let mut parts = vec![TokenStream::new()];
     for token in tokens {
         if matches!(&token, TokenTree::Punct(punct) if punct.as_char() == ',') {

@@ -154,10 +154,9 @@ fn report_without_events(options: &Options, name: &str, diagnostics: &mut Diagno
 
 fn is_transient(field: &syn::Field, diagnostics: &mut Diagnostics) -> bool {
     field.attrs.iter().any(|attribute| {
-        let is_ours = attribute.path().is_ident("transient")
-            || message::under_a_condition(attribute, &["transient"]).is_some();
+        let is_ours = attribute.path().is_ident("transient");
         if is_ours && !matches!(attribute.meta, Meta::Path(_)) {
-            let text = "`#[transient]` takes no arguments and cannot be conditional";
+            let text = "`#[transient]` takes no arguments";
             diagnostics.report(&Code::BAD_VALUE, attribute, text, "write `#[transient]`");
         }
         is_ours

@@ -7,9 +7,9 @@ use syn::{
 };
 
 use super::args::{Options, Spec};
+use super::attributes::{conditional, is_named};
 use super::contract::fnv;
 use super::impl_block::RawMethod;
-use super::message::under_a_condition;
 use crate::diagnostic::{Code, Diagnostics};
 use crate::model::index::Index;
 use crate::model::item::ForwardedAttrs;
@@ -127,7 +127,10 @@ fn canonical(tokens: TokenStream) -> String {
 
 fn declared(attributes: &[Attribute], diagnostics: &mut Diagnostics) -> Option<Declared> {
     let mut found = attributes.iter().filter(|attribute| {
-        attribute.path().is_ident("index") || under_a_condition(attribute, &["index"]).is_some()
+        // The conditions of fields are resolved by now, but those of methods are not.
+        let meta = attribute.meta.to_token_stream();
+        attribute.path().is_ident("index")
+            || conditional(meta, |part| is_named(part, &["index"])).is_some()
     });
     let attribute = found.next()?;
     for second in found {

@@ -16,7 +16,7 @@ use crate::model::message::{
 };
 use crate::model::name;
 use crate::parse::args::{Options, Spec, bad_value};
-use crate::parse::attributes::{conditional, earlier_names, is_named, strip_named};
+use crate::parse::attributes::{earlier_names, strip_named};
 use crate::parse::head::{Head, expected};
 use crate::parse::self_type;
 use crate::parse::status::status;
@@ -234,7 +234,7 @@ fn stripped_fields(token: TokenTree) -> TokenTree {
     }
 }
 
-pub(super) fn regrouped(group: &Group, tokens: TokenStream) -> TokenTree {
+pub(crate) fn regrouped(group: &Group, tokens: TokenStream) -> TokenTree {
     let mut again = Group::new(group.delimiter(), tokens);
     again.set_span(group.span());
     TokenTree::Group(again)
@@ -248,13 +248,6 @@ struct HelperAttrs {
     codec: Option<Path>,
     is_redacted: bool,
     unread: Vec<Attribute>,
-}
-
-/// `default(5)` in `#[cfg_attr(test, default(5))]`
-pub(crate) fn under_a_condition(attribute: &Attribute, ours: &[&str]) -> Option<TokenStream> {
-    conditional(attribute.meta.to_token_stream(), |part| {
-        is_named(part, ours)
-    })
 }
 
 /// Parses the helper attributes listed in `ours`.
@@ -285,8 +278,6 @@ fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
             if !matches!(attribute.meta, Meta::Path(_)) {
                 declared.unread.push(attribute.clone());
             }
-        } else if under_a_condition(attribute, ours).is_some() {
-            declared.unread.push(attribute.clone());
         }
     }
     declared

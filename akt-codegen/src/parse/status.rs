@@ -63,10 +63,6 @@ mod tests {
                 quote!(#[message(status = 404)] #[message(status = 410)]),
                 "duplicate option",
             ),
-            (
-                quote!(#[cfg_attr(test, message(status = 404))]),
-                "inside `cfg_attr`",
-            ),
         ];
         for (attributes, expected) in cases {
             let output = crate::message(quote!(), quote!(enum Refusal { #attributes Missing }));

@@ -6,7 +6,6 @@ use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::item::ItemKind;
 use crate::model::message::{Field, Message, Shape};
 use crate::parse::actor::check_name;
-use crate::parse::message::{FIELD_HELPERS, under_a_condition};
 use crate::syntax::mentions;
 use crate::validate::renamed::names_are_unique;
 use crate::validate::types::{Part, owned, parts};
@@ -140,16 +139,6 @@ fn attributes_are_read(model: &Message, diagnostics: &mut Diagnostics) {
     let of_variants = variants.iter().flat_map(|variant| &variant.unread);
     let of_fields = model.fields().into_iter().flat_map(|field| &field.unread);
     for attribute in of_variants.chain(of_fields) {
-        if let Some(ours) = under_a_condition(attribute, &FIELD_HELPERS) {
-            let ours = source(&ours);
-            diagnostics.report(
-                &Code::HELPER_OUTSIDE,
-                attribute,
-                format!("`#[{ours}]` cannot be used inside `cfg_attr`"),
-                format!("write `#[{ours}]` unconditionally; it does not affect nodes with the same schema"),
-            );
-            continue;
-        }
         let (message, help) = if attribute.path().is_ident("default") {
             (
                 "malformed `#[default]` attribute",

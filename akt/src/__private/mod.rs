@@ -8,7 +8,7 @@ mod no_remote;
 pub use ::core;
 pub use ::std;
 #[cfg(feature = "macros")]
-pub use akt_macros::{for_derives, implement};
+pub use akt_macros::{actor, for_derives, grain, implement, message};
 pub use rkyv;
 
 pub use crate::actor::{

@@ -29,18 +29,8 @@ pub enum Kinds {
 }
 
 #[message]
-pub struct Conditional {
-    #[cfg_attr(test, default(5))]
-    a: u8,
-    #[cfg_attr(test, serde(default))]
-    b: u8,
-}
-
-#[message]
 pub enum Variants {
     #[rename_from]
-    #[cfg_attr(test, default)]
     One,
-    #[cfg_attr(test, rename_from = "Older")]
     Two,
 }
