@@ -36,6 +36,7 @@ use proc_macro2::TokenStream;
 use quote::quote;
 
 use diagnostic::{Code, Diagnostics};
+use model::parts::BlockRole;
 
 /// Expands `#[message]` on a struct or an enum.
 pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
@@ -139,28 +140,77 @@ pub fn handlers(args: TokenStream, item: TokenStream) -> TokenStream {
     let Some(model) = parse::handlers::handlers(args, &item, &mut diagnostics) else {
         return verbatim(diagnostics, stripped);
     };
+    let stripped = match model.role {
+        BlockRole::Part(_) => {
+            let visible = expand::parts::with_visible_methods(&item);
+            parse::impl_block::without_helpers(&visible, &lints)
+        }
+        BlockRole::Only | BlockRole::Main(_) => stripped,
+    };
     let stripped = parse::impl_block::inherent(stripped, &model);
     let indexes = expand::index::of_methods(&model);
     let stripped = quote!(#stripped #indexes);
     let valid = validate::handlers::block(&model, &mut diagnostics);
     validate::hook::hooks(&model, &mut diagnostics);
+    validate::parts::part(&model, &mut diagnostics);
+    let errors = diagnostics.finish();
+
+    let generated = match &model.role {
+        BlockRole::Only if errors.is_none() && is_complete => expand::handlers::block(&model),
+        BlockRole::Only => stub(&model, &valid, errors.unwrap_or_default()),
+        BlockRole::Part(name) => {
+            expand::parts::part(name, &model, &item, &errors.unwrap_or_default())
+        }
+        BlockRole::Main(parts) => {
+            expand::parts::main_block(parts, &model, &item, errors.unwrap_or_default())
+        }
+    };
+    let expanded = quote!(#stripped #generated);
+    if is_complete {
+        expanded
+    } else {
+        parse::recovery::named(expanded, &model.akt)
+    }
+}
+
+/// Returns the errors of a `#[handlers]` block, with placeholders for its items.
+fn stub(model: &model::handlers::Handlers, valid: &[bool], errors: TokenStream) -> TokenStream {
+    let stub = expand::handlers::stub::stub(model, valid, &errors);
+    // A non-empty stub already contains the errors.
+    if stub.is_empty() { errors } else { stub }
+}
+
+/// Collects the next part of an actor's handlers, or expands them all after the last one.
+/// `#[handlers(parts(…))]` calls this, and then each part's callback macro.
+pub fn join_parts(input: TokenStream) -> TokenStream {
+    let Some(collection) = parse::parts::collection(input) else {
+        return TokenStream::new();
+    };
+    if let Some(next) = expand::parts::next(&collection) {
+        return next;
+    }
+
+    let model::parts::Collection {
+        akt,
+        protocols,
+        header,
+        errors,
+        methods,
+        ..
+    } = collection;
+    let item = quote!(#header { #methods });
+    let mut diagnostics = Diagnostics::new();
+    let Some(mut model) = parse::handlers::block(akt, protocols, &item, &mut diagnostics) else {
+        return verbatim(diagnostics, errors);
+    };
+    let valid = validate::handlers::block(&model, &mut diagnostics);
+    validate::hook::hooks(&model, &mut diagnostics);
+    expand::parts::share_reference_methods(&mut model);
     match diagnostics.finish() {
-        None if is_complete => {
-            let expanded = expand::handlers::block(&model);
-            quote!(#stripped #expanded)
-        }
-        errors => {
-            let errors = errors.unwrap_or_default();
-            let stub = expand::handlers::stub::stub(&model, &valid, &errors);
-            // A non-empty stub already contains the errors.
-            let errors = stub.is_empty().then_some(errors);
-            let expanded = quote!(#stripped #errors #stub);
-            if is_complete {
-                expanded
-            } else {
-                parse::recovery::named(expanded, &model.akt)
-            }
-        }
+        None if errors.is_empty() => expand::handlers::block(&model),
+        Some(conflicts) if errors.is_empty() => stub(&model, &valid, conflicts),
+        // A block has reported its errors with the types that the user wrote, and not their aliases.
+        _ => stub(&model, &valid, errors),
     }
 }
 

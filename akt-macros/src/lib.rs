@@ -57,6 +57,13 @@ pub fn implement(input: TokenStream) -> TokenStream {
     akt_codegen::implement(input.into()).into()
 }
 
+/// Joins the `#[handlers]` blocks of an actor that has parts. Called by generated code.
+#[doc(hidden)]
+#[proc_macro]
+pub fn join_parts(input: TokenStream) -> TokenStream {
+    akt_codegen::join_parts(input.into()).into()
+}
+
 /// Removes an item after its derives have run. Not public API.
 #[doc(hidden)]
 #[proc_macro_attribute]

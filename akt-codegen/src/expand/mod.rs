@@ -18,5 +18,6 @@ pub(crate) mod index;
 pub(crate) mod main_fn;
 pub(crate) mod message;
 pub(crate) mod ordered_key;
+pub(crate) mod parts;
 pub(crate) mod ref_codec;
 pub(crate) mod reference;

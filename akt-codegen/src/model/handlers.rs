@@ -27,6 +27,7 @@ pub(crate) struct Handlers {
     /// The names of the methods that are neither handlers nor hooks, without duplicates.
     pub(crate) unmarked: Vec<Ident>,
     pub(crate) indexes: Vec<super::index::Index>,
+    pub(crate) role: super::parts::BlockRole,
 }
 
 /// Names derived from the actor's name.

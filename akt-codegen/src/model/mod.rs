@@ -13,3 +13,4 @@ pub(crate) mod main_fn;
 pub(crate) mod message;
 pub(crate) mod name;
 pub(crate) mod ordered_key;
+pub(crate) mod parts;

@@ -11,6 +11,7 @@ use crate::model::contract::{Contract, Unsupported};
 use crate::model::handlers::{Handler, Handlers, Names};
 use crate::model::item::ForwardedAttrs;
 use crate::model::name;
+use crate::model::parts::BlockRole;
 use crate::parse::actor::check_name;
 use crate::parse::args::{Options, Spec};
 use crate::parse::attributes::{OF_ARGUMENTS, strip_handler, strip_named};
@@ -114,10 +115,11 @@ pub(crate) fn contract(
         hooks: Vec::new(),
         unmarked: Vec::new(),
         indexes: Vec::new(),
+        role: BlockRole::Only,
     };
     read_methods(items, remote, &mut methods, &mut unsupported, diagnostics);
     Some(Contract {
-        macro_name: macro_name(&ident, item),
+        macro_name: macro_name("protocol", &ident, item),
         remote,
         wire_name,
         vis,
@@ -200,7 +202,7 @@ fn inside(
 /// A user's macro can generate several protocols with the same tokens and location. They differ
 /// only in the call site's expansion ID, which only the span's `Debug` output exposes. The ID is a
 /// counter, so it is stable across builds of the same source.
-fn macro_name(ident: &Ident, item: &TokenStream) -> Ident {
+pub(crate) fn macro_name(prefix: &str, ident: &Ident, item: &TokenStream) -> Ident {
     let mut text = item.to_string();
     if proc_macro::is_available() {
         let span = Span::call_site().unwrap();
@@ -211,7 +213,7 @@ fn macro_name(ident: &Ident, item: &TokenStream) -> Ident {
             span.column()
         ));
     }
-    let name = format!("__protocol_{}_{:016x}", ident.unraw(), fnv(&text));
+    let name = format!("__{prefix}_{}_{:016x}", ident.unraw(), fnv(&text));
     Ident::new(&name, Span::call_site())
 }
 

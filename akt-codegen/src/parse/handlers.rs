@@ -11,6 +11,7 @@ use crate::model::handlers::{
 };
 use crate::model::item::ForwardedAttrs;
 use crate::model::name;
+use crate::model::parts::BlockRole;
 use crate::parse::args::{Options, Spec, guess, listed, split_at_commas};
 use crate::parse::attributes::{Helper, conditional_helper, fits_argument, meant};
 use crate::parse::head::{expected, wrong_item};
@@ -22,7 +23,7 @@ use crate::syntax::peeled;
 
 const HANDLERS: Spec = Spec {
     attribute: "`#[handlers]`",
-    known: &["crate"],
+    known: &["part", "parts", "crate"],
     foreign: &[],
 };
 const HANDLER: Spec = Spec {
@@ -64,8 +65,11 @@ pub(crate) fn handlers(
     diagnostics: &mut Diagnostics,
 ) -> Option<Handlers> {
     let (protocols, options) = protocols(args, diagnostics);
-    let akt = Options::parse(options, &HANDLERS, diagnostics).akt(diagnostics);
-    block(akt, protocols, item, diagnostics)
+    let mut options = Options::parse(options, &HANDLERS, diagnostics);
+    let akt = options.akt(diagnostics);
+    let role = super::parts::role(&mut options, diagnostics);
+    let model = block(akt, protocols, item, diagnostics)?;
+    Some(Handlers { role, ..model })
 }
 
 /// Parses the `impl` block, given the attribute's parsed arguments.
@@ -102,6 +106,7 @@ pub(crate) fn block(
         hooks: Vec::new(),
         unmarked: Vec::new(),
         indexes: Vec::new(),
+        role: BlockRole::Only,
     };
     for item in block.items {
         match item {
@@ -412,10 +417,7 @@ fn unknown_helpers(raw: &RawMethod, diagnostics: &mut Diagnostics) {
             );
         }
     }
-    let ours = raw
-        .attributes
-        .iter()
-        .any(|attribute| Helper::of(attribute).is_some());
+    let ours = raw.is_marked();
     let arguments = raw.signature.inputs.iter().filter(|_| ours);
     for argument in arguments {
         let attributes = match argument {

@@ -6,6 +6,7 @@ use syn::parse::{Parse, ParseStream, Parser};
 use syn::{Attribute, Generics, Path, Signature, Token, Type, Visibility};
 
 use crate::model::handlers::{Handler, Handlers};
+use crate::parse::attributes::Helper;
 
 /// `#[attr] impl<T> Trait for Account<T> where T: Clone { … }`
 pub(crate) struct ImplBlock {
@@ -24,12 +25,21 @@ pub(crate) enum Item {
 }
 
 /// A method with an unparsed body.
+#[derive(Clone)]
 pub(crate) struct RawMethod {
     pub(crate) attributes: Vec<Attribute>,
     pub(crate) vis: Visibility,
     pub(crate) signature: Signature,
     /// The body, or the `;` in place of one.
     pub(crate) body: TokenStream,
+}
+
+impl RawMethod {
+    /// Returns `true` if the method is a handler or a hook.
+    pub(crate) fn is_marked(&self) -> bool {
+        let mut attributes = self.attributes.iter();
+        attributes.any(|attribute| Helper::of(attribute).is_some())
+    }
 }
 
 /// An item that is not a function or failed to parse.
@@ -138,7 +148,7 @@ fn is_body(group: &Group) -> bool {
     }
 }
 
-fn read(item: TokenStream) -> Item {
+pub(crate) fn read(item: TokenStream) -> Item {
     let looks_like_function = item
         .clone()
         .into_iter()

@@ -57,7 +57,7 @@ pub(crate) fn signatures(model: &Handlers) -> TokenStream {
     let signatures = model.handlers.iter().map(|handler| {
         let method = &handler.method;
         let conditions = &method.forwarded.conditions;
-        let vis = &method.vis;
+        let vis = handler.public.then_some(&method.vis);
         let signature = &method.signature;
         let local = handler.wire.local.as_ref().map(|local| quote!((#local)));
         quote!(#conditions #[handler #local] #vis #signature;)

@@ -19,6 +19,7 @@ pub(crate) mod message;
 pub(crate) mod method;
 pub(crate) mod options;
 pub(crate) mod ordered_key;
+pub(crate) mod parts;
 pub(crate) mod recovery;
 pub(crate) mod reply;
 pub(crate) mod self_type;

@@ -14,6 +14,7 @@ pub(crate) mod implement;
 pub(crate) mod main_fn;
 pub(crate) mod message;
 pub(crate) mod options;
+pub(crate) mod parts;
 pub(crate) mod renamed;
 pub(crate) mod returns;
 pub(crate) mod signature;

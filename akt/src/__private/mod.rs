@@ -8,7 +8,7 @@ mod no_remote;
 pub use ::core;
 pub use ::std;
 #[cfg(feature = "macros")]
-pub use akt_macros::{actor, for_derives, grain, implement, message};
+pub use akt_macros::{actor, for_derives, grain, implement, join_parts, message};
 pub use rkyv;
 
 pub use crate::actor::{
@@ -29,6 +29,7 @@ pub use crate::actor::{
     future_bytes, inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried,
     unwritten,
 };
+pub use crate::actor::{ListedPart, RequiresListed};
 #[cfg(feature = "persistence")]
 pub use crate::actor::{StoredSchema, StoredState};
 pub use crate::base::limits;

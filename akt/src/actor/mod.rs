@@ -136,7 +136,7 @@ pub use self::{
     macro_support::handler_future::Answering,
     macro_support::hints::{
         AddHandlerAttributeToTheMethod, CallTheHandlerByItsName, HasFactory,
-        MergeHandlersBlocksIntoOne, UseIntoFuture,
+        ListedPart, MergeHandlersBlocksIntoOne, RequiresListed, UseIntoFuture,
     },
     macro_support::hook_probe::{HookProbe, NotBoxed},
     macro_support::sync_probe::{NotMoved, NotShared, Refused, ShareProbe, SharedState},

@@ -7,6 +7,7 @@
 //!
 //! rustc rejects an unsatisfied bound without generic parameters, hence the lifetimes.
 
+use std::marker::PhantomData;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -29,6 +30,18 @@ pub trait CallTheHandlerByItsName<'a> {}
 
 /// Implemented by each `#[handlers]` block. The error for conflicting impls cannot be customized.
 pub trait MergeHandlersBlocksIntoOne {}
+
+/// Implemented for the marker type of each part in `#[handlers(parts(…))]`.
+#[diagnostic::on_unimplemented(
+    message = "the actor's main `#[handlers]` block does not list this part",
+    label = "its handlers and hooks would never run",
+    note = "add the part's path to that block, as in `#[handlers(parts(refunds::Refunds))]`"
+)]
+pub trait ListedPart {}
+
+/// Asserts that a part is listed, so that the error points at its name.
+#[derive(Debug)]
+pub struct RequiresListed<P: ListedPart>(PhantomData<P>);
 
 /// Required by the spawn options that need a factory.
 #[diagnostic::on_unimplemented(

@@ -59,6 +59,14 @@ impl<T: Schema> BorrowedDefault<&T> for Offered<T> {
     }
 }
 
+/// A part of an actor's handlers converts its defaults itself.
+#[diagnostic::do_not_recommend]
+impl<T: Schema> BorrowedDefault<Self> for Offered<T> {
+    fn default_of(value: Self) -> Self {
+        value
+    }
+}
+
 #[diagnostic::do_not_recommend]
 impl<T: Schema> BorrowedDefault<View<T>> for Offered<T> {
     fn default_of(view: View<T>) -> Self {
