@@ -57,6 +57,10 @@ fn spec(model: &Actor) -> TokenStream {
         let max_future = Literal::u64_unsuffixed(max_future);
         quote!(const MAX_FUTURE: ::core::primitive::usize = #max_future;)
     });
+    let exact_name = model.exact_name.as_ref().map(|name| {
+        let ty = quote!(::core::option::Option<&'static ::core::primitive::str>);
+        quote!(const EXACT_NAME: #ty = ::core::option::Option::Some(#name);)
+    });
     let passivation = passivation(model);
     let requires = requires(model);
     let durability = super::durable::spec_item(model);
@@ -71,6 +75,7 @@ fn spec(model: &Actor) -> TokenStream {
             type State = #state;
             const NAME: &'static ::core::primitive::str = #wire_name;
             const MAILBOX: #akt::MailboxKind = #mailbox;
+            #exact_name
             #stash
             #in_flight
             #max_future

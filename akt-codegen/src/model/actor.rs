@@ -16,6 +16,8 @@ pub(crate) struct Actor {
     /// `AccountRef`
     pub(crate) reference: Ident,
     pub(crate) name: Option<LitStr>,
+    /// The wire name of every instantiation.
+    pub(crate) exact_name: Option<LitStr>,
     /// The expression for `ActorSpec::NAME`.
     pub(crate) wire_name: TokenStream,
     pub(crate) mailbox: Mailbox,

@@ -17,6 +17,7 @@ const ACTOR: Spec = Spec {
     known: &[
         "remote",
         "name",
+        "exact_name",
         "durable",
         "mailbox",
         "stash",
@@ -42,6 +43,7 @@ const GRAIN: Spec = Spec {
     known: &[
         "key",
         "name",
+        "exact_name",
         "idle",
         "consistency",
         "factory",
@@ -131,6 +133,7 @@ fn with_head(
 ) -> Option<Actor> {
     let akt = options.akt(diagnostics);
     let name = options.string("name", "name = \"bank.Account\"", diagnostics);
+    let exact_name = exact_name(&mut options, name.as_ref(), diagnostics);
     let mailbox = mailbox(&mut options, diagnostics);
     let stash = options.number("stash", 1..=USIZE_MAX, "stash = 100", diagnostics);
     let requests = requests(&mut options, diagnostics);
@@ -145,6 +148,11 @@ fn with_head(
     );
     let head = Head::read(item, attribute, diagnostics)?;
     let state = name::states(&head.ident);
+    let name = match &exact_name {
+        Some(exact) if !head.generics.params.is_empty() => Some(without_arguments(exact)),
+        Some(exact) => Some(exact.clone()),
+        None => name,
+    };
     let durable = options
         .take("durable")
         .and_then(|entry| super::durable::durable(&entry, &akt, item, diagnostics));
@@ -157,6 +165,7 @@ fn with_head(
         reference: name::reference(&head.ident),
         wire_name: name::wire_name(name.as_ref(), &head.ident),
         name,
+        exact_name,
         ident: head.ident,
         generics: head.generics,
         mailbox,
@@ -171,6 +180,28 @@ fn with_head(
         }),
         kind,
     })
+}
+
+/// `exact_name = "bank.Account"`
+fn exact_name(
+    options: &mut Options,
+    name: Option<&LitStr>,
+    diagnostics: &mut Diagnostics,
+) -> Option<LitStr> {
+    let exact = options.string("exact_name", "exact_name = \"bank.Account\"", diagnostics)?;
+    if let Some(name) = name {
+        let message = "`name` and `exact_name` cannot be used together";
+        diagnostics.report(&Code::OPTION_TWICE, name, message, "remove `name`");
+    }
+    Some(exact)
+}
+
+/// Returns the `name` that a generic actor had before it got this exact name. The schema of a message
+/// that holds the actor's reference includes it, and must stay the same.
+fn without_arguments(exact: &LitStr) -> LitStr {
+    let text = exact.value();
+    let name = text.split('<').next().unwrap_or_default();
+    LitStr::new(name, exact.span())
 }
 
 /// `passivate = "5m"` or `passivate = after(1000)`

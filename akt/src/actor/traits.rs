@@ -32,6 +32,9 @@ pub trait ActorSpec: Sized + 'static {
     type Remoting: Remoting;
     /// The stable name from which the wire ID is derived.
     const NAME: &'static str;
+    /// The wire name of every instantiation of a generic actor, set by the `exact_name` option.
+    #[doc(hidden)]
+    const EXACT_NAME: Option<&'static str> = None;
     /// The error type for `ctx.fail(error)`, set by `#[actor(fails = E)]`. Defaults to
     /// [`Infallible`](std::convert::Infallible).
     type Fault: std::error::Error + Send + Sync + 'static;

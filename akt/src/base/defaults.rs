@@ -55,6 +55,8 @@ pub(crate) struct Switches {
 
     /// A node refuses to start on a store that an unrelated node is using.
     pub(crate) refuses_shared_store: bool,
+    /// A kind does not start empty while the store has its data under other type arguments.
+    pub(crate) refuses_orphaned_data: bool,
     /// Grains that are not strict check the store while an unrelated node is using it.
     pub(crate) checks_shared_grains: bool,
     /// An ask to a grain on the caller's node has the same timeout as one to another node.
@@ -82,6 +84,7 @@ impl Defaults {
             rechecks_event_streams: since_v2,
 
             refuses_shared_store: since_v2,
+            refuses_orphaned_data: since_v2,
             checks_shared_grains: since_v2,
             times_out_local_grain_asks: since_v2,
             refuses_unknown_arguments: since_v2,

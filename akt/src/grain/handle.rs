@@ -252,7 +252,7 @@ impl GrainsBuilder {
             .is_some_and(|role| !self.cluster.has_role(role))
         {
             #[cfg(feature = "persistence")]
-            self.kinds_of_other_roles.push(Arc::new(kind));
+            self.add_kind_of_other_role(kind);
             return self;
         }
         if let Some(dispatcher) = &kind.options.dispatcher

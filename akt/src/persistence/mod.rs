@@ -41,6 +41,7 @@ mod find;
 pub(crate) mod format;
 pub(crate) mod generations;
 pub(crate) mod index;
+mod instantiations;
 pub(crate) mod journal;
 pub(crate) mod key_alias;
 mod key_record;

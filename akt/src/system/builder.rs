@@ -53,9 +53,10 @@ pub struct ActorSystemBuilder {
     deadlines: Vec<(Phase, Duration)>,
     extensions: Vec<Extend>,
     eviction: Option<Eviction>,
-    /// These two override the switches of the same names, whenever the defaults are selected.
+    /// These override the switches of the same names, whenever the defaults are selected.
     times_out_local_grain_asks: Option<bool>,
     refuses_unknown_arguments: Option<bool>,
+    refuses_orphaned_data: Option<bool>,
 }
 
 /// The settings that the builder passes to `Core`.
@@ -119,6 +120,7 @@ impl ActorSystemBuilder {
             eviction: None,
             times_out_local_grain_asks: None,
             refuses_unknown_arguments: None,
+            refuses_orphaned_data: None,
         }
     }
 
@@ -143,6 +145,17 @@ impl ActorSystemBuilder {
     /// without the argument, and the host logs a warning.
     pub fn refuse_unknown_arguments(mut self, is_enabled: bool) -> Self {
         self.refuses_unknown_arguments = Some(is_enabled);
+        self
+    }
+
+    /// Sets whether a durable kind fails to start if it is new to the store, and the store has data of
+    /// the same name with other type arguments. Defaults to `true` from [`Defaults::V2`] on.
+    ///
+    /// That is the result of replacing `Account<Smtp>` with `Account<Queue>`. For a grain, the node
+    /// fails to start, unless it also registers the stored kind. For an actor, the spawn fails if
+    /// the data is at its path. Without this setting, they start empty, and akt logs a warning.
+    pub fn refuse_orphaned_data(mut self, is_enabled: bool) -> Self {
+        self.refuses_orphaned_data = Some(is_enabled);
         self
     }
 
@@ -432,6 +445,9 @@ impl ActorSystemBuilder {
         }
         if let Some(is_enabled) = self.refuses_unknown_arguments {
             settings.switches.refuses_unknown_arguments = is_enabled;
+        }
+        if let Some(is_enabled) = self.refuses_orphaned_data {
+            settings.switches.refuses_orphaned_data = is_enabled;
         }
         settings.phases.add(self.phases)?;
         for (phase, deadline) in &self.deadlines {

@@ -1,5 +1,5 @@
 //! Wire names of actors. They include type arguments, because `Shelf<u8>` cannot decode messages
-//! for `Shelf<String>`.
+//! for `Shelf<String>`. The `exact_name` option leaves them out.
 
 use std::any::{TypeId, type_name};
 use std::collections::BTreeMap;
@@ -38,6 +38,9 @@ impl WireName {
     /// Returns the name of a generic actor, such as `bank.Shelf<Vec<u8>>`.
     #[must_use]
     pub fn of_concrete<A: ActorSpec>() -> Self {
+        if let Some(exact) = const { Self::exact::<A>() } {
+            return exact;
+        }
         let ty = TypeId::of::<A>();
         if let Some(known) = CONCRETE.read().get(&ty) {
             return *known;
@@ -47,6 +50,13 @@ impl WireName {
             .write()
             .entry(ty)
             .or_insert_with(|| Self::new(name().leak()))
+    }
+
+    const fn exact<A: ActorSpec>() -> Option<Self> {
+        match A::EXACT_NAME {
+            Some(text) => Some(Self::new(text)),
+            None => None,
+        }
     }
 
     /// Sets the name of a generic actor, before its first use.

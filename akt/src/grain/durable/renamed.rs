@@ -30,7 +30,7 @@ pub(super) async fn check(service: Arc<Service>) {
                     unhosted = ?kind.name,
                     same_schema = ?kind.same_schema,
                     "the store has grains of a kind that no node hosts; if it was renamed, set \
-                     `name` to the old name, or move its data with `akt store rename`"
+                     `exact_name` to the old name, or move its data with `akt store rename`"
                 );
             }
         }

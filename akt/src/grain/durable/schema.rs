@@ -34,6 +34,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 struct SchemaCheck {
     /// The kinds that are not checked.
     accepted: Mutex<OrderedSet<String>>,
+    /// The kinds that the program registers, but that only nodes with another role host.
+    of_other_roles: Mutex<Vec<&'static str>>,
     has_passed: AtomicBool,
     is_recorded: AtomicBool,
 }
@@ -44,12 +46,18 @@ impl SchemaCheck {
     }
 
     async fn run(&self, kinds: &[StoredKind], extent: Extent) -> Result<(), StoreError> {
+        let mut registered = self.of_other_roles.lock().clone();
+        registered.extend(kinds.iter().map(|kind| kind.types.name()));
+
         for kind in kinds {
             let name = kind.types.name();
             let is_accepted = self.accepted.lock().contains(name);
             if is_accepted {
                 tracing::warn!(kind = name, "the schema check is turned off for this kind");
             } else {
+                if kind.system.switches().refuses_orphaned_data {
+                    Box::pin(kind.check_for_orphans(&registered)).await?;
+                }
                 let other_hosts = super::hosts::others(&kind.system, name);
                 Box::pin(kind.check_schema(extent, other_hosts)).await?;
             }
@@ -120,6 +128,13 @@ impl GrainsBuilder {
         let check = SchemaCheck::of(self.system());
         check.accepted.lock().insert(kind.into());
         self
+    }
+
+    /// Keeps a kind that this node does not host for the schema check.
+    pub(in crate::grain) fn add_kind_of_other_role(&mut self, kind: Registration) {
+        let check = SchemaCheck::of(self.system());
+        check.of_other_roles.lock().push(kind.name().text);
+        self.kinds_of_other_roles.push(Arc::new(kind));
     }
 
     pub(in crate::grain) fn stored_kinds(&self, kinds: &[Arc<Registration>]) -> Vec<StoredKind> {

@@ -12,6 +12,7 @@
 mod calls;
 mod entries;
 mod names;
+mod orphans;
 mod record;
 pub(crate) mod removal;
 mod tasks;

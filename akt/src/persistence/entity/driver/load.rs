@@ -48,7 +48,7 @@ async fn fence_and_read(
 }
 
 /// Reports a restore or a rename that explains why a load, which `began` then, lacks data.
-async fn check_for_lost_data(entity: &Entity, stored: &Activation, began: time::Instant) {
+async fn check_for_lost_data(entity: &Entity, stored: &Activation, began: time::Instant) -> Result<(), StoreError> {
     let row = Confirmed {
         entity: entity.id.clone(),
         epoch: stored.epoch,
@@ -56,8 +56,12 @@ async fn check_for_lost_data(entity: &Entity, stored: &Activation, began: time::
     };
     entity.journal.note_load(&entity.system, row, began).await;
     if stored.sequence == 0 && entity.actor.base().owner().is_none() {
+        if entity.system.switches().refuses_orphaned_data {
+            Box::pin(entity.journal.check_for_orphan(&entity.id)).await?;
+        }
         entity.journal.check_for_rename(&entity.system, &entity.id);
     }
+    Ok(())
 }
 
 /// Waits for the activation before a restart, and returns `true` if that has left due records.
@@ -180,7 +184,7 @@ async fn load(
     let began = time::now();
     let (stored, keys) = fence_and_read(entity, connection).await?;
     let key_id = entity.journal.take_key_id(&entity.id);
-    check_for_lost_data(entity, &stored, began).await;
+    check_for_lost_data(entity, &stored, began).await?;
     // A long replay must not keep other grains from being admitted.
     if let Some(permit) = admitted_with {
         permit.succeed(Operation::Load);
