@@ -15,7 +15,7 @@ use crate::expand::handlers::wire::Identity;
 use crate::expand::handlers::{calls, protocol, wire};
 use crate::expand::ref_codec::of_protocol;
 use crate::expand::reference;
-use crate::model::contract::Contract;
+use crate::model::contract::{Contract, DeclaredGrain};
 use crate::model::handlers::Handler;
 use crate::parse::contract::signatures;
 use crate::span::{at, own_visibility};
@@ -49,7 +49,26 @@ pub(super) fn declared(model: &Contract) -> TokenStream {
     let checks = checks(&block);
     let contract_impls = contract_impls(model, &block);
     let from = from_actor(model, &block);
-    quote! { #checks #messages #reference #contract_impls #from }
+    let grain = grain_protocol(model, &block);
+    quote! { #checks #messages #reference #contract_impls #from #grain }
+}
+
+/// Generates the impl with which callers address a grain by its key.
+fn grain_protocol(model: &Contract, block: &Block<'_>) -> Option<TokenStream> {
+    let DeclaredGrain {
+        name,
+        key,
+        is_durable,
+    } = model.grain.as_ref()?;
+    let Block { akt, self_ty, .. } = block;
+    let head = block.head();
+    Some(quote! {
+        #head #akt::GrainProtocol for #self_ty {
+            type Key = #key;
+            const KIND: &'static ::core::primitive::str = #name;
+            const IS_DURABLE: ::core::primitive::bool = #is_durable;
+        }
+    })
 }
 
 /// Asserts that argument and reply types are `Send`, and serializable if the protocol is remote.
@@ -189,6 +208,12 @@ fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
     let all = all_methods(block);
     let messages = wire::implementation(block, &identity);
     let ref_codec = of_protocol(block, &identity, &quote!(#akt::NarrowReference));
+    let grain = model.grain.is_some().then(|| {
+        quote! {
+            const GRAIN: ::core::option::Option<#akt::DeclaredGrain> =
+                ::core::option::Option::Some(#akt::DeclaredGrain::of::<Self>());
+        }
+    });
     quote! {
         #conditions
         const _: () = {
@@ -203,6 +228,7 @@ fn contract_impls(model: &Contract, block: &Block<'_>) -> TokenStream {
                 type Ref = #reference;
                 const NAME: &'static ::core::primitive::str = #wire_name;
                 const METHODS: &'static [&'static #akt::Method] = #all;
+                #grain
             }
             // Implemented for every lifetime, because rustc erases lifetimes inside futures.
             #[automatically_derived]

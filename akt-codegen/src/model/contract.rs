@@ -1,7 +1,7 @@
 //! A trait with `#[protocol]`, and an actor that implements one.
 
 use proc_macro2::{Ident, TokenStream};
-use syn::{Generics, Path, Token};
+use syn::{Generics, LitStr, Path, Token, Type};
 
 use crate::model::handlers::{Handler, Handlers};
 
@@ -10,6 +10,7 @@ pub(crate) struct Contract {
     pub(crate) ident: Ident,
     /// Whether other nodes can call actors through this protocol.
     pub(crate) remote: bool,
+    pub(crate) grain: Option<DeclaredGrain>,
     pub(crate) wire_name: TokenStream,
     /// The name of the callback macro: `__protocol_Ledger_0123456789abcdef`.
     pub(crate) macro_name: Ident,
@@ -18,6 +19,13 @@ pub(crate) struct Contract {
     pub(crate) unsupported: Unsupported,
     /// The methods, modeled as handlers of `dyn Ledger`.
     pub(crate) methods: Handlers,
+}
+
+/// The grain kind that callers reach through a protocol: `grain(name = "bank.Account", key = u64)`.
+pub(crate) struct DeclaredGrain {
+    pub(crate) name: LitStr,
+    pub(crate) key: Type,
+    pub(crate) is_durable: bool,
 }
 
 /// The parts of a trait that a protocol does not allow.

@@ -7,13 +7,13 @@ use syn::parse::{Parse, ParseStream};
 use syn::{Attribute, Generics, Token, Visibility};
 
 use crate::diagnostic::{Code, Diagnostics};
-use crate::model::contract::{Contract, Unsupported};
+use crate::model::contract::{Contract, DeclaredGrain, Unsupported};
 use crate::model::handlers::{Handler, Handlers, Names};
 use crate::model::item::ForwardedAttrs;
 use crate::model::name;
 use crate::model::parts::BlockRole;
-use crate::parse::actor::check_name;
-use crate::parse::args::{Options, Spec};
+use crate::parse::actor::{check_name, is_not_empty};
+use crate::parse::args::{Entry, Options, Spec, bad_value};
 use crate::parse::attributes::{OF_ARGUMENTS, strip_handler, strip_named};
 use crate::parse::handlers::{declared_wire, plain_handler};
 use crate::parse::head::{expected, wrong_item};
@@ -22,7 +22,12 @@ use crate::parse::impl_block::Item;
 
 const PROTOCOL: Spec = Spec {
     attribute: "`#[protocol]`",
-    known: &["remote", "name", "crate"],
+    known: &["remote", "name", "grain", "crate"],
+    foreign: &[],
+};
+const GRAIN: Spec = Spec {
+    attribute: "`grain(…)`",
+    known: &["name", "key", "durable"],
     foreign: &[],
 };
 
@@ -77,7 +82,9 @@ pub(crate) fn contract(
     diagnostics: &mut Diagnostics,
 ) -> Option<Contract> {
     let mut options = Options::parse(args, &PROTOCOL, diagnostics);
-    let remote = options.flag("remote", diagnostics);
+    let grain = options.take("grain");
+    let remote = options.flag("remote", diagnostics) || grain.is_some();
+    let grain = grain.and_then(|entry| declared_grain(&entry, diagnostics));
     let name = options.string("name", "name = \"bank.Ledger\"", diagnostics);
     let akt = options.akt(diagnostics);
     check_name(name.as_ref(), diagnostics);
@@ -121,12 +128,41 @@ pub(crate) fn contract(
     Some(Contract {
         macro_name: macro_name("protocol", &ident, item),
         remote,
+        grain,
         wire_name,
         vis,
         ident,
         reference,
         unsupported,
         methods,
+    })
+}
+
+/// `grain(name = "bank.Account", key = u64, durable)`
+fn declared_grain(entry: &Entry, diagnostics: &mut Diagnostics) -> Option<DeclaredGrain> {
+    let before = diagnostics.count();
+    let mut options = Options::parse(entry.arguments(), &GRAIN, diagnostics);
+    let name = options.string("name", "name = \"bank.Account\"", diagnostics);
+    let key = options.ty("key", "key = AccountId", diagnostics);
+    let is_durable = options.flag("durable", diagnostics);
+    let (Some(name), Some(key)) = (name, key) else {
+        // An invalid value is already reported, so do not also report it as missing.
+        if diagnostics.count() == before {
+            let example = "grain(name = \"bank.Account\", key = u64)";
+            bad_value(
+                entry,
+                "needs the grain's name and key",
+                example,
+                diagnostics,
+            );
+        }
+        return None;
+    };
+    is_not_empty(&name, "write the `name` of the grain", diagnostics);
+    Some(DeclaredGrain {
+        name,
+        key,
+        is_durable,
     })
 }
 

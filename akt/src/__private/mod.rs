@@ -29,7 +29,7 @@ pub use crate::actor::{
     future_bytes, inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried,
     unwritten,
 };
-pub use crate::actor::{ListedPart, RequiresListed};
+pub use crate::actor::{DeclaredGrain, GrainProtocol, ListedPart, RequiresListed};
 #[cfg(feature = "persistence")]
 pub use crate::actor::{StoredSchema, StoredState};
 pub use crate::base::limits;

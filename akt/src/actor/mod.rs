@@ -84,6 +84,7 @@ pub use options::{
     BehaviorState, HandlerOptions, HasStates, NoStates, Passivation, Reentrancy, WrongStatePolicy,
 };
 pub use path::ActorPath;
+pub use protocol::grain::GrainProtocol;
 pub use protocol::narrow::{Contract, ContractRef, Implements, NarrowOf, NarrowRef};
 pub use refs::actor_ref::ActorRef;
 pub use refs::any::AnyRef;
@@ -135,8 +136,8 @@ pub use self::{
     macro_support::future_size::{assert_future_fits, future_bytes},
     macro_support::handler_future::Answering,
     macro_support::hints::{
-        AddHandlerAttributeToTheMethod, CallTheHandlerByItsName, HasFactory,
-        ListedPart, MergeHandlersBlocksIntoOne, RequiresListed, UseIntoFuture,
+        AddHandlerAttributeToTheMethod, CallTheHandlerByItsName, HasFactory, ListedPart,
+        MergeHandlersBlocksIntoOne, RequiresListed, UseIntoFuture,
     },
     macro_support::hook_probe::{HookProbe, NotBoxed},
     macro_support::sync_probe::{NotMoved, NotShared, Refused, ShareProbe, SharedState},
@@ -146,6 +147,7 @@ pub use self::{
         assert_orders_by_urgency,
     },
     protocol::facet::{Facet, Implemented, RemoteFacet, decode_implemented, inbound_priority},
+    protocol::grain::DeclaredGrain,
     protocol::narrow::{
         Agreement, DeclaredArgument, DeclaredReply, DeclaredView, Side, declared_argument,
         declared_reply, declared_view,

@@ -235,6 +235,9 @@ impl GrainsBuilder {
                 reason: "a singleton's key is too long",
             });
         }
+        if let Err(reason) = kind.vtable.check_protocols() {
+            self.invalid = Some(GrainsError::InvalidKind { name, reason });
+        }
         let group = kind.group().unwrap_or_else(|reason| {
             self.invalid = Some(GrainsError::InvalidKind { name, reason });
             None

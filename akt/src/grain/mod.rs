@@ -73,6 +73,7 @@ mod measures;
 pub(crate) mod named;
 mod pace;
 mod proto;
+mod protocol;
 mod readiness;
 mod reference;
 mod refusal;

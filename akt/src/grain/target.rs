@@ -14,21 +14,20 @@ use crate::actor::{
 };
 use crate::grain::client::ClientTarget;
 use crate::grain::route::Route;
-use crate::grain::spec::{Grain, kind_of};
-use crate::grain::vtable::{KeyOf, KindVTable};
+use crate::grain::vtable::{Callee, KeyOf};
 use crate::system::ActorSystem;
 use crate::wire::KeyBytes;
 
-pub(super) struct GrainTarget<G: Grain> {
+pub(super) struct GrainTarget<G: Callee> {
     pub(super) key: KeyOf<G>,
     pub(super) route: Route,
 }
 
-impl<G: Grain> GrainTarget<G> {
+impl<G: Callee> GrainTarget<G> {
     /// Returns a reference, which calls another cluster if this process is a client or the grain's
     /// home is another datacenter.
-    pub(super) fn reference(system: &ActorSystem, key: G::Key) -> ActorRef<G::Protocol> {
-        let route = Route::new(system, KindVTable::of::<G>(), KeyBytes::of(&key));
+    pub(super) fn reference(system: &ActorSystem, key: G::Key) -> ActorRef<G::Messages> {
+        let route = Route::new(system, G::vtable(), KeyBytes::of(&key));
         if let Some(members) = route.other_cluster() {
             return ClientTarget::grain::<G>(members, key);
         }
@@ -37,21 +36,21 @@ impl<G: Grain> GrainTarget<G> {
     }
 
     #[inline]
-    fn check(&self, message: &G::Protocol) {
+    fn check(&self, message: &G::Messages) {
         if message.is_local_only() {
             self.route.check_local_only(message.method());
         }
     }
 }
 
-impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
-    fn deliver(&self, message: G::Protocol) -> Result<(), Unsent<G::Protocol>> {
+impl<G: Callee> RefTarget<G::Messages> for GrainTarget<G> {
+    fn deliver(&self, message: G::Messages) -> Result<(), Unsent<G::Messages>> {
         self.check(&message);
         let mut message = Some(message);
         with_message(self.route.deliver(&self.key, &mut message), &mut message)
     }
 
-    fn deliver_waiting(&self, message: G::Protocol) -> Waiting<'_, G::Protocol> {
+    fn deliver_waiting(&self, message: G::Messages) -> Waiting<'_, G::Messages> {
         self.check(&message);
         Box::pin(async move {
             let mut message = Some(message);
@@ -109,7 +108,7 @@ impl<G: Grain> RefTarget<G::Protocol> for GrainTarget<G> {
     }
 
     fn durable_kind(&self) -> Option<&'static str> {
-        G::DURABILITY.is_some().then_some(kind_of::<G>().text)
+        G::IS_DURABLE.then_some(G::kind().text)
     }
 
     fn stop(&self, how: StopKind) {

@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use crate::actor::protocol::facet::method_name;
 use crate::actor::{ActorPath, ActorRef, MethodInfo, PrivateMethod, WireName, WireProtocol};
+use crate::base::limits::GRAIN_IDLE;
+use crate::grain::protocol::HostedProtocols;
 use crate::grain::route::Route;
 use crate::grain::spec::{Grain, grain_path, kind_of};
 use crate::grain::target::GrainTarget;
@@ -17,6 +19,31 @@ use crate::remote::unread_path;
 use crate::wire::{GrainKey, KeyBytes, KeyError, MethodId};
 
 pub(super) type BoxedKey = Box<dyn AnyKey>;
+
+/// The types with which a program calls a kind: those of the grain, or of a protocol that names it.
+pub(super) trait Callee: 'static {
+    type Key: GrainKey;
+    type Messages: WireProtocol + Send;
+    const IS_DURABLE: bool;
+
+    fn kind() -> WireName;
+
+    fn vtable() -> &'static KindVTable;
+}
+
+impl<G: Grain> Callee for G {
+    type Key = <G as Grain>::Key;
+    type Messages = G::Protocol;
+    const IS_DURABLE: bool = G::DURABILITY.is_some();
+
+    fn kind() -> WireName {
+        kind_of::<G>()
+    }
+
+    fn vtable() -> &'static KindVTable {
+        KindVTable::of::<G>()
+    }
+}
 
 /// What a node must know of a kind to call it. A host also has its
 /// [`Registration`](super::kind::Registration).
@@ -31,23 +58,36 @@ pub(super) struct KindVTable {
     pub(super) private: &'static [PrivateMethod],
     pub(super) decode_key: fn(&[u8]) -> Result<BoxedKey, KeyError>,
     pub(super) parse_key: fn(&str) -> Option<BoxedKey>,
+    /// `None` if the grain implements no protocol.
+    pub(super) protocols: Option<HostedProtocols>,
 }
 
 impl KindVTable {
     pub(super) fn of<G: Grain>() -> &'static Self {
         &const {
             Self {
-                type_id: TypeId::of::<G>(),
-                name: kind_of::<G>,
-                is_durable: G::DURABILITY.is_some(),
                 has_call_hook: G::HAS_CALL,
                 idle_timeout: G::IDLE_TIMEOUT,
-                methods: <G::Protocol as WireProtocol>::methods,
-                method_name: method_name::<G::Protocol>,
-                private: G::Protocol::PRIVATE,
-                decode_key: KeyOf::<G>::decode,
-                parse_key: KeyOf::<G>::parse,
+                protocols: HostedProtocols::of::<G>(),
+                ..Self::of_callee::<G>()
             }
+        }
+    }
+
+    /// Leaves the constants that only a host reads at their defaults.
+    pub(super) const fn of_callee<C: Callee>() -> Self {
+        Self {
+            type_id: TypeId::of::<C>(),
+            name: C::kind,
+            is_durable: C::IS_DURABLE,
+            has_call_hook: false,
+            idle_timeout: GRAIN_IDLE,
+            methods: <C::Messages as WireProtocol>::methods,
+            method_name: method_name::<C::Messages>,
+            private: C::Messages::PRIVATE,
+            decode_key: KeyOf::<C>::decode,
+            parse_key: KeyOf::<C>::parse,
+            protocols: None,
         }
     }
 
@@ -86,9 +126,9 @@ impl dyn AnyKey + '_ {
     }
 }
 
-pub(super) struct KeyOf<G: Grain>(pub(super) G::Key);
+pub(super) struct KeyOf<G: Callee>(pub(super) G::Key);
 
-impl<G: Grain> KeyOf<G> {
+impl<G: Callee> KeyOf<G> {
     fn decode(bytes: &[u8]) -> Result<BoxedKey, KeyError> {
         Ok(Box::new(Self(KeyBytes::decode(bytes)?)))
     }
@@ -98,9 +138,9 @@ impl<G: Grain> KeyOf<G> {
     }
 }
 
-impl<G: Grain> AnyKey for KeyOf<G> {
+impl<G: Callee> AnyKey for KeyOf<G> {
     fn kind(&self) -> WireName {
-        kind_of::<G>()
+        G::kind()
     }
 
     fn value(&self) -> &(dyn Any + Send + Sync) {
@@ -121,7 +161,7 @@ impl<G: Grain> AnyKey for KeyOf<G> {
     }
 }
 
-impl<G: Grain> fmt::Display for KeyOf<G> {
+impl<G: Callee> fmt::Display for KeyOf<G> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt_key(f)
     }

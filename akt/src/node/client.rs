@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use futures_core::future::BoxFuture;
 use futures_util::future::select_ok;
 
-use crate::actor::RemoteFacet;
+use crate::actor::{GrainProtocol, RemoteFacet};
 use crate::base::defaults::Defaults;
 use crate::base::ordered::CompactSort;
 use crate::grain::client::Members;
@@ -186,6 +186,11 @@ impl Client {
     /// remoting timeout, possibly behind later calls.
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
+    }
+
+    /// Returns a reference to a grain by its protocol. See [`ActorSystem::grain_as`].
+    pub fn grain_as<C: GrainProtocol + ?Sized>(&self, key: C::Key) -> C::Ref {
+        self.system().grain_as::<C>(key)
     }
 
     /// Returns `true` if the grain is active on any node, without activating it.

@@ -37,7 +37,7 @@ pub use builder::NodeBuilder;
 pub use client::{Balancing, Client, ClientBuilder};
 pub use error::NodeError;
 
-use crate::actor::RemoteFacet;
+use crate::actor::{GrainProtocol, RemoteFacet};
 use crate::cluster::Cluster;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
@@ -92,6 +92,11 @@ impl Node {
     /// ```
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
+    }
+
+    /// Returns a reference to a grain by its protocol. See [`ActorSystem::grain_as`].
+    pub fn grain_as<C: GrainProtocol + ?Sized>(&self, key: C::Key) -> C::Ref {
+        self.system().grain_as::<C>(key)
     }
 
     /// Returns `true` if the grain is active on any node, without activating it.

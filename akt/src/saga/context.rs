@@ -733,6 +733,13 @@ fn check_parallel(steps: Vec<Step>) -> Result<Vec<Step>, String> {
     }
 }
 
+impl SagaCtx {
+    /// Returns a reference to a grain by its protocol. See [`ActorSystem::grain_as`].
+    pub fn grain_as<C: crate::actor::GrainProtocol + ?Sized>(&self, key: C::Key) -> C::Ref {
+        self.system.grain_as::<C>(key)
+    }
+}
+
 impl GrainExt for SagaCtx {
     fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system.grain::<G>(key)

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::actor::GrainProtocol;
 use crate::cluster::Cluster;
 use crate::grain::{Grain, GrainExt, GrainSpec, Grains, GrainsBuilder};
 #[cfg(feature = "saga")]
@@ -41,6 +42,11 @@ impl TestKit {
     /// Returns a reference to a grain, whose kind [`TestKitBuilder::grain`] has registered.
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         self.system().grain::<G>(key)
+    }
+
+    /// Returns a reference to a grain by its protocol. See [`ActorSystem::grain_as`].
+    pub fn grain_as<C: GrainProtocol + ?Sized>(&self, key: C::Key) -> C::Ref {
+        self.system().grain_as::<C>(key)
     }
 
     /// Refers to an index of a kind that [`TestKitBuilder::grain`] has registered.

@@ -71,7 +71,9 @@ impl<'a> Aliases<'a> {
             self.rewrite(&mut typed.ty);
             if let Some(function) = self.default_function(parameter) {
                 typed.attrs.retain(|it| !it.path().is_ident("default"));
-                typed.attrs.push(parse_quote!(#[default(Self::#function())]));
+                typed
+                    .attrs
+                    .push(parse_quote!(#[default(Self::#function())]));
             }
         }
 

@@ -9,6 +9,7 @@ use std::fmt;
 
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::options::HandlerOptions;
+use crate::actor::protocol::grain::DeclaredGrain;
 use crate::actor::protocol::narrow::{Contract, Implements, narrowed_to, widened};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
@@ -142,6 +143,7 @@ impl<P: WireProtocol + Send> Implemented<P> {
                 ty: type_name::<C>,
                 methods: <C::Messages as WireProtocol>::methods,
                 timeouts: || Timeouts::declared(P::TIMEOUTS, C::METHODS),
+                grain: C::GRAIN,
             },
             methods: C::METHODS,
             open: |call| C::Messages::decode(call).map(widened::<P, C>),
@@ -175,6 +177,12 @@ pub(crate) struct ProtocolInfo {
     pub(crate) methods: fn() -> Vec<MethodInfo>,
     /// Their default ask timeouts.
     pub(crate) timeouts: fn() -> Timeouts,
+    /// The grain kind that it names.
+    #[cfg_attr(
+        not(feature = "cluster"),
+        allow(dead_code, reason = "only a host reads it")
+    )]
+    pub(crate) grain: Option<DeclaredGrain>,
 }
 
 /// The type-erased protocols of an actor.

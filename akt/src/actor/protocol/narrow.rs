@@ -23,6 +23,7 @@ use crate::actor::error::Unsent;
 use crate::actor::message::Terminated;
 use crate::actor::options::HandlerOptions;
 use crate::actor::path::ActorPath;
+use crate::actor::protocol::grain::DeclaredGrain;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::AnyRef;
@@ -49,6 +50,9 @@ pub trait Contract: 'static {
     const NAME: &'static str;
     /// The methods that can be called from other nodes, in source order.
     const METHODS: &'static [&'static Method];
+    /// Set by the `grain` option.
+    #[doc(hidden)]
+    const GRAIN: Option<DeclaredGrain> = None;
 }
 
 /// The reference that `#[protocol]` generates: a newtype around [`NarrowRef`] with the methods of

@@ -14,8 +14,7 @@ use crate::actor::{
     ActorPath, ActorRef, InboundCall, RefTarget, SendFault, StopKind, Unsent, Waiting, WireName,
     WireProtocol,
 };
-use crate::grain::spec::Grain;
-use crate::grain::vtable::{AnyKey, KeyOf};
+use crate::grain::vtable::{AnyKey, Callee, KeyOf};
 use crate::remote::{
     InboundGrain, Locator, NAMED, NodeId, QUALIFIED, Reroute, Target, hash_of, qualify, stop_call,
 };
@@ -61,15 +60,11 @@ pub(in crate::grain) struct ClientTarget {
 }
 
 impl ClientTarget {
-    pub(in crate::grain) fn grain<G: Grain>(
+    pub(in crate::grain) fn grain<G: Callee>(
         members: Arc<Members>,
         key: G::Key,
-    ) -> ActorRef<G::Protocol> {
-        ActorRef::from_target(Self::new(
-            members,
-            &KeyOf::<G>(key),
-            G::DURABILITY.is_some(),
-        ))
+    ) -> ActorRef<G::Messages> {
+        ActorRef::from_target(Self::new(members, &KeyOf::<G>(key), G::IS_DURABLE))
     }
 
     fn new(members: Arc<Members>, key: &dyn AnyKey, is_durable: bool) -> Arc<Self> {

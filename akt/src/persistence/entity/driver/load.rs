@@ -48,7 +48,11 @@ async fn fence_and_read(
 }
 
 /// Reports a restore or a rename that explains why a load, which `began` then, lacks data.
-async fn check_for_lost_data(entity: &Entity, stored: &Activation, began: time::Instant) -> Result<(), StoreError> {
+async fn check_for_lost_data(
+    entity: &Entity,
+    stored: &Activation,
+    began: time::Instant,
+) -> Result<(), StoreError> {
     let row = Confirmed {
         entity: entity.id.clone(),
         epoch: stored.epoch,
