@@ -9,7 +9,7 @@ use proc_macro2::{Delimiter, Group, Ident, Span, TokenStream, TokenTree};
 use quote::quote;
 
 use crate::parse::args::akt_path;
-use crate::parse::attributes::{bare, is_named, split};
+use crate::parse::attributes::{bare, is_named, is_pound, split};
 use crate::parse::message::{FIELD_HELPERS, regrouped};
 
 /// The attributes that the macros read, besides the [`FIELD_HELPERS`].
@@ -22,6 +22,14 @@ struct Conditional {
 }
 
 impl Conditional {
+    /// Parses `group` if it forms an attribute with the token before it.
+    fn after(previous: Option<&TokenTree>, group: &Group) -> Option<Self> {
+        if !is_pound(previous?) || group.delimiter() != Delimiter::Bracket {
+            return None;
+        }
+        Self::parse(group.stream())
+    }
+
     /// Parses an attribute without its brackets. Returns `None` unless it is a `cfg_attr` around an
     /// attribute that the macros read.
     fn parse(attribute: TokenStream) -> Option<Self> {
@@ -56,7 +64,13 @@ pub(crate) fn resolve_next(
     args: &TokenStream,
     item: &TokenStream,
 ) -> Option<TokenStream> {
-    let condition = first_condition(item.clone())?;
+    // rustc has resolved the attributes of the item itself.
+    let condition = item.clone().into_iter().find_map(|token| match token {
+        TokenTree::Group(group) if group.delimiter() != Delimiter::Bracket => {
+            first_condition(group.stream())
+        }
+        _ => None,
+    })?;
     let text = condition.to_string();
     let with = resolved(item.clone(), &text, true);
     let without = resolved(item.clone(), &text, false);
@@ -74,13 +88,17 @@ pub(crate) fn resolve_next(
 }
 
 fn first_condition(tokens: TokenStream) -> Option<TokenStream> {
-    tokens.into_iter().find_map(|token| match token {
-        TokenTree::Group(group) if group.delimiter() == Delimiter::Bracket => {
-            Some(Conditional::parse(group.stream())?.condition)
+    let mut previous = None;
+    for token in tokens {
+        if let TokenTree::Group(group) = &token {
+            let found = Conditional::after(previous.as_ref(), group).map(|it| it.condition);
+            if let Some(condition) = found.or_else(|| first_condition(group.stream())) {
+                return Some(condition);
+            }
         }
-        TokenTree::Group(group) => first_condition(group.stream()),
-        _ => None,
-    })
+        previous = Some(token);
+    }
+    None
 }
 
 /// Replaces each [`Conditional`] that has this condition with its attributes, or with nothing.
@@ -91,19 +109,14 @@ fn resolved(tokens: TokenStream, condition: &str, holds: bool) -> TokenStream {
             output.push(token);
             continue;
         };
-        if group.delimiter() != Delimiter::Bracket {
-            output.push(regrouped(group, resolved(group.stream(), condition, holds)));
-            continue;
-        }
-
-        match Conditional::parse(group.stream()) {
+        match Conditional::after(output.last(), group) {
             Some(found) if found.condition.to_string() == condition => {
                 let pound = output.pop();
                 if holds {
                     output.extend(unconditional(found.attributes, pound.as_ref(), group));
                 }
             }
-            _ => output.push(token),
+            _ => output.push(regrouped(group, resolved(group.stream(), condition, holds))),
         }
     }
     output.into_iter().collect()

@@ -17,6 +17,7 @@
 )]
 
 mod arguments;
+mod conditions;
 mod contracts;
 mod dump;
 mod evolution;
@@ -32,6 +33,7 @@ mod messages;
 mod options;
 #[cfg(feature = "full")]
 mod ordered_keys;
+mod parts;
 mod protocols;
 mod references;
 mod releases;

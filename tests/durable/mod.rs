@@ -3,6 +3,7 @@
 mod aborts;
 mod backup;
 mod busy_nodes;
+mod by_protocol;
 mod callers;
 mod claims;
 mod clocks;
@@ -31,6 +32,7 @@ mod gate;
 mod hang_ups;
 mod index_queries;
 mod index_stores;
+mod instantiations;
 mod key_age;
 mod keys;
 mod locks;

@@ -50,6 +50,9 @@ mod discovery {}
 #[doc = include_str!("../../docs/grains.md")]
 mod grains {}
 
+#[doc = include_str!("../../docs/large-codebases.md")]
+mod large_codebases {}
+
 #[doc = include_str!("../../docs/pubsub.md")]
 mod pubsub {}
 

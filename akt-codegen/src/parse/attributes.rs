@@ -403,6 +403,6 @@ fn only_name(attribute: TokenStream) -> Option<String> {
     }
 }
 
-fn is_pound(token: &TokenTree) -> bool {
+pub(crate) fn is_pound(token: &TokenTree) -> bool {
     matches!(token, TokenTree::Punct(punct) if punct.as_char() == '#')
 }

@@ -355,10 +355,10 @@ fn is_helper(group: &Group) -> bool {
     });
     let words: Vec<String> = words.take(2).collect();
     let helper = match words.as_slice() {
-        // A helper inside `cfg_attr` is reported and removed.
+        // A helper inside `cfg_attr` is resolved or reported, and removed.
         [cfg_attr, ..] if cfg_attr == "cfg_attr" => {
             let stream = group.stream().to_string();
-            return ["handler", ", default", "rename_from", ", rkyv"]
+            return ["handler", ", default", "redact", "rename_from", ", rkyv"]
                 .iter()
                 .any(|helper| stream.contains(helper));
         }

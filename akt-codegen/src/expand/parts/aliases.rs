@@ -10,7 +10,7 @@ use quote::{ToTokens, format_ident, quote};
 use syn::spanned::Spanned;
 use syn::{
     Expr, FnArg, GenericArgument, GenericParam, Lifetime, PathArguments, ReturnType, Type,
-    TypePath, parse_quote,
+    TypeParam, TypePath, WherePredicate, parse_quote,
 };
 
 use crate::expand::message::named::default_value;
@@ -19,7 +19,7 @@ use crate::model::item::ForwardedAttrs;
 use crate::model::parts::PART_PATH;
 use crate::parse::impl_block::RawMethod;
 use crate::parse::method::method;
-use crate::parse::reply::deferred;
+use crate::parse::reply::{deferred, segment};
 use crate::parse::self_type;
 use crate::span::at;
 use crate::syntax::mentions;
@@ -225,11 +225,7 @@ impl<'a> Aliases<'a> {
         let mut used = Vec::new();
         for parameter in &self.model.generics.params {
             let (ident, declaration) = match parameter {
-                GenericParam::Type(it) => {
-                    // `T::Item` needs the bounds of `T`.
-                    let (ident, bounds) = (&it.ident, &it.bounds);
-                    (ident, quote!(#ident: #bounds))
-                }
+                GenericParam::Type(it) => (&it.ident, self.declaration(it, &target)),
                 GenericParam::Const(it) => (&it.ident, it.to_token_stream()),
                 GenericParam::Lifetime(_) => continue,
             };
@@ -239,7 +235,7 @@ impl<'a> Aliases<'a> {
             }
         }
 
-        let name = crate::parse::reply::segment(ty).map(|last| last.ident.clone());
+        let name = segment(ty).map(|last| last.ident.clone());
         let name = name.unwrap_or_else(|| Ident::new("Type", ty.span()));
         let definition = |alias: &Ident| quote!(type #alias<#(#declared),*> = #target;);
         let alias = self.export(&name, ty.span(), definition);
@@ -247,6 +243,27 @@ impl<'a> Aliases<'a> {
             return alias;
         }
         quote!(#alias<#(#used),*>)
+    }
+
+    /// Declares a type parameter of an alias. It has its bounds only if `target` needs them, as in
+    /// `T::Item`, because they may mention parameters that the alias does not take.
+    fn declaration(&self, parameter: &TypeParam, target: &TokenStream) -> TokenStream {
+        let ident = &parameter.ident;
+        let text = target.to_string().replace(' ', "");
+        if !text.contains(&format!("{ident}::")) {
+            return quote!(#ident);
+        }
+
+        let mut bounds: Vec<_> = parameter.bounds.iter().collect();
+        let clause = self.model.generics.where_clause.iter();
+        for predicate in clause.flat_map(|clause| &clause.predicates) {
+            if let WherePredicate::Type(predicate) = predicate
+                && matches!(&predicate.bounded_ty, Type::Path(ty) if ty.path.is_ident(ident))
+            {
+                bounds.extend(&predicate.bounds);
+            }
+        }
+        quote!(#ident: #(#bounds)+*)
     }
 
     /// Adds the item that `definition` writes, and returns a path to it that ends with `name`.
