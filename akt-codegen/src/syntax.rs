@@ -1,6 +1,7 @@
 //! Syntax queries that all stages share.
 
 use proc_macro2::{Ident, TokenStream, TokenTree};
+use quote::ToTokens;
 use syn::Type;
 
 /// Returns `true` if an identifier at any depth matches `wanted`.
@@ -19,4 +20,10 @@ pub(crate) fn peeled(ty: &Type) -> &Type {
         Type::Group(inner) => peeled(&inner.elem),
         other => other,
     }
+}
+
+/// Returns `true` for `dyn Error + Send + Sync`, which a message can contain in a `Box`.
+pub(crate) fn is_boxable_error(ty: &Type) -> bool {
+    let has = |name: &str| mentions(&ty.to_token_stream(), &|ident| ident == name);
+    matches!(peeled(ty), Type::TraitObject(_)) && has("Error") && has("Send") && has("Sync")
 }

@@ -14,9 +14,9 @@ use super::messages::read;
 use super::releases::written;
 use super::*;
 
-const ENCODINGS: [Encoding; 2] = [Encoding::Archived, Encoding::Named];
+pub(super) const ENCODINGS: [Encoding; 2] = [Encoding::Archived, Encoding::Named];
 
-fn round_trip<T: Wire + PartialEq + Debug>(value: &T) {
+pub(super) fn round_trip<T: Wire + PartialEq + Debug>(value: &T) {
     for encoding in ENCODINGS {
         assert_eq!(
             read::<T>(&written(value, encoding), encoding).unwrap(),
@@ -25,7 +25,7 @@ fn round_trip<T: Wire + PartialEq + Debug>(value: &T) {
     }
 }
 
-fn assert_interchangeable<A: Wire, B: Wire>(one: &A, other: &B) {
+pub(super) fn assert_interchangeable<A: Wire, B: Wire>(one: &A, other: &B) {
     assert_eq!(fingerprint::<A>(), fingerprint::<B>());
     for encoding in ENCODINGS {
         assert_eq!(written(one, encoding), written(other, encoding));

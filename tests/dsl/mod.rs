@@ -25,6 +25,7 @@ mod fingerprints;
 #[cfg(feature = "full")]
 mod foreign_types;
 mod generics;
+mod grain_keys;
 mod hooks;
 mod keys;
 mod limits;
@@ -37,6 +38,8 @@ mod parts;
 mod protocols;
 mod references;
 mod releases;
+#[cfg(feature = "full")]
+mod standard_types;
 mod streams;
 mod wire_names;
 

@@ -61,6 +61,7 @@ mod rename;
 mod renamed;
 mod restore;
 mod retries;
+mod retryable_errors;
 mod schema_lock;
 mod sharing;
 mod snapshots;

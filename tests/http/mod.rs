@@ -12,6 +12,7 @@ mod events;
 #[cfg(target_os = "linux")]
 mod files;
 mod fixtures;
+mod handler_errors;
 mod handwritten;
 mod logs;
 mod memory;

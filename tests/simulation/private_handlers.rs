@@ -46,11 +46,11 @@ impl Till {
     }
 
     #[handler]
-    fn unserializable(&self, _size: usize) {}
+    fn unserializable(&self, _at: Option<std::time::Instant>) {}
 
     #[handler]
     fn call_self(&mut self, ctx: &mut Ctx<Self>) {
-        ctx.this().unserializable(0).tell().unwrap();
+        ctx.this().unserializable(None).tell().unwrap();
     }
 
     #[handler]
@@ -238,7 +238,7 @@ async fn one_node_reports_calls_that_cannot_leave_it() {
     assert!(stored.to_string().contains("must be `pub`"), "{stored}");
     assert!(!warnings.take().contains("on another node"));
     for _ in 0..2 {
-        till.unserializable(0).await.unwrap();
+        till.unserializable(None).await.unwrap();
         clock.local_only().await.unwrap();
     }
     let logged = warnings.take();

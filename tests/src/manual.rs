@@ -95,6 +95,9 @@ mod live {}
 #[doc = include_str!("../../docs/unique-values.md")]
 mod unique_values {}
 
+#[doc = include_str!("../../docs/handler-errors.md")]
+mod handler_errors {}
+
 #[doc = include_str!("../../docs/types.md")]
 mod types {}
 

@@ -2,7 +2,7 @@
 use akt::prelude::*;
 
 #[actor(durable)]
-pub struct Counter(u64, usize);
+pub struct Counter(u64, &'static str);
 
 #[handlers]
 impl Counter {}

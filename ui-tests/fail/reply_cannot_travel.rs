@@ -7,8 +7,8 @@ pub struct Account;
 #[handlers]
 impl Account {
     #[handler]
-    pub fn size(&self) -> Result<usize, String> {
-        Ok(1)
+    pub fn opened(&self) -> Result<std::time::Instant, String> {
+        Ok(std::time::Instant::now())
     }
 }
 

@@ -1,6 +1,6 @@
 //! The error codes, each with a title and an explanation.
 //!
-//! A code is never reused for another rule. `akt::docs::errors` documents this table.
+//! A code is never reused for another rule, so a gap in the numbers must stay. `akt::docs::errors` documents this table.
 
 /// An error that the macros can report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -151,9 +151,8 @@ codes! {
     NOT_SENT "AKT0044" "attribute on an argument that is not sent"
         "`#[default]`, `#[rename_from]` and `#[redact]` apply to message arguments. Remove them \
          from context and `Reply` arguments."
-    KEY_SHAPE "AKT0045" "grain key is not a struct"
-        "A key is encoded as its fields in order. Use a struct that stores the discriminant in a \
-         field."
+    KEY_SHAPE "AKT0045" "grain key is a union"
+        "A key is encoded as its fields in order, so it must be a struct or an enum."
     EMPTY_KEY "AKT0046" "grain key has no fields"
         "All values of the key would address the same grain. Add a field."
     KEY_LIFETIME "AKT0047" "grain key has a lifetime parameter"
@@ -165,9 +164,6 @@ codes! {
         "All instantiations share one reference type, `ShelfRef<T>`, and therefore the same \
          handlers. Give the block the struct's generic parameters. Put type-specific methods in a \
          block without `#[handlers]`."
-    MACHINE_INTEGER "AKT0050" "`usize` or `isize` in a message"
-        "The size of these types depends on the platform, and rkyv truncates them to 32 bits. Use \
-         `u64` or `i64`."
     BORROWED_FIELD "AKT0051" "borrowed data in a message"
         "A message outlives the call that sends it, so it must own its fields. Use `String` for \
          `&str` and `Vec<T>` for `&[T]`."

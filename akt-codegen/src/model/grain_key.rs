@@ -1,7 +1,7 @@
-//! A struct with `#[derive(GrainKey)]`.
+//! A struct or an enum with `#[derive(GrainKey)]`.
 
 use proc_macro2::{Ident, TokenStream};
-use syn::{Generics, Type};
+use syn::{Generics, LitStr, Type};
 
 use crate::model::item::{ForwardedAttrs, ItemKind};
 
@@ -14,6 +14,16 @@ pub(crate) struct GrainKey {
     pub(crate) generics: Generics,
     /// `None` if the item is not a struct.
     pub(crate) fields: Option<Vec<KeyField>>,
+    /// `None` if the item is not an enum.
+    pub(crate) variants: Option<Vec<KeyVariant>>,
+}
+
+pub(crate) struct KeyVariant {
+    pub(crate) conditions: TokenStream,
+    pub(crate) ident: Ident,
+    /// `#[grain_key(name = "gold")]`, or else the identifier. It is part of the encoded key.
+    pub(crate) name: LitStr,
+    pub(crate) fields: Vec<KeyField>,
 }
 
 pub(crate) struct KeyField {

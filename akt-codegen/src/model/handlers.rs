@@ -7,6 +7,7 @@ use syn::{Attribute, Expr, Generics, LitStr, Path, Signature, Type};
 use crate::model::actor::DurationLit;
 use crate::model::item::ForwardedAttrs;
 use crate::model::message::names;
+use crate::model::via::Via;
 
 pub(crate) struct Handlers {
     /// `::akt::__private`
@@ -88,6 +89,10 @@ pub(crate) struct WireOptions {
     pub(crate) local: Option<Ident>,
     /// `http` or `http(get, watch)`
     pub(crate) http: Option<HttpOptions>,
+    /// `via(Url = text)`
+    pub(crate) via: Vec<Via>,
+    /// The key and value of `result` or `result = false`.
+    pub(crate) result: Option<(Ident, bool)>,
     /// The first option that affects only remote calls.
     pub(crate) remote_option: Option<Ident>,
 }

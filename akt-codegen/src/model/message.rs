@@ -4,6 +4,7 @@ use proc_macro2::{Ident, TokenStream};
 use syn::{Attribute, Expr, Generics, LitStr, Type};
 
 use crate::model::item::{ForwardedAttrs, ItemKind};
+use crate::model::via::Via;
 
 pub(crate) struct Message {
     /// `::akt::__private`
@@ -72,6 +73,16 @@ pub(crate) struct Variant {
     pub(crate) fields: Vec<Field>,
 }
 
+/// The status of an error that the runtime reports as `AskError::Internal`.
+pub(crate) const INTERNAL: u16 = 500;
+/// The status of an error that the runtime reports as `AskError::Unavailable`.
+pub(crate) const RETRYABLE: u16 = 503;
+
+/// Returns `true` if a variant with this status is a failure of its handler, and not a reply.
+pub(crate) fn is_failure(status: Option<u16>) -> bool {
+    matches!(status, Some(INTERNAL | RETRYABLE))
+}
+
 impl Variant {
     /// Returns the current and former names, formatted by [`names`].
     pub(crate) fn names(&self) -> String {
@@ -101,6 +112,8 @@ pub(crate) struct Field {
     pub(crate) surrogate: Option<TokenStream>,
     /// The codec type of `#[message(codec = json)]`.
     pub(crate) codec: Option<TokenStream>,
+    /// `#[message(via(Url = text))]`
+    pub(crate) via: Vec<Via>,
     /// Whether to omit the field from rkyv's derived bounds, which overflow for recursive types.
     pub(crate) unbound: bool,
 }

@@ -14,3 +14,4 @@ pub(crate) mod message;
 pub(crate) mod name;
 pub(crate) mod ordered_key;
 pub(crate) mod parts;
+pub(crate) mod via;

@@ -19,6 +19,7 @@ use crate::parse::handlers::{declared_wire, plain_handler};
 use crate::parse::head::{expected, wrong_item};
 use crate::parse::impl_block;
 use crate::parse::impl_block::Item;
+use crate::parse::options::applied;
 
 const PROTOCOL: Spec = Spec {
     attribute: "`#[protocol]`",
@@ -182,11 +183,12 @@ fn read_methods(
                         .bodies
                         .push((methods.handlers.len(), raw.body.clone()));
                 }
-                methods.handlers.push(Handler {
+                let handler = Handler {
                     public: remote,
                     wire: declared_wire(&raw.attributes, diagnostics),
                     ..plain_handler(*raw, &methods.self_ty, &methods.akt)
-                });
+                };
+                methods.handlers.push(applied(handler, diagnostics));
             }
             Item::Other(other) => match other.error {
                 Some(error) => {

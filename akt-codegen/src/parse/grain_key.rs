@@ -2,10 +2,11 @@
 
 use proc_macro2::TokenStream;
 use quote::ToTokens;
-use syn::{Data, DeriveInput, Index, Meta};
+use syn::ext::IdentExt;
+use syn::{Attribute, Data, DeriveInput, Fields, Index, LitStr, Meta, Variant};
 
 use crate::diagnostic::{Code, Diagnostics};
-use crate::model::grain_key::{GrainKey, KeyField};
+use crate::model::grain_key::{GrainKey, KeyField, KeyVariant};
 use crate::model::item::{ForwardedAttrs, ItemKind};
 use crate::parse::args::{Options, Spec};
 use crate::parse::head::{Head, expected};
@@ -15,22 +16,28 @@ const GRAIN_KEY: Spec = Spec {
     known: &["crate"],
     foreign: &[],
 };
+const VARIANT: Spec = Spec {
+    attribute: "`#[grain_key]` on a variant",
+    known: &["name"],
+    foreign: &[],
+};
 
 pub(crate) fn grain_key(item: &TokenStream, diagnostics: &mut Diagnostics) -> Option<GrainKey> {
     let head = Head::read(item, "`#[derive(GrainKey)]`", diagnostics)?;
-    let fields = match head.keyword {
-        ItemKind::Struct => fields(item, diagnostics),
-        ItemKind::Enum | ItemKind::Union(_) => None,
+    let data = match head.keyword {
+        ItemKind::Struct | ItemKind::Enum => data(item, diagnostics),
+        ItemKind::Union(_) => None,
     };
-    let arguments: TokenStream = head
-        .attributes
-        .iter()
-        .filter_map(|attribute| match &attribute.meta {
-            Meta::List(list) if list.path.is_ident("grain_key") => Some(&list.tokens),
-            _ => None,
-        })
-        .flat_map(|tokens| tokens.clone().into_iter().chain(quote::quote!(,)))
-        .collect();
+    let (fields, variants) = match data {
+        Some(Data::Struct(data)) => (Some(fields(data.fields)), None),
+        Some(Data::Enum(data)) => {
+            let variants = data.variants.into_iter();
+            let variants = variants.map(|it| variant(it, diagnostics));
+            (None, Some(variants.collect()))
+        }
+        Some(Data::Union(_)) | None => (None, None),
+    };
+    let arguments = arguments(&head.attributes);
     Some(GrainKey {
         akt: Options::parse(arguments, &GRAIN_KEY, diagnostics).akt(diagnostics),
         forwarded: ForwardedAttrs::from(&head.attributes).allow_deprecated(item),
@@ -38,12 +45,25 @@ pub(crate) fn grain_key(item: &TokenStream, diagnostics: &mut Diagnostics) -> Op
         ident: head.ident,
         generics: head.generics,
         fields,
+        variants,
     })
 }
 
-fn fields(item: &TokenStream, diagnostics: &mut Diagnostics) -> Option<Vec<KeyField>> {
-    let input = match syn::parse2::<DeriveInput>(item.clone()) {
-        Ok(input) => input,
+/// Joins the options of all `#[grain_key(…)]` attributes.
+fn arguments(attributes: &[Attribute]) -> TokenStream {
+    attributes
+        .iter()
+        .filter_map(|attribute| match &attribute.meta {
+            Meta::List(list) if list.path.is_ident("grain_key") => Some(&list.tokens),
+            _ => None,
+        })
+        .flat_map(|tokens| tokens.clone().into_iter().chain(quote::quote!(,)))
+        .collect()
+}
+
+fn data(item: &TokenStream, diagnostics: &mut Diagnostics) -> Option<Data> {
+    match syn::parse2::<DeriveInput>(item.clone()) {
+        Ok(input) => Some(input.data),
         Err(error) => {
             let message = format!(
                 "`#[derive(GrainKey)]` cannot parse the fields: {}",
@@ -55,12 +75,24 @@ fn fields(item: &TokenStream, diagnostics: &mut Diagnostics) -> Option<Vec<KeyFi
                 message,
                 "complete the item",
             );
-            return None;
+            None
         }
-    };
-    let Data::Struct(data) = input.data else {
-        return None;
-    };
+    }
+}
+
+fn variant(variant: Variant, diagnostics: &mut Diagnostics) -> KeyVariant {
+    let mut options = Options::parse(arguments(&variant.attrs), &VARIANT, diagnostics);
+    let name = options.string("name", "name = \"gold\"", diagnostics);
+    let ident = variant.ident;
+    KeyVariant {
+        conditions: ForwardedAttrs::from(&variant.attrs).conditions,
+        name: name.unwrap_or_else(|| LitStr::new(&ident.unraw().to_string(), ident.span())),
+        ident,
+        fields: fields(variant.fields),
+    }
+}
+
+fn fields(fields: Fields) -> Vec<KeyField> {
     let describe = |(index, field): (usize, syn::Field)| KeyField {
         conditions: ForwardedAttrs::from(&field.attrs).conditions,
         member: field.ident.map_or_else(
@@ -69,5 +101,5 @@ fn fields(item: &TokenStream, diagnostics: &mut Diagnostics) -> Option<Vec<KeyFi
         ),
         ty: field.ty,
     };
-    Some(data.fields.into_iter().enumerate().map(describe).collect())
+    fields.into_iter().enumerate().map(describe).collect()
 }

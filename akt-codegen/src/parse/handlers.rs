@@ -17,7 +17,7 @@ use crate::parse::attributes::{Helper, conditional_helper, fits_argument, meant}
 use crate::parse::head::{expected, wrong_item};
 use crate::parse::impl_block::{ImplBlock, Item, Other, RawMethod};
 use crate::parse::method::method;
-use crate::parse::options::{dispatch_options, wire};
+use crate::parse::options::{applied, dispatch_options, wire};
 use crate::parse::reply::answer;
 use crate::syntax::peeled;
 
@@ -46,6 +46,8 @@ const HANDLER: Spec = Spec {
         "http",
         "transient",
         "commit_on_error",
+        "result",
+        "via",
     ],
     foreign: &[(
         "states",
@@ -55,7 +57,7 @@ const HANDLER: Spec = Spec {
 
 const DECLARED: Spec = Spec {
     attribute: "`#[handler]` in a protocol",
-    known: &["name", "alias"],
+    known: &["name", "alias", "result", "via"],
     foreign: &[],
 };
 
@@ -218,13 +220,14 @@ fn sort(raw: RawMethod, model: &mut Handlers, diagnostics: &mut Diagnostics) {
     match (handler, hook) {
         (Some(attribute), also_hook) => {
             let (message, wire, dispatch_options) = handler_options(&attribute, diagnostics);
-            model.handlers.push(Handler {
+            let handler = Handler {
                 message,
                 wire,
                 dispatch_options,
                 also_hook,
                 ..plain_handler(raw, &model.self_ty, &model.akt)
-            });
+            };
+            model.handlers.push(applied(handler, diagnostics));
         }
         (None, Some(attribute)) => {
             if let Some(event) = event(&attribute, diagnostics) {
@@ -324,7 +327,7 @@ fn options_of(
     }
 }
 
-/// Parses `name` and `alias` on a protocol method. Other options belong on the handler.
+/// Parses `name`, `alias`, `result` and `via` on a protocol method. Other options belong on the handler.
 pub(crate) fn declared_wire(
     attributes: &[Attribute],
     diagnostics: &mut Diagnostics,

@@ -12,15 +12,16 @@ use syn::{
 use crate::diagnostic::{Code, Diagnostics};
 use crate::model::item::ForwardedAttrs;
 use crate::model::message::{
-    Codec, Comparison, Field, FieldDefault, Message, Shape, Variant, Writer,
+    Codec, Comparison, Field, FieldDefault, Message, Shape, Variant, Writer, is_failure,
 };
 use crate::model::name;
+use crate::model::via::Via;
 use crate::parse::args::{Options, Spec, bad_value};
 use crate::parse::attributes::{earlier_names, strip_named};
 use crate::parse::head::{Head, expected};
 use crate::parse::self_type;
 use crate::parse::status::status;
-use crate::parse::surrogate::surrogate;
+use crate::parse::surrogate::{Scope, is_serde_option, lenient_surrogate, surrogate};
 use crate::span::{around, at, item_of};
 use crate::syntax::{mentions, peeled};
 
@@ -246,6 +247,7 @@ struct HelperAttrs {
     earlier: Vec<LitStr>,
     default: Option<FieldDefault>,
     codec: Option<Path>,
+    via: Vec<Via>,
     is_redacted: bool,
     unread: Vec<Attribute>,
 }
@@ -269,9 +271,10 @@ fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
                 Meta::NameValue(_) => declared.unread.push(attribute.clone()),
             }
         } else if attribute.path().is_ident("message") && ours.contains(&"message") {
-            declared.codec = field_codec(attribute);
-            if declared.codec.is_none() {
-                declared.unread.push(attribute.clone());
+            match (field_codec(attribute), super::via::of_field(attribute)) {
+                (Some(codec), _) => declared.codec = Some(codec),
+                (None, Some(via)) => declared.via.extend(via),
+                (None, None) => declared.unread.push(attribute.clone()),
             }
         } else if attribute.path().is_ident("redact") && ours.contains(&"redact") {
             declared.is_redacted = true;
@@ -286,7 +289,7 @@ fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
 fn shape(input: &DeriveInput, akt: &TokenStream, diagnostics: &mut Diagnostics) -> Shape {
     let self_ty = self_type(&input.ident, &input.generics);
     match &input.data {
-        Data::Struct(data) => Shape::Struct(fields(&data.fields, input, &self_ty, akt)),
+        Data::Struct(data) => Shape::Struct(fields(&data.fields, input, &self_ty, akt, None)),
         Data::Enum(data) => Shape::Enum(
             data.variants
                 .iter()
@@ -297,15 +300,16 @@ fn shape(input: &DeriveInput, akt: &TokenStream, diagnostics: &mut Diagnostics) 
                         .cloned()
                         .partition(|attribute| attribute.path().is_ident("message"));
                     let declared = declared(&others, &VARIANT_HELPERS);
+                    let status = status(&options, diagnostics);
                     Variant {
                         docs: ForwardedAttrs::from(&variant.attrs).doc_text(),
                         conditions: ForwardedAttrs::from(&variant.attrs).conditions,
                         ident: variant.ident.clone(),
                         name: variant.ident.unraw().to_string(),
                         earlier: declared.earlier,
-                        status: status(&options, diagnostics),
+                        status,
                         unread: declared.unread,
-                        fields: fields(&variant.fields, input, &self_ty, akt),
+                        fields: fields(&variant.fields, input, &self_ty, akt, status),
                     }
                 })
                 .collect(),
@@ -323,12 +327,17 @@ pub(crate) fn self_type(ident: &Ident, generics: &Generics) -> Type {
 fn field_surrogate(
     ty: &TokenStream,
     codec: Option<&TokenStream>,
-    owner: &DeriveInput,
-    akt: &TokenStream,
+    scope: Scope<'_>,
+    status: Option<u16>,
 ) -> Option<TokenStream> {
     let Some(codec) = codec else {
-        return surrogate(&syn::parse2(ty.clone()).ok()?, &owner.generics, akt);
+        let ty = syn::parse2(ty.clone()).ok()?;
+        if is_failure(status) {
+            return lenient_surrogate(&ty, scope);
+        }
+        return surrogate(&ty, scope);
     };
+    let akt = scope.akt;
     let nothing = TokenStream::new();
     Some(around(
         nothing.clone(),
@@ -337,12 +346,20 @@ fn field_surrogate(
     ))
 }
 
-fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStream) -> Vec<Field> {
+/// `status` is that of the variant which has the fields.
+fn fields(
+    fields: &Fields,
+    owner: &DeriveInput,
+    self_ty: &Type,
+    akt: &TokenStream,
+    status: Option<u16>,
+) -> Vec<Field> {
     let describe = |(index, field): (usize, &syn::Field)| {
         let HelperAttrs {
             earlier,
             default,
             codec,
+            via,
             is_redacted,
             unread,
         } = declared(&field.attrs, &FIELD_HELPERS);
@@ -358,11 +375,18 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
         };
         let codec = codec.map(|path| codec_type(&path, akt));
         // The codec hides the `Option` from the schema, which would otherwise supply `None`.
-        let is_optional = codec.is_some() && is_option(&field.ty);
+        let is_optional =
+            (codec.is_some() && is_option(&field.ty)) || is_serde_option(&field.ty, &via);
         let default = default.or(is_optional.then_some(FieldDefault::OfType));
         let ty = self_type::resolve(&field.ty, self_ty);
+        let generics = &owner.generics;
+        let scope = Scope {
+            akt,
+            generics,
+            via: &via,
+        };
         // rkyv accepts one wrapper per field, and the user's own type may have a foreign name.
-        let surrogate = field_surrogate(&ty, codec.as_ref(), owner, akt)
+        let surrogate = field_surrogate(&ty, codec.as_ref(), scope, status)
             .filter(|_| codec.is_some() || !has_option("with"));
         let described_ty = match &surrogate {
             Some(surrogate) => item_of(surrogate, &quote!(Sent)),
@@ -386,6 +410,7 @@ fn fields(fields: &Fields, owner: &DeriveInput, self_ty: &Type, akt: &TokenStrea
             surrogate,
             unbound: codec.is_some() || is_unbound(&field.ty, owner) || has_option("omit_bounds"),
             codec,
+            via,
             ty: field.ty.clone(),
         }
     };

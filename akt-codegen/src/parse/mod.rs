@@ -26,3 +26,4 @@ pub(crate) mod self_type;
 pub(crate) mod specialization;
 mod status;
 pub(crate) mod surrogate;
+mod via;

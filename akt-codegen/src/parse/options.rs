@@ -1,12 +1,15 @@
 //! Parses the dispatch and remoting options in `#[handler(…)]`.
 
 use proc_macro2::Ident;
-use syn::LitStr;
+use syn::{LitStr, parse_quote};
 
-use crate::diagnostic::Diagnostics;
-use crate::model::handlers::{DispatchOptions, HttpOptions, WireOptions, WrongStatePolicy};
+use crate::diagnostic::{Code, Diagnostics};
+use crate::model::handlers::{
+    DispatchOptions, Handler, HttpOptions, Reply, ReplyMode, WireOptions, WrongStatePolicy,
+};
 use crate::parse::actor::period;
 use crate::parse::args::{Options, bad_or_quoted_value, bad_value};
+use crate::parse::surrogate::is_serde_option;
 
 /// The values of `otherwise` and their runtime variants.
 const OTHERWISE: &[(&str, &str)] = &[
@@ -43,6 +46,7 @@ pub(crate) fn dispatch_options(
 
 pub(crate) fn wire(options: &mut Options, diagnostics: &mut Diagnostics) -> WireOptions {
     let numbered = options.key("id");
+    let result = options.key("result");
     WireOptions {
         remote_option: REMOTE_OPTIONS.iter().find_map(|key| options.key(key)),
         name: options.string("name", "name = \"add\"", diagnostics),
@@ -53,7 +57,33 @@ pub(crate) fn wire(options: &mut Options, diagnostics: &mut Diagnostics) -> Wire
         idempotent: options.marked("idempotent", diagnostics),
         local: options.marked("local", diagnostics),
         http: http(options, diagnostics),
+        via: super::via::of_handler(options, diagnostics),
+        result: result.zip(options.switch("result", diagnostics)),
     }
+}
+
+/// Applies the options that change how a handler's signature is read.
+pub(crate) fn applied(mut handler: Handler, diagnostics: &mut Diagnostics) -> Handler {
+    for parameter in &mut handler.method.parameters {
+        if parameter.default.is_none() && is_serde_option(&parameter.ty, &handler.wire.via) {
+            parameter.default = Some(parse_quote!(::core::option::Option::None));
+        }
+    }
+    if let Some((key, true)) = &handler.wire.result {
+        match &handler.reply {
+            Reply::Plain(ty) if handler.answer != ReplyMode::Token => {
+                handler.reply = Reply::Alias(ty.clone());
+            }
+            Reply::Sides { .. } | Reply::Alias(_) => {}
+            Reply::Plain(_) | Reply::Nothing => diagnostics.report(
+                &Code::BAD_VALUE,
+                key,
+                format!("`{}` does not return an alias of `Result`", handler.name),
+                "remove `result`; for a deferred reply, write `Reply<T, E>`",
+            ),
+        }
+    }
+    handler
 }
 
 /// `http` or `http(get, watch)`

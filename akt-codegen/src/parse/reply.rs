@@ -180,6 +180,17 @@ pub(crate) fn reply(output: &ReturnType, self_ty: &Type) -> Reply {
     }
 }
 
+/// Returns `false` for a type that is evidently no alias of `Result`, such as `u64` or `Vec<T>`.
+pub(crate) fn may_be_alias(ty: &proc_macro2::TokenStream) -> bool {
+    let Ok(ty) = syn::parse2(ty.clone()) else {
+        return false;
+    };
+    segment(&ty).is_some_and(|last| {
+        let name = last.ident.to_string();
+        name.starts_with(char::is_uppercase) && !["Option", "String", "Vec"].contains(&&*name)
+    })
+}
+
 fn plain(ty: &Type, self_ty: &Type) -> Reply {
     match peeled(ty) {
         Type::Tuple(tuple) if tuple.elems.is_empty() => Reply::Nothing,

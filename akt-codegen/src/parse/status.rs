@@ -5,6 +5,7 @@ use quote::quote;
 use syn::{Attribute, Meta};
 
 use crate::diagnostic::{Code, Diagnostics};
+use crate::model::message::is_failure;
 use crate::parse::args::{Options, Spec};
 
 const VARIANT: Spec = Spec {
@@ -34,8 +35,16 @@ pub(super) fn status(attributes: &[Attribute], diagnostics: &mut Diagnostics) ->
     }
     let mut options = Options::parse(arguments, &VARIANT, diagnostics);
     let key = options.key("status")?;
-    // A 5xx status tells clients and proxies that the server has failed.
-    let status = options.number("status", 400..=499, "status = 404", diagnostics)?;
+    let status = options.number("status", 400..=599, "status = 404", diagnostics)?;
+    // Clients and proxies take the other 5xx statuses for faults between them and the handler.
+    if status >= 500 && !is_failure(status.try_into().ok()) {
+        diagnostics.report(
+            &Code::BAD_NUMBER,
+            &key,
+            format!("a handler's error cannot have the status {status}"),
+            "write 503 for an error after which a retry may succeed, or 500 for an internal error",
+        );
+    }
     if RETRIED.contains(&status) {
         diagnostics.report(
             &Code::BAD_NUMBER,
@@ -56,7 +65,10 @@ mod tests {
         let cases = [
             (quote!(#[message]), "requires a status"),
             (quote!(#[message(status = 200)]), "must be at least 400"),
-            (quote!(#[message(status = 503)]), "must be at most 499"),
+            (
+                quote!(#[message(status = 504)]),
+                "cannot have the status 504",
+            ),
             (quote!(#[message(status = 408)]), "may repeat a request"),
             (quote!(#[message(code = 404)]), "unknown option"),
             (

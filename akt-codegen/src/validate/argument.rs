@@ -149,8 +149,7 @@ fn is_owned(parameter: &Parameter, diagnostics: &mut Diagnostics) {
                 "use a concrete type, a `Box<dyn …>`, or a type parameter of the actor",
             ),
             Part::Dyn(ty) => error_is_send(ty, diagnostics),
-            Part::Reference(_) | Part::MachineInteger(_) | Part::Pointer(_) | Part::Function(_) => {
-            }
+            Part::Reference(_) | Part::Pointer(_) | Part::Function(_) => {}
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::item::ItemKind;
 use crate::model::message::{Field, Message, Shape};
 use crate::parse::actor::check_name;
-use crate::syntax::mentions;
+use crate::syntax::{is_boxable_error, mentions};
 use crate::validate::renamed::names_are_unique;
 use crate::validate::types::{Part, owned, parts};
 
@@ -21,7 +21,6 @@ pub(crate) fn message(model: &Message, diagnostics: &mut Diagnostics) -> bool {
     attributes_are_read(model, diagnostics);
     names_are_known(model, diagnostics);
     dropped_fields_are_gone(model, diagnostics);
-    integers_have_one_width(model, diagnostics);
     positions_are_fixed(model, diagnostics);
     let before = diagnostics.count();
     is_no_union(model, diagnostics);
@@ -49,17 +48,14 @@ pub(crate) fn stored_state(model: &mut Message, diagnostics: &mut Diagnostics) {
         return;
     };
     fields.retain(|field| {
-        let help = match parts(&field.ty).first() {
-            None => return true,
-            Some(Part::MachineInteger(_)) if field.codec.is_some() => return true,
-            Some(Part::MachineInteger(_)) => "use `u64` or `i64`, or mark the field `#[transient]`",
-            Some(_) => "use an owned, serializable type, or mark the field `#[transient]`",
-        };
+        if parts(&field.ty).into_iter().all(is_data) {
+            return true;
+        }
         diagnostics.report(
             &Code::DURABLE_SHAPE,
             &field.ty,
             format!("field `{}` cannot be stored", field.name),
-            help,
+            "use an owned, serializable type, or mark the field `#[transient]`",
         );
         false
     });
@@ -148,8 +144,8 @@ fn attributes_are_read(model: &Message, diagnostics: &mut Diagnostics) {
             ("`#[redact]` takes no arguments", "write `#[redact]`")
         } else if attribute.path().is_ident("message") {
             (
-                "`#[message]` on a field requires a codec",
-                "write `#[message(codec = json)]`",
+                "`#[message]` on a field requires `via` or a codec",
+                "write `#[message(via(Url = text))]`, with `text`, `serde`, `list`, `set` or `map`, or `#[message(codec = json)]`",
             )
         } else {
             (
@@ -194,25 +190,6 @@ fn dropped_fields_are_gone(model: &Message, diagnostics: &mut Diagnostics) {
                 dropped,
                 format!("dropped field `{name}` is still in use"),
                 "remove the field or its `#[rename_from]`, or remove the name from `drop_fields`",
-            );
-        }
-    }
-}
-
-fn integers_have_one_width(model: &Message, diagnostics: &mut Diagnostics) {
-    // Only rkyv truncates these types.
-    let fields = model.fields().into_iter();
-    for field in fields.filter(|field| model.codec.is_none() && field.codec.is_none()) {
-        for part in parts(&field.ty) {
-            let Part::MachineInteger(ident) = part else {
-                continue;
-            };
-            let instead = if ident == "usize" { "u64" } else { "i64" };
-            diagnostics.report(
-                &Code::MACHINE_INTEGER,
-                ident,
-                format!("a message cannot contain `{ident}`, whose size depends on the platform"),
-                format!("write `{instead}`"),
             );
         }
     }
@@ -287,9 +264,13 @@ fn has_no_lifetime(model: &Message, diagnostics: &mut Diagnostics) {
     }
 }
 
+fn is_data(part: Part<'_>) -> bool {
+    matches!(part, Part::Dyn(ty) if is_boxable_error(ty))
+}
+
 fn field_is_data(part: Part<'_>, diagnostics: &mut Diagnostics) {
     match part {
-        Part::MachineInteger(_) => {}
+        _ if is_data(part) => {}
         Part::Reference(reference) => {
             let instead = owned(reference);
             let help = format!("use an owned type: `{instead}`");

@@ -86,11 +86,7 @@ pub(crate) fn is_owned(
                 "return an owned value, or use `'static`",
             ),
             Part::Dyn(ty) if noun != MethodKind::Hook => error_is_send(ty, diagnostics),
-            Part::Reference(_)
-            | Part::MachineInteger(_)
-            | Part::Pointer(_)
-            | Part::Function(_)
-            | Part::Dyn(_) => {}
+            Part::Reference(_) | Part::Pointer(_) | Part::Function(_) | Part::Dyn(_) => {}
         }
     }
 }
@@ -133,7 +129,7 @@ pub(crate) fn has_name(ty: &Type) -> bool {
     !parts(ty).into_iter().any(|part| match part {
         Part::Impl(_) | Part::Lifetime(_) => true,
         Part::Reference(reference) => !is_static(reference),
-        Part::MachineInteger(_) | Part::Pointer(_) | Part::Function(_) | Part::Dyn(_) => false,
+        Part::Pointer(_) | Part::Function(_) | Part::Dyn(_) => false,
     })
 }
 

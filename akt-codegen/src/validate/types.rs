@@ -1,6 +1,5 @@
 //! Finds the components of a type that messages and arguments may not contain.
 
-use proc_macro2::Ident;
 use syn::{
     GenericArgument, Lifetime, PathArguments, ReturnType, Type, TypeParamBound, TypePath,
     TypeReference,
@@ -12,8 +11,6 @@ use crate::parse::recovery::is_missing;
 /// A component of a type that a rule may reject.
 #[derive(Clone, Copy)]
 pub(crate) enum Part<'a> {
-    /// `usize`, `isize`
-    MachineInteger(&'a Ident),
     Reference(&'a TypeReference),
     /// A lifetime argument, as in `Cow<'a, str>`; never `'static`.
     Lifetime(&'a Lifetime),
@@ -56,16 +53,6 @@ fn walk<'a>(ty: &'a Type, found: &mut Vec<Part<'a>>) {
 }
 
 fn walk_path<'a>(path: &'a syn::Path, found: &mut Vec<Part<'a>>) {
-    if let Some(last) = path.segments.last()
-        && (last.ident == "usize" || last.ident == "isize")
-        && (path.segments.len() == 1
-            || path
-                .segments
-                .iter()
-                .any(|segment| segment.ident == "primitive"))
-    {
-        found.push(Part::MachineInteger(&last.ident));
-    }
     for segment in &path.segments {
         match &segment.arguments {
             // `PhantomData` stores no value of its argument.

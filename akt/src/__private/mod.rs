@@ -30,6 +30,7 @@ pub use crate::actor::{
     unwritten,
 };
 pub use crate::actor::{DeclaredGrain, GrainProtocol, ListedPart, RequiresListed};
+pub use crate::actor::{FailingReply, FailureProbe, NeverFails, watch_failure};
 #[cfg(feature = "persistence")]
 pub use crate::actor::{StoredSchema, StoredState};
 pub use crate::base::limits;
@@ -65,6 +66,9 @@ pub use crate::wire::{
     assert_unique_methods, describe_coded, part_by, part_of, put_coded, resolve_coded,
     serialize_coded, stable_id, stored_part_of, take_coded, text,
 };
+pub use crate::wire::{
+    Either, ErrorProbe, Failure, NotAnError, Unserializable, ViaList, ViaMap, ViaSerde, ViaText,
+};
 #[cfg(not(feature = "cluster"))]
 pub use no_grain::{Grain, GrainReference, GrainSpec};
 #[cfg(not(feature = "remote"))]
@@ -80,6 +84,17 @@ macro_rules! __is_foreign {
     }};
 }
 pub use __is_foreign as is_foreign;
+
+/// Evaluates to another constant of [`ForeignProbe`].
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __probe {
+    ($constant:ident, $ty:ty) => {{
+        use $crate::__private::NotForeign as _;
+        $crate::__private::ForeignProbe::<$ty>::$constant
+    }};
+}
+pub use __probe as probe;
 
 /// Evaluates to a constant that is `true` if the type is `std::time::SystemTime`.
 #[doc(hidden)]

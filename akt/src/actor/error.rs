@@ -317,6 +317,17 @@ pub enum AskError<E = Infallible> {
     Store(StoreError),
     /// The handler ran and forwarded the ask, which was then not delivered for this reason.
     ForwardFailed(Box<AskFault>),
+    /// The handler returned a retryable error, which is a variant with `#[message(status = 503)]`.
+    /// Contains its message and those of its sources.
+    ///
+    /// A durable actor has undone the handler and has not stored its idempotency key, unless the reply
+    /// was deferred. Nodes that run akt 0.1.4 report this as [`Store`](Self::Store), with the kind
+    /// `Unavailable`.
+    Unavailable(Arc<str>),
+    /// The handler returned a variant with `#[message(status = 500)]`. It is undone as for
+    /// [`Unavailable`](Self::Unavailable), but a retry is not expected to succeed. Nodes that run
+    /// akt 0.1.4 report this as [`Store`](Self::Store), with the kind `Rejected`.
+    Internal(Arc<str>),
 }
 
 /// An ask failure other than the handler's own error.
@@ -344,6 +355,12 @@ impl<E> AskError<E> {
         matches!(self, Self::Refused(why) if why.starts_with(UNKNOWN_HANDLER))
     }
 
+    /// Returns `true` if the handler has returned an error with the status 500 or 503.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn is_handler_failure(&self) -> bool {
+        matches!(self, Self::Unavailable(_) | Self::Internal(_))
+    }
+
     /// Returns `true` if the host does not know an argument that the call sets.
     #[cfg(feature = "persistence")]
     pub(crate) fn is_unknown_argument(&self) -> bool {
@@ -360,7 +377,8 @@ impl<E> AskError<E> {
     /// | `Stopped` | Yes; grains are reactivated, and a retry can repeat the lookup |
     /// | `Rejected` | Yes; the state may change |
     /// | `NotSent` | See [`SendFault::is_transient`] |
-    /// | `Handler` | No; it is the reply |
+    /// | `Unavailable` | Yes; the handler has asked for a retry |
+    /// | `Handler`, `Internal` | No; it is the handler's verdict |
     /// | `Refused` | Only if the host has no such handler, which a deploy may be adding |
     /// | `Incompatible`, `Decode`, `Deadlock` | No; a retry runs the same code |
     #[must_use]
@@ -373,6 +391,7 @@ impl<E> AskError<E> {
             | Self::MailboxFull
             | Self::Unreachable(_)
             | Self::Lost(_)
+            | Self::Unavailable(_)
             | Self::Rejected(_) => true,
             Self::NotSent(fault) => fault.is_transient(),
             Self::ForwardFailed(fault) => fault.is_transient(),
@@ -382,6 +401,7 @@ impl<E> AskError<E> {
             | Self::Incompatible { .. }
             | Self::Decode(_)
             | Self::ReplyNotSent(_)
+            | Self::Internal(_)
             | Self::Deadlock(_) => false,
         }
     }
@@ -435,6 +455,42 @@ impl<E> AskError<E> {
             Self::Store(error) => AskFault::Store(error),
             Self::ReplyNotSent(why) => AskFault::ReplyNotSent(why),
             Self::ForwardFailed(fault) => AskFault::ForwardFailed(fault),
+            Self::Unavailable(why) => AskFault::Unavailable(why),
+            Self::Internal(why) => AskFault::Internal(why),
+        })
+    }
+
+    /// Copies the runtime failure, since `E` may not be `Clone`.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn to_fault(&self) -> Option<AskFault> {
+        Some(match self {
+            Self::Handler(_) => return None,
+            Self::Timeout => AskFault::Timeout,
+            Self::Stopped => AskFault::Stopped,
+            Self::NoReply => AskFault::NoReply,
+            Self::Panicked => AskFault::Panicked,
+            Self::MailboxFull => AskFault::MailboxFull,
+            Self::Unreachable(why) => AskFault::Unreachable(Arc::clone(why)),
+            Self::Lost(why) => AskFault::Lost(Arc::clone(why)),
+            Self::Incompatible {
+                method,
+                ours,
+                theirs,
+            } => AskFault::Incompatible {
+                method: Arc::clone(method),
+                ours: *ours,
+                theirs: *theirs,
+            },
+            Self::Decode(why) => AskFault::Decode(Arc::clone(why)),
+            Self::NotSent(fault) => AskFault::NotSent(fault.clone()),
+            Self::Refused(why) => AskFault::Refused(Arc::clone(why)),
+            Self::Rejected(state) => AskFault::Rejected(Arc::clone(state)),
+            Self::Deadlock(cycle) => AskFault::Deadlock(Arc::clone(cycle)),
+            Self::Store(error) => AskFault::Store(error.clone()),
+            Self::ReplyNotSent(why) => AskFault::ReplyNotSent(Arc::clone(why)),
+            Self::ForwardFailed(fault) => AskFault::ForwardFailed(fault.clone()),
+            Self::Unavailable(why) => AskFault::Unavailable(Arc::clone(why)),
+            Self::Internal(why) => AskFault::Internal(Arc::clone(why)),
         })
     }
 
@@ -483,8 +539,10 @@ impl<E> AskError<E> {
             Self::Decode(why) => write!(f, "the message or its reply could not be decoded: {why}"),
             Self::NotSent(fault) => write!(f, "{fault}"),
             Self::ForwardFailed(fault) => write!(f, "the handler ran, but forwarding failed: {fault}"),
-Self::ReplyNotSent(why) => write!(f, "the handler ran, but its reply was not sent: {why}"),
-Self::Store(error) => write!(f, "{error}"),
+            Self::ReplyNotSent(why) => write!(f, "the handler ran, but its reply was not sent: {why}"),
+            Self::Store(error) => write!(f, "{error}"),
+            Self::Unavailable(why) => write!(f, "the handler cannot do this now; retry later: {why}"),
+            Self::Internal(why) => write!(f, "the handler failed: {why}"),
             Self::Refused(why) => write!(f, "the other node refused the call: {why}"),
             Self::Rejected(state) => write!(
                 f,
@@ -538,6 +596,8 @@ impl AskFault {
             Self::Store(error) => AskError::Store(error),
             Self::ReplyNotSent(why) => AskError::ReplyNotSent(why),
             Self::ForwardFailed(fault) => AskError::ForwardFailed(fault),
+            Self::Unavailable(why) => AskError::Unavailable(why),
+            Self::Internal(why) => AskError::Internal(why),
         }
     }
 }

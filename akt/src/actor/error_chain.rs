@@ -36,6 +36,9 @@ impl ChainedError {
 /// It keeps the first [`ERROR_CHAIN_MAX`](crate::base::limits::ERROR_CHAIN_MAX) messages, and
 /// displays them separated by colons. [`AskError::chained`] turns them back into sources.
 ///
+/// An HTTP client receives these messages. To keep them from it, return an `anyhow::Error` or a boxed
+/// error instead.
+///
 /// ```
 /// use akt::actor::ErrorChain;
 ///
@@ -55,10 +58,9 @@ pub struct ErrorChain {
 #[cfg(feature = "macros")]
 mod serializable {
     use std::fmt;
-    use std::iter::successors;
 
     use super::{BoxError, Error, ErrorChain};
-    use crate::base::limits::ERROR_CHAIN_MAX;
+    use crate::wire::{Link, messages_of};
 
     impl ErrorChain {
         /// Records the messages of `error` and its sources.
@@ -67,11 +69,8 @@ mod serializable {
         }
 
         fn of(error: &dyn Error) -> Self {
-            let chain = successors(Some(error), |error| (*error).source());
-            let messages = chain.take(ERROR_CHAIN_MAX).map(ToString::to_string);
-            Self {
-                messages: messages.collect(),
-            }
+            let messages = messages_of(error);
+            Self { messages }
         }
 
         /// Returns the messages, from the error to its root cause.
@@ -94,20 +93,9 @@ mod serializable {
         }
     }
 
-    #[derive(Debug, thiserror::Error)]
-    #[error("{message}")]
-    struct Link {
-        message: String,
-        source: Option<BoxError>,
-    }
-
     impl From<ErrorChain> for BoxError {
-        fn from(mut chain: ErrorChain) -> Self {
-            // A peer may send more, and dropping the links recurses.
-            chain.messages.truncate(ERROR_CHAIN_MAX);
-            let link = |source, message| Some(Link { message, source }.into());
-            let first = chain.messages.into_iter().rfold(None, link);
-            first.unwrap_or_else(|| "unknown error".into())
+        fn from(chain: ErrorChain) -> Self {
+            Link::chain(chain.messages).into()
         }
     }
 }

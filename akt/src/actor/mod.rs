@@ -133,6 +133,7 @@ pub use self::{
     macro_support::defer_probe::{DeferProbe, NotGated},
     macro_support::envelope::{dispatch_carried, unwrap_carried},
     macro_support::error_counter::ErrorCounter,
+    macro_support::failure_watch::{FailingReply, FailureProbe, NeverFails, watch_failure},
     macro_support::future_size::{assert_future_fits, future_bytes},
     macro_support::handler_future::Answering,
     macro_support::hints::{

@@ -184,6 +184,12 @@ pub trait Protocol: Sized + 'static {
         let _ = ticket;
     }
 
+    /// Returns the message's reply, if its handler can return an error with the status 500 or 503.
+    #[doc(hidden)]
+    fn failing_reply(&mut self) -> Option<&mut dyn super::FailingReply> {
+        None
+    }
+
     /// Returns `true` if the message's handler takes `&self`.
     #[doc(hidden)]
     fn is_read_only(&self) -> bool {

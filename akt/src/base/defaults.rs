@@ -48,6 +48,8 @@ pub(crate) struct Switches {
 
     /// HTTP routes know only the sagas that exist.
     pub(crate) serves_only_existing_sagas: bool,
+    /// An HTTP route responds with an error if its handler returns an `Err` through an alias of `Result`.
+    pub(crate) serves_aliased_results: bool,
     /// The middleware of an HTTP API also applies to calls over its WebSocket.
     pub(crate) applies_middleware_to_sockets: bool,
     /// Server-sent events end when their caller loses access, also in an API without a WebSocket.
@@ -80,6 +82,7 @@ impl Defaults {
             uses_sha256_saga_keys: since_v2,
 
             serves_only_existing_sagas: since_v2,
+            serves_aliased_results: since_v2,
             applies_middleware_to_sockets: since_v2,
             rechecks_event_streams: since_v2,
 

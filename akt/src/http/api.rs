@@ -95,7 +95,9 @@ impl Api {
     /// `POST` must be uncompressed, and may start with a byte order mark. An argument in its query is an error,
     /// unless the body has the same value.
     pub fn grain<G: Grain + HttpHandlers>(mut self) -> Self {
-        for method in G::__http_methods() {
+        let resolves_aliases = self.system.switches().serves_aliased_results;
+        for mut method in G::__http_methods() {
+            method.resolve_alias(G::Protocol::name().text, resolves_aliases);
             let operation = grain::operation::<G>(&mut self, &method);
             self.add::<G::Key>(G::Protocol::name().text, method.method.name, operation);
             let kind = self.grain_kind::<G>();

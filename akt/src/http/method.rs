@@ -6,6 +6,7 @@ use std::panic::RefUnwindSafe;
 
 use futures_util::StreamExt;
 
+use super::handler_error::{encode_error, read_aliased};
 use super::operation::{Answer, Item, encode};
 use super::problem::Problem;
 use crate::actor::{AskFault, StreamError, Streaming};
@@ -58,7 +59,7 @@ impl<E: Schema> HttpError for E {
     }
 
     fn answer(self) -> Result<Answer, Problem> {
-        encode(&self).map(Answer::Error)
+        encode_error(&self).map(Answer::Error)
     }
 }
 
@@ -92,6 +93,8 @@ pub struct HttpMethod {
     pub(super) is_stream: bool,
     pub(super) error: Option<WireType>,
     pub(super) read: ReadReply,
+    /// Set if the reply is a `Result` that the macro has not recognized. It reads the two sides.
+    pub(super) read_aliased: Option<ReadReply>,
 }
 
 #[derive(Debug)]
@@ -117,7 +120,11 @@ impl HttpMethod {
             Ok(value) => encode(&value).map(Answer::Value),
             Err(error) => error.answer(),
         };
-        Self::with_reader::<T, E>(method, docs, is_get, read)
+        let mut described = Self::with_reader::<T, E>(method, docs, is_get, read);
+        if T::IS_RESULT {
+            described.read_aliased = Some(read_aliased::<T>);
+        }
+        described
     }
 
     /// Describes a handler that replies with `Result<Streaming<T>, E>`.
@@ -157,7 +164,15 @@ impl HttpMethod {
             is_stream: false,
             error: E::wire_type(),
             read,
+            read_aliased: None,
         }
+    }
+
+    /// Serves an alias of `Result` as an ordinary value, for `result = false`.
+    #[must_use]
+    pub fn without_result(mut self) -> Self {
+        self.read_aliased = None;
+        self
     }
 
     /// Lets clients watch the handler.
@@ -187,7 +202,7 @@ impl HttpMethod {
     }
 }
 
-fn decode<R: Wire>(reply: &[u8]) -> Result<R, Problem> {
+pub(super) fn decode<R: Wire>(reply: &[u8]) -> Result<R, Problem> {
     R::decode_named(reply, None).map_err(|error| AskFault::Decode(error.to_string().into()).into())
 }
 

@@ -38,6 +38,7 @@ mod events;
 mod extract;
 mod gap;
 mod grain;
+mod handler_error;
 mod handwritten;
 mod measures;
 mod method;

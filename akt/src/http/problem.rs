@@ -56,6 +56,7 @@ classes! {
     INTERNAL INTERNAL_SERVER_ERROR "internal" "The call failed, and the server has logged why"
     NOT_DELIVERED SERVICE_UNAVAILABLE "not-delivered" "The call had no effect, and is safe to retry"
     NOT_STORED SERVICE_UNAVAILABLE "not-stored" "The handler may have run, but its changes and messages were discarded"
+    UNAVAILABLE SERVICE_UNAVAILABLE "unavailable" "The handler cannot complete the call now, and asks for a retry"
     OVERLOADED SERVICE_UNAVAILABLE "overloaded" "The call was refused under load, and is safe to retry"
     OUTCOME_UNKNOWN GATEWAY_TIMEOUT "outcome-unknown" "The call may have taken effect; retry only with the same idempotency key"
     INTERRUPTED SERVICE_UNAVAILABLE "interrupted" "The stream was interrupted; open it again"
@@ -214,6 +215,14 @@ impl Problem {
         Class::INTERNAL.into()
     }
 
+    /// Replaces the status, if an error's variant declares one.
+    pub(super) fn with_status(mut self, status: Option<u16>) -> Self {
+        if let Some(status) = status.and_then(|code| StatusCode::from_u16(code).ok()) {
+            self.0.class.status = status;
+        }
+        self
+    }
+
     /// Tells the client that two nodes have different handlers or types, which ends with their deploy.
     pub(super) fn mark_incompatible(mut self) -> Self {
         self.0.is_incompatible = true;
@@ -328,6 +337,7 @@ impl Problem {
             {
                 return Self::invalid("", error.detail());
             }
+            AskFault::Unavailable(_) => Class::UNAVAILABLE,
             AskFault::Rejected(_) => return Self::new(Class::WRONG_STATE, fault.to_string()),
             AskFault::MailboxFull
             | AskFault::NotSent(SendFault::Overloaded | SendFault::Backpressure) => {

@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse, Response};
 
+use super::handler_error::encode_error;
 use super::operation::encode;
 use super::problem::Problem;
 use crate::grain::CallError;
@@ -46,6 +47,13 @@ struct Encoded {
 
 impl Encoded {
     fn of<T: Schema>(value: &T) -> Result<Self, Problem> {
+        Self::with(value, encode)
+    }
+
+    fn with<T: Schema>(
+        value: &T,
+        encode: fn(&T) -> Result<AlignedBuffer, Problem>,
+    ) -> Result<Self, Problem> {
         let mut shapes = Shapes::default();
         // This comes first, because encoding a reference would export its actor.
         let shape = shapes.add(WireType::of::<T>()).map_err(not_plain_data)?;
@@ -86,7 +94,7 @@ impl<E: Schema> HandlerError for E {
         if super::saga::is_not_found(&self) {
             return super::saga::not_found();
         }
-        match Encoded::of(&self) {
+        match Encoded::with(&self, encode_error) {
             Ok(error) => {
                 Problem::handler_error(&error.shapes, &error.shape, error.bytes.as_slice())
             }
@@ -116,7 +124,8 @@ impl<A: HandlerError, B: HandlerError, C: HandlerError, D: HandlerError> Handler
 
 impl Problem {
     /// Creates the response of a handler that has returned `Err(error)`. Its status is 422, unless
-    /// the variant has a `#[message(status = …)]`.
+    /// the variant has a `#[message(status = …)]`. An error that contains a cause such as an
+    /// `io::Error` is logged instead of being sent, and its default status is 500.
     #[must_use]
     pub fn from_error(error: impl HandlerError) -> Self {
         error.__into_problem()

@@ -9,6 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 
 use super::Api;
+use super::handler_error::without_cause;
 use super::operation::{Answer, Input, Invocation, KeyUse, Operation, Output, Verbs, encode};
 use super::problem::{Class, Problem};
 use super::response::HandlerError;
@@ -218,7 +219,10 @@ async fn result<S: Saga>(saga: SagaRef<S>, invocation: Invocation) -> Result<Ans
     };
     match result {
         Ok(output) => encode(&output).map(Answer::Value),
-        Err(error) => encode(&returned_error(error)?).map(Answer::Error),
+        Err(error) => {
+            let error = encode(&returned_error(error)?)?;
+            without_cause(WireType::of::<S::Error>(), error).map(Answer::Error)
+        }
     }
 }
 

@@ -35,7 +35,8 @@ pub trait Retryable {
 
 impl<E> Retryable for AskError<E> {
     fn not_delivered(&self) -> bool {
-        Self::not_delivered(self)
+        // With a retryable error, the handler declares that it has had no effect.
+        Self::not_delivered(self) || matches!(self, Self::Unavailable(_))
     }
 
     fn is_transient(&self) -> bool {

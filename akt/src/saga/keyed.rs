@@ -122,7 +122,9 @@ impl KeyedAction {
             };
             match fault {
                 // The handler ran, so no earlier ask had committed, and this one was rolled back.
-                AskFault::Panicked => return Err(AttemptError::Failed(fault.to_string())),
+                AskFault::Panicked | AskFault::Unavailable(_) | AskFault::Internal(_) => {
+                    return Err(AttemptError::Failed(fault.to_string()));
+                }
                 AskFault::Store(ref error) if let Some(index) = error.taken_index() => {
                     let index = index.to_owned();
                     return Err(AttemptError::Taken { index });

@@ -21,7 +21,7 @@ use rkyv::{
 use crate::{
     base::limits,
     wire::{
-        Arguments, DecodeError, EncodeError, NamedError, NamedReader, NamedWriter, Schema,
+        Adapter, Arguments, DecodeError, EncodeError, NamedError, NamedReader, NamedWriter, Schema,
         SchemaWriter, WireFailure, body,
         fingerprint::is_deep,
         named::room,
@@ -57,9 +57,10 @@ pub enum Encoding {
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
-    note = "add `#[message]` to the type, or use a serializable equivalent: `String` for `Arc<str>`, `u64` for the platform-dependent `usize`, `akt::wire::UnixTime` for a `SystemTime` behind an alias",
-    note = "for a type of uuid, jiff, chrono or rust_decimal, enable akt's feature of that name; for another serde type, put `#[message(codec = json)]` on the field of a `#[message]` type, and enable akt's `json` feature",
-    note = "for an error such as `anyhow::Error` or `Box<dyn Error>`, use `akt::actor::ErrorChain`"
+    note = "add `#[message]` to the type; for a type of uuid, jiff, chrono or rust_decimal, enable akt's feature of that name",
+    note = "for another crate's type, write `#[message(via(Url = text))]` on the field or `#[handler(via(Url = text))]` on the handler; the ways are `text`, `serde`, `list`, `set` and `map`",
+    note = "for another crate's error in a variant of your own, put `#[message(status = 500)]` or `503` on the variant",
+    note = "types such as `usize`, `Arc` and `SystemTime` are recognized by name, so declare an alias with `via(Id = usize)`, and wrap a type argument in a `#[message]` struct"
 )]
 pub trait Wire: Sized + Send + 'static {
     /// Describes the type, for its fingerprint.
@@ -165,12 +166,7 @@ impl<T: Schema> Wire for T {
         out.align();
         let start = out.len();
         write(self, out, start)?;
-        let bytes = out.as_slice().get(start..).unwrap_or_default();
-        if bytes.len() > SHALLOW_BYTES && is_deep::<T>() {
-            let checked = check::<T>(bytes);
-            return out.rewind_on_error(start, checked);
-        }
-        Ok(())
+        check_depth::<T>(out, start)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
@@ -209,6 +205,39 @@ impl<T: Schema> Wire for T {
     fn check_named(input: &mut NamedReader<'_>) -> Result<(), NamedError> {
         T::take(input).map(drop)
     }
+}
+
+/// Removes the value that begins at `start`, if it is nested more deeply than a receiver accepts.
+#[inline]
+fn check_depth<T: Schema>(out: &mut AlignedBuffer, start: usize) -> Result<(), EncodeError> {
+    let bytes = out.as_slice().get(start..).unwrap_or_default();
+    if bytes.len() > SHALLOW_BYTES && is_deep::<T>() {
+        let checked = check::<T>(bytes);
+        return out.rewind_on_error(start, checked);
+    }
+    Ok(())
+}
+
+/// Implements [`Wire::encode`] for a type that has only an adapter.
+pub(crate) fn encode_adapted<T: 'static, A: Adapter<T>>(
+    value: &T,
+    out: &mut AlignedBuffer,
+) -> Result<(), EncodeError> {
+    out.align();
+    let start = out.len();
+    let borrowed = A::borrowed(value);
+    write_with(out, start, &|serializer| {
+        serialize_using::<_, WireFailure>(&borrowed, serializer)
+    })?;
+    check_depth::<A::Owned>(out, start)
+}
+
+/// Implements [`Wire::encode_named`] for a type that has only an adapter.
+pub(crate) fn encode_adapted_named<T: 'static, A: Adapter<T>>(
+    value: &T,
+    out: &mut AlignedBuffer,
+) -> Result<(), EncodeError> {
+    write_named(out, None, &|writer| A::put_named(value, writer))
 }
 
 /// A buffer of this size holds a small value without growing.
@@ -458,6 +487,9 @@ pub struct AlignedBuffer {
     pub(crate) has_coded_order: bool,
     /// Sorts maps and sets for any purpose, so that equal values have equal bytes.
     pub(crate) sorts_maps: bool,
+    /// Whether the named encoding has written a cause, such as an `io::Error`.
+    #[cfg_attr(not(feature = "http"), allow(dead_code))]
+    pub(crate) has_cause: bool,
 }
 
 impl Default for AlignedBuffer {
@@ -492,6 +524,7 @@ impl AlignedBuffer {
             purpose: Purpose::Transfer,
             has_coded_order: false,
             sorts_maps: false,
+            has_cause: false,
         }
     }
 

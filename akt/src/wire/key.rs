@@ -6,7 +6,9 @@
 //! Integers are big-endian with the sign bit flipped, so byte order matches numeric order. Strings
 //! are length-prefixed, so compound keys are unambiguous.
 
+use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use core::{fmt, hash::Hash};
+use std::sync::Arc;
 
 use smallvec::SmallVec;
 
@@ -26,7 +28,7 @@ use crate::{base::limits, wire::KeyError};
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be used as a grain key",
     label = "not a grain key",
-    note = "use an integer, `String`, `char`, `bool` or a tuple of up to three of them, or put `#[derive(GrainKey)]` on a struct of these"
+    note = "use an integer, a string, `char`, `bool`, `[u8; N]`, an IP address or a tuple of up to three of them, or put `#[derive(GrainKey)]` on a struct or an enum of these"
 )]
 pub trait GrainKey: Clone + Eq + Hash + Send + Sync + 'static {
     /// Appends the canonical encoding of the key. Equal keys must produce equal bytes, and no key's
@@ -405,6 +407,116 @@ impl GrainKey for String {
     fn parse_key(text: &str) -> Option<Self> {
         text.parse().ok()
     }
+}
+
+/// Implements keys that are encoded as another key, so that exchanging the two keeps their grains.
+macro_rules! converted_keys {
+    ($($type:ty => $encoded:ty;)*) => {$(
+        impl GrainKey for $type {
+            fn encode_key(&self, out: &mut KeyWriter) {
+                (*self as $encoded).encode_key(out);
+            }
+
+            fn decode_key(input: &mut KeyReader<'_>) -> Result<Self, KeyError> {
+                let key = <$encoded>::decode_key(input)?;
+                Self::try_from(key).map_err(|_| KeyError::Invalid(stringify!($type)))
+            }
+
+            fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                fmt::Display::fmt(self, f)
+            }
+
+            fn parse_key(text: &str) -> Option<Self> {
+                text.parse().ok()
+            }
+        }
+    )*};
+}
+
+converted_keys! {
+    usize => u64;
+    isize => i64;
+}
+
+/// Encoded as a `String`.
+impl GrainKey for Arc<str> {
+    fn encode_key(&self, out: &mut KeyWriter) {
+        out.sized(self.as_bytes());
+    }
+
+    fn decode_key(input: &mut KeyReader<'_>) -> Result<Self, KeyError> {
+        String::decode_key(input).map(Self::from)
+    }
+
+    fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self)
+    }
+
+    fn parse_key(text: &str) -> Option<Self> {
+        Some(text.into())
+    }
+}
+
+/// Displayed in hexadecimal.
+impl<const N: usize> GrainKey for [u8; N] {
+    fn encode_key(&self, out: &mut KeyWriter) {
+        out.fixed(self);
+    }
+
+    fn decode_key(input: &mut KeyReader<'_>) -> Result<Self, KeyError> {
+        input.fixed()
+    }
+
+    fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+    }
+
+    fn parse_key(text: &str) -> Option<Self> {
+        let mut digits = text.chars().map(|digit| digit.to_digit(16));
+        let mut key = [0; N];
+        for byte in &mut key {
+            *byte = u8::try_from(digits.next()?? * 16 + digits.next()??).ok()?;
+        }
+        digits.next().is_none().then_some(key)
+    }
+}
+
+/// All three types have one encoding, so a key can change from `Ipv4Addr` to `IpAddr`.
+macro_rules! address_keys {
+    ($($type:ty: $pattern:pat => $key:ident;)*) => {$(
+        impl GrainKey for $type {
+            fn encode_key(&self, out: &mut KeyWriter) {
+                match IpAddr::from(*self) {
+                    IpAddr::V4(address) => out.sized(&address.octets()),
+                    IpAddr::V6(address) => out.sized(&address.octets()),
+                }
+            }
+
+            fn decode_key(input: &mut KeyReader<'_>) -> Result<Self, KeyError> {
+                let octets = input.sized()?;
+                input.name_field("IpAddr");
+                let v4 = <[u8; 4]>::try_from(octets).map(IpAddr::from);
+                match v4.or_else(|_| <[u8; 16]>::try_from(octets).map(IpAddr::from)) {
+                    Ok($pattern) => Ok($key),
+                    _ => Err(KeyError::Invalid("IP address")),
+                }
+            }
+
+            fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                fmt::Display::fmt(self, f)
+            }
+
+            fn parse_key(text: &str) -> Option<Self> {
+                text.parse().ok()
+            }
+        }
+    )*};
+}
+
+address_keys! {
+    IpAddr: address => address;
+    Ipv4Addr: IpAddr::V4(address) => address;
+    Ipv6Addr: IpAddr::V6(address) => address;
 }
 
 macro_rules! tuple_keys {

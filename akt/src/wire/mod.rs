@@ -12,6 +12,7 @@ mod coded;
 mod direct;
 mod error;
 mod ext;
+mod failure;
 mod field_codec;
 mod fingerprint;
 mod id;
@@ -26,15 +27,21 @@ mod tests;
 mod times;
 mod view;
 
+pub(crate) use adapter::Adapter;
+pub(crate) use adapter::cause::wire_through_adapter;
+#[cfg(feature = "macros")]
+pub(crate) use adapter::cause::{Link, messages_of};
 #[cfg(feature = "persistence")]
 pub use adapter::entry::EntryValue;
+#[cfg(feature = "cluster")]
+pub(crate) use adapter::{Container, cause::Cause, cause::handler_errors};
 pub use borrowed::{Lends, Lent};
 #[cfg(feature = "persistence")]
 pub(crate) use codec::check_codecs;
 pub use codec::{
     AlignedBuffer, Encoding, WIRE_ALIGN, Wire, WireDecoder, WireEncoder, WireValidator,
 };
-pub(crate) use codec::{CodedOrder, Purpose};
+pub(crate) use codec::{CodedOrder, Purpose, encode_adapted, encode_adapted_named};
 pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
 pub use fingerprint::{fingerprint, fold_fingerprint};
@@ -72,12 +79,15 @@ pub use view::{Archived, ReadInPlace, View};
 // Support for generated code.
 #[doc(hidden)]
 pub use self::{
-    adapter::{ForeignProbe, Leaf, NotForeign, StandIn, generic_field::GenericField},
+    adapter::cause::Unserializable,
+    adapter::via::{ViaList, ViaMap, ViaSerde, ViaText},
+    adapter::{Either, ForeignProbe, Leaf, NotForeign, StandIn, generic_field::GenericField},
     coded::{
         ArchivedCoded, CodedResolver, describe_coded, put_coded, resolve_coded, serialize_coded,
         take_coded,
     },
     direct::{Directly, NotTravelling, TravelProbe},
+    failure::{ErrorProbe, Failure, NotAnError},
     field_codec::{CodedField, ViaCodec},
     id::{assert_protocol_apart, assert_unique_methods},
     keys::{ArchivedEq, ArchivedHash, ArchivedOrd, HashKey, OrdKey},

@@ -18,13 +18,15 @@ use crate::wire::{
 /// A type that describes its wire layout and supports the named encoding for schema evolution.
 /// Implemented by `#[message]`.
 ///
-/// `usize` and `isize` do not implement it, because their width depends on the platform.
+/// Some types that a message can contain do not implement it, such as `usize`, `Arc` and `SystemTime`.
+/// The macros recognize those by name, and convert them.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
-    note = "add `#[message]` to the type, or use a serializable equivalent: `String` for `Arc<str>`, `u64` for the platform-dependent `usize`, `akt::wire::UnixTime` for a `SystemTime` behind an alias",
-    note = "for a type of uuid, jiff, chrono or rust_decimal, enable akt's feature of that name; for another serde type, put `#[message(codec = json)]` on the field of a `#[message]` type, and enable akt's `json` feature",
-    note = "for an error such as `anyhow::Error` or `Box<dyn Error>`, use `akt::actor::ErrorChain`"
+    note = "add `#[message]` to the type; for a type of uuid, jiff, chrono or rust_decimal, enable akt's feature of that name",
+    note = "for another crate's type, write `#[message(via(Url = text))]` on the field or `#[handler(via(Url = text))]` on the handler; the ways are `text`, `serde`, `list`, `set` and `map`",
+    note = "for another crate's error in a variant of your own, put `#[message(status = 500)]` or `503` on the variant",
+    note = "types such as `usize`, `Arc` and `SystemTime` are recognized by name, so declare an alias with `via(Id = usize)`, and wrap a type argument in a `#[message]` struct"
 )]
 pub trait Schema:
     Archive<
@@ -48,6 +50,16 @@ pub trait Schema:
     /// The declared version of the type.
     #[doc(hidden)]
     const VERSION: u32 = 1;
+
+    /// Whether a variant has the status 500 or 503.
+    #[doc(hidden)]
+    const MAY_FAIL: bool = false;
+
+    /// Describes `value` if it is such a variant.
+    #[doc(hidden)]
+    fn failure(_value: &Self) -> Option<super::Failure> {
+        None
+    }
 
     /// Returns `true` if `value` is the `Err` of a `Result`.
     #[doc(hidden)]

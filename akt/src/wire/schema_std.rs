@@ -5,19 +5,21 @@
 //! peer could claim any length.
 
 use core::{
+    hash::BuildHasher,
     marker::PhantomData,
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6},
     num::{
         NonZeroI8, NonZeroI16, NonZeroI32, NonZeroI64, NonZeroI128, NonZeroU8, NonZeroU16,
         NonZeroU32, NonZeroU64, NonZeroU128,
     },
+    ops::{Range, RangeInclusive},
     time::Duration,
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 
 use crate::wire::named::ArgumentWriter;
 use crate::wire::{
-    HashKey, NamedError, NamedReader, NamedWriter, OrdKey, Schema, SchemaWriter, part_of,
+    Failure, HashKey, NamedError, NamedReader, NamedWriter, OrdKey, Schema, SchemaWriter, part_of,
 };
 
 /// Implements `Schema` for scalar types from a name, a writer and a reader.
@@ -162,6 +164,11 @@ impl<T: Send + Sync + 'static + ?Sized> Schema for PhantomData<T> {
 
 impl<T: Schema> Schema for Box<T> {
     const IS_RESULT: bool = T::IS_RESULT;
+    const MAY_FAIL: bool = T::MAY_FAIL;
+
+    fn failure(value: &Self) -> Option<Failure> {
+        T::failure(value)
+    }
 
     fn holds_error(value: &Self) -> bool {
         T::holds_error(value)
@@ -255,8 +262,10 @@ impl<T: Schema, E: Schema> Schema for Result<T, E> {
 }
 
 macro_rules! maps {
-    ($($type:ident => $name:literal, $key:ident;)*) => {$(
-        impl<K: $key, V: Schema> Schema for $type<K, V> {
+    ($($type:ident => $name:literal, $key:ident $(, $hasher:ident)?;)*) => {$(
+        impl<K: $key, V: Schema $(, $hasher: BuildHasher + Default + Send + 'static)?> Schema
+            for $type<K, V $(, $hasher)?>
+        {
             fn describe(schema: &mut SchemaWriter) {
                 schema.generic($name);
                 schema.visit::<K>();
@@ -276,13 +285,15 @@ macro_rules! maps {
 }
 
 maps! {
-    HashMap => "map", HashKey;
+    HashMap => "map", HashKey, S;
     BTreeMap => "ordered map", OrdKey;
 }
 
 macro_rules! sets {
-    ($($type:ident => $name:literal, $key:ident;)*) => {$(
-        impl<T: $key> Schema for $type<T> {
+    ($($type:ident => $name:literal, $key:ident $(, $hasher:ident)?;)*) => {$(
+        impl<T: $key $(, $hasher: BuildHasher + Default + Send + 'static)?> Schema
+            for $type<T $(, $hasher)?>
+        {
             fn describe(schema: &mut SchemaWriter) {
                 schema.generic($name);
                 schema.visit::<T>();
@@ -301,12 +312,49 @@ macro_rules! sets {
 }
 
 sets! {
-    HashSet => "set", HashKey;
+    HashSet => "set", HashKey, S;
     BTreeSet => "ordered set", OrdKey;
 }
 
+/// The version of a range, which is written as a struct with the fields that serde gives it.
+pub(super) const RANGE: u32 = 1;
+
+macro_rules! ranges {
+    ($($type:ident, |$range:ident| $bounds:expr, |$start:ident, $end:ident| $new:expr;)*) => {$(
+        impl<T: Schema> Schema for $type<T> {
+            fn describe(schema: &mut SchemaWriter) {
+                schema.structure(stringify!($type), |fields| {
+                    fields.field("start", part_of::<T>());
+                    fields.field("end", part_of::<T>());
+                });
+            }
+
+            fn put(&self, out: &mut NamedWriter<'_>) {
+                let $range = self;
+                let (start, end) = $bounds;
+                out.structure(RANGE, |parts| {
+                    parts.part("start", start, part_of());
+                    parts.part("end", end, part_of());
+                });
+            }
+
+            fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+                let mut parts = input.structure(RANGE)?;
+                let $start = parts.part("start", None, part_of())?;
+                let $end = parts.part("end", None, part_of())?;
+                Ok($new)
+            }
+        }
+    )*};
+}
+
+ranges! {
+    Range, |range| (&range.start, &range.end), |start, end| start..end;
+    RangeInclusive, |range| (range.start(), range.end()), |start, end| start..=end;
+}
+
 /// Rejects zero-sized list elements; see the module docs.
-const fn assert_sized<T>() {
+pub(super) const fn assert_sized<T>() {
     assert!(
         size_of::<T>() > 0,
         "a list of zero-sized elements cannot be serialized; send its length as a u64"

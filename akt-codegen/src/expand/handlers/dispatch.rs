@@ -9,6 +9,7 @@ use syn::spanned::Spanned;
 
 use crate::expand::handlers::context::{Block, sent};
 use crate::expand::handlers::futures;
+use crate::expand::handlers::protocol::may_fail;
 use crate::model::handlers::{
     BorrowKind, Handler, Hook, HookEvent, Method, Reply, ReplyMode, Role,
 };
@@ -40,6 +41,9 @@ pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
     let events = events(block);
     let call_hook = call_hook(block);
     let futures = futures::sizes(block);
+    let is_watched = block.model.handlers.iter().any(may_fail);
+    let mutable = is_watched.then(|| quote!(mut));
+    let watch = is_watched.then(|| quote!(#akt::watch_failure(&mut __message);));
     quote! {
         #head #akt::Actor for #self_ty #clause {
             type Protocol = #protocol_ty;
@@ -50,10 +54,11 @@ pub(crate) fn actor(block: &Block<'_>) -> TokenStream {
             #futures
             fn dispatch<'__a>(
                 &'__a mut self,
-                __message: #protocol_ty,
+                #mutable __message: #protocol_ty,
                 __ctx: &'__a mut #akt::Ctx<Self>,
                 __slot: #akt::Slot<'__a>,
             ) -> #akt::Step<'__a> {
+                #watch
                 match __message {
                     #(#arms)*
                     #signals

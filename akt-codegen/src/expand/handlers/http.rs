@@ -6,6 +6,7 @@ use quote::{ToTokens, quote};
 use crate::expand::handlers::context::{Block, method_name};
 use crate::expand::handlers::{surrogate, wire};
 use crate::model::handlers::Handler;
+use crate::parse::reply::segment;
 use crate::span::around;
 use crate::validate::http::streamed;
 
@@ -45,17 +46,23 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let is_get = options.is_some_and(|options| options.get.is_some());
     let watch = options.and_then(|options| options.watch.as_ref());
     let watchable = watch.map(|_| quote!(.watchable()));
+    let is_plain = matches!(handler.wire.result, Some((_, false)));
+    let without_result = is_plain.then(|| quote!(.without_result()));
     let aliases = handler.wire.name.iter().chain(&handler.wire.aliases);
 
     let (ok, err) = block.reply_sides(&handler.reply);
     let (constructor, ok) = match streamed(handler) {
         Some(item) => (quote!(streaming), item.to_token_stream()),
-        None => (quote!(new), surrogate::wire_type(block, &ok)),
+        None => (quote!(new), surrogate::wire_type(block, handler, &ok)),
     };
-    let mut types = vec![ok.clone(), err.clone()];
+    // Building the router checks the error. It may contain an `io::Error`, which is not `RefUnwindSafe`.
+    let mut types = Vec::new();
+    if !is_named_like_result(&ok) {
+        types.push(ok.clone());
+    }
     let mut arguments = TokenStream::new();
     for sent in handler.method.sent() {
-        let ty = surrogate::wire_type(block, &sent.sent_ty);
+        let ty = surrogate::wire_type(block, handler, &sent.sent_ty);
         let has_default = sent.default.is_some();
         arguments.extend(quote!(.argument::<#ty>(#has_default)));
         types.push(ty);
@@ -69,7 +76,15 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
         #conditions
         {
             #(let _: #checks;)*
-            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #(.alias(#aliases))* #arguments
+            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #without_result #(.alias(#aliases))* #arguments
         }
     }
+}
+
+/// Returns `true` for a type such as `ShopResult<T>`, which probably includes an error.
+fn is_named_like_result(ty: &TokenStream) -> bool {
+    let Ok(ty) = syn::parse2(ty.clone()) else {
+        return false;
+    };
+    segment(&ty).is_some_and(|last| last.ident.to_string().ends_with("Result"))
 }

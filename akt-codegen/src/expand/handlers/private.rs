@@ -24,8 +24,10 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let remoting = quote!(<Self as #akt::WireProtocol>::Remoting);
     let (_, types) = sent(handler);
     let (ok, err) = block.reply_sides(&handler.reply);
-    let wire_types = types.iter().map(|ty| surrogate::wire_type(block, ty));
-    let wire_ok = surrogate::wire_type(block, &ok);
+    let wire_types = types
+        .iter()
+        .map(|ty| surrogate::wire_type(block, handler, ty));
+    let wire_ok = surrogate::wire_type(block, handler, &ok);
     let probed = quote!(#akt::PrivateProbe::<#remoting, (#(#wire_types,)*), #wire_ok, #err>::CODEC);
     let codec = match surrogate::converters(block, handler, &remoting, Some(&probed)) {
         Some((send, open)) => {

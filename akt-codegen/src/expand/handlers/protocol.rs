@@ -7,7 +7,8 @@ use syn::ext::IdentExt;
 use crate::expand::generics;
 use crate::expand::handlers::context::{Block, sent};
 use crate::expand::handlers::{implement, options};
-use crate::model::handlers::Handler;
+use crate::model::handlers::{Handler, Reply};
+use crate::parse::reply::may_be_alias;
 
 /// Declares the enum.
 ///
@@ -81,6 +82,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     let shown = shown(block, handlers);
     let refused = refused(block, handlers);
     let gating = gating(block, handlers);
+    let failing = failing_reply(block, handlers);
     let inline = options::inline(block, handlers);
     let immediate = options::immediate(block, handlers);
     let names = handlers.iter().map(|handler| {
@@ -127,6 +129,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
             #duplicate
             #refused
             #gating
+            #failing
             #argument
             #shown
         }
@@ -357,4 +360,33 @@ fn gating(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
             match self { #(#readers)* _ => false }
         }
     }
+}
+
+/// Returns `true` if the handler may have an error type, perhaps inside an alias of `Result`.
+pub(super) fn may_fail(handler: &Handler) -> bool {
+    match &handler.reply {
+        Reply::Nothing => false,
+        Reply::Plain(ty) => may_be_alias(ty),
+        Reply::Sides { .. } | Reply::Alias(_) => true,
+    }
+}
+
+/// Generates `Protocol::failing_reply`, which finds the handlers that can return the status 500 or 503.
+fn failing_reply(block: &Block<'_>, handlers: &[Handler]) -> Option<TokenStream> {
+    let Block { akt, protocol, .. } = block;
+    let arms = handlers.iter().filter(|it| may_fail(it)).map(|handler| {
+        let conditions = &handler.method.forwarded.conditions;
+        let variant = &handler.variant;
+        quote!(#conditions #protocol::#variant { __reply, .. } => #akt::FailureProbe(__reply).failing(),)
+    });
+    let arms: Vec<TokenStream> = arms.collect();
+    (!arms.is_empty()).then(|| {
+        quote! {
+            #[inline]
+            fn failing_reply(&mut self) -> ::core::option::Option<&mut dyn #akt::FailingReply> {
+                use #akt::NeverFails as _;
+                match self { #(#arms)* _ => ::core::option::Option::None }
+            }
+        }
+    })
 }

@@ -8,38 +8,44 @@ use quote::quote;
 
 use crate::expand::handlers::context::{Block, sent};
 use crate::model::handlers::Handler;
-use crate::parse::surrogate::surrogate;
+use crate::parse::surrogate::{Scope, surrogate};
 use crate::span::item_of;
 
 /// Returns the type that represents `ty` on the wire.
-pub(crate) fn wire_type(block: &Block<'_>, ty: &TokenStream) -> TokenStream {
-    sent_for(block, ty).unwrap_or_else(|| ty.clone())
+pub(crate) fn wire_type(block: &Block<'_>, handler: &Handler, ty: &TokenStream) -> TokenStream {
+    sent_for(block, handler, ty).unwrap_or_else(|| ty.clone())
 }
 
 /// `<SystemTime as StandIn<…>>`
-fn surrogate_of(block: &Block<'_>, ty: &TokenStream) -> Option<TokenStream> {
-    surrogate(
-        &syn::parse2(ty.clone()).ok()?,
-        &block.model.generics,
-        block.akt,
-    )
+fn surrogate_of(block: &Block<'_>, handler: &Handler, ty: &TokenStream) -> Option<TokenStream> {
+    let scope = Scope {
+        akt: block.akt,
+        generics: &block.model.generics,
+        via: &handler.wire.via,
+    };
+    surrogate(&syn::parse2(ty.clone()).ok()?, scope)
 }
 
-fn sent_for(block: &Block<'_>, ty: &TokenStream) -> Option<TokenStream> {
-    surrogate_of(block, ty).map(|surrogate| item_of(&surrogate, &quote!(Sent)))
+fn sent_for(block: &Block<'_>, handler: &Handler, ty: &TokenStream) -> Option<TokenStream> {
+    surrogate_of(block, handler, ty).map(|surrogate| item_of(&surrogate, &quote!(Sent)))
 }
 
 /// Converts `value` to its wire type.
-pub(crate) fn to_wire(block: &Block<'_>, value: &TokenStream, ty: &TokenStream) -> TokenStream {
-    match surrogate_of(block, ty) {
+pub(crate) fn to_wire(
+    block: &Block<'_>,
+    handler: &Handler,
+    value: &TokenStream,
+    ty: &TokenStream,
+) -> TokenStream {
+    match surrogate_of(block, handler, ty) {
         Some(surrogate) => quote!(#surrogate::leave(#value)),
         None => value.clone(),
     }
 }
 
 /// Converts the variable `name` from its wire type.
-fn from_wire(block: &Block<'_>, name: &Ident, ty: &TokenStream) -> TokenStream {
-    match surrogate_of(block, ty) {
+fn from_wire(block: &Block<'_>, handler: &Handler, name: &Ident, ty: &TokenStream) -> TokenStream {
+    match surrogate_of(block, handler, ty) {
         Some(surrogate) => quote!(#surrogate::back(#name)),
         None => quote!(#name),
     }
@@ -56,26 +62,29 @@ pub(crate) fn converters(
     let akt = block.akt;
     let (names, types) = sent(handler);
     let (ok, _) = block.reply_sides(&handler.reply);
-    let answer = surrogate_of(block, &ok);
-    if answer.is_none() && types.iter().all(|ty| surrogate_of(block, ty).is_none()) {
+    let answer = surrogate_of(block, handler, &ok);
+    if answer.is_none()
+        && types
+            .iter()
+            .all(|ty| surrogate_of(block, handler, ty).is_none())
+    {
         return None;
     }
     let arguments = || names.iter().zip(&types);
-    let to_wire = arguments().map(|(name, ty)| to_wire(block, &quote!(#name), ty));
-    let back = arguments().map(|(name, ty)| from_wire(block, name, ty));
-    let from_wire = arguments().map(|(name, ty)| from_wire(block, name, ty));
+    let to_wire = arguments().map(|(name, ty)| to_wire(block, handler, &quote!(#name), ty));
+    let back = arguments().map(|(name, ty)| from_wire(block, handler, name, ty));
+    let from_wire = arguments().map(|(name, ty)| from_wire(block, handler, name, ty));
     let through = |turn: TokenStream| {
         let answer = answer.as_ref();
         answer.map(|surrogate| quote!(.through(#surrogate::#turn)))
     };
     // The caller's reply converts from the wire type, and the handler's converts to it.
     let caller = through(quote!(back));
-    let handler = through(quote!(leave));
-    let back_reply = &handler;
+    let callee = through(quote!(leave));
     // Types without a surrogate are inferred.
     let shown = |ty: Option<TokenStream>| ty.unwrap_or_else(|| quote!(_));
-    let types = types.iter().map(|ty| shown(sent_for(block, ty)));
-    let ok = shown(sent_for(block, &ok));
+    let types = types.iter().map(|ty| shown(sent_for(block, handler, ty)));
+    let ok = shown(sent_for(block, handler, &ok));
     let (send, open) = match private_codec {
         Some(codec) => (
             quote!((#codec.send)),
@@ -97,14 +106,14 @@ pub(crate) fn converters(
             ::core::result::Result::Err(#akt::Unsent { fault: __fault, message: ((#(#names,)*), __reply) }) => {
                 ::core::result::Result::Err(#akt::Unsent {
                     fault: __fault,
-                    message: ((#(#back,)*), __reply #back_reply),
+                    message: ((#(#back,)*), __reply #callee),
                 })
             }
         }
     };
     let open = quote! {
         |__call, __method| #open
-            .map(|((#(#names,)*), __reply)| ((#(#from_wire,)*), __reply #handler))
+            .map(|((#(#names,)*), __reply)| ((#(#from_wire,)*), __reply #callee))
     };
     Some((send, open))
 }

@@ -231,8 +231,8 @@ fn defaults_of(block: &Block<'_>, handler: &Handler) -> TokenStream {
                 }
                 None => default_value(akt, default),
             };
-            let value = surrogate::to_wire(block, &value, ty);
-            let ty = surrogate::wire_type(block, ty);
+            let value = surrogate::to_wire(block, handler, &value, ty);
+            let ty = surrogate::wire_type(block, handler, ty);
             Some(quote! {
                 #name => {
                     let __value: #ty = #value;
@@ -279,8 +279,10 @@ fn codec(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let wire_method = match surrogate::converters(block, handler, &remoting, None) {
         None => at(span, quote!(#akt::WireMethod::new::<#remoting>(#method))),
         Some((send, open)) => {
-            let described = types.iter().map(|ty| surrogate::wire_type(block, ty));
-            let answer = surrogate::wire_type(block, &ok);
+            let described = types
+                .iter()
+                .map(|ty| surrogate::wire_type(block, handler, ty));
+            let answer = surrogate::wire_type(block, handler, &ok);
             let send = at(span, send);
             let open = at(span, open);
             let info = at(span, quote!(#akt::MethodInfo::new::<#remoting,));
@@ -476,7 +478,7 @@ pub(crate) fn serializable_bounds(block: &Block<'_>) -> TokenStream {
     let sent = sent.flat_map(|handler| handler.method.sent());
     let views = sent.filter(|sent| sent.borrow == Some(BorrowKind::Archived));
     let views: BTreeSet<String> = views.map(|sent| sent.sent_ty.to_string()).collect();
-    let serializable = obligations(block, checked, |ty| {
+    let serializable = obligations(block, checked, wire_types, |ty| {
         let is_view = views.contains(&ty.to_string());
         (!is_view).then(|| around(quote!(#akt::RequiresSerializable), &quote!(#remoting,), ty))
     });
@@ -489,13 +491,13 @@ pub(crate) fn sends<'a>(
     handlers: impl Iterator<Item = &'a Handler>,
 ) -> TokenStream {
     let akt = block.akt;
-    obligations(block, handlers, |ty| {
+    obligations(block, handlers, declared_types, |ty| {
         Some(around(quote!(#akt::Sends), &TokenStream::new(), ty))
     })
 }
 
-/// Returns the wire types of a handler's arguments and reply.
-fn wire_types(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
+/// Returns the types of a handler's arguments and reply.
+fn declared_types(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
     let mut types: Vec<TokenStream> = sent(handler).1.into_iter().cloned().collect();
     match &handler.reply {
         Reply::Nothing => {}
@@ -505,21 +507,31 @@ fn wire_types(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
             types.extend([ok, err]);
         }
     }
-    let wire_types = |ty: &TokenStream| surrogate::wire_type(block, ty);
-    types.iter().map(wire_types).collect()
+    types
+}
+
+/// Returns the wire types of a handler's arguments and reply. The error is never converted.
+fn wire_types(block: &Block<'_>, handler: &Handler) -> Vec<TokenStream> {
+    let mut types = declared_types(block, handler);
+    let has_error = matches!(handler.reply, Reply::Sides { .. } | Reply::Alias(_));
+    for ty in types.iter_mut().rev().skip(usize::from(has_error)) {
+        *ty = surrogate::wire_type(block, handler, ty);
+    }
+    types
 }
 
 /// Generates one parameter per distinct type, with the span of its first use.
 fn obligations<'a>(
     block: &Block<'_>,
     handlers: impl Iterator<Item = &'a Handler>,
+    types: fn(&Block<'_>, &Handler) -> Vec<TokenStream>,
     obligation: impl Fn(&TokenStream) -> Option<TokenStream>,
 ) -> TokenStream {
     let mut seen = BTreeSet::new();
     let mut obligations = TokenStream::new();
     for handler in handlers {
         let conditions = &handler.method.forwarded.conditions;
-        for ty in wire_types(block, handler) {
+        for ty in types(block, handler) {
             if seen.insert((conditions.to_string(), ty.to_string())) {
                 let obligation = obligation(&ty);
                 obligations.extend(obligation.map(|it| quote!(#conditions _: #it,)));

@@ -5,7 +5,7 @@ use proc_macro2::TokenStream;
 use quote::quote;
 use syn::LitStr;
 
-use crate::model::message::{Field, Message, Shape, names};
+use crate::model::message::{Field, Message, Shape, is_failure, names};
 
 /// Generates a statement for each item that has an annotation. An item is named by its variant and
 /// its field, which are empty where they do not apply.
@@ -18,7 +18,10 @@ pub(super) fn annotations(model: &Message) -> TokenStream {
                 statements.extend(annotation(&variant.name, "", &variant.docs, false));
                 statements.extend(renamed("", &variant.name, &variant.earlier));
                 statements.extend(of_fields(&variant.name, &variant.fields));
-                if let Some(status) = variant.status {
+                // A failure is no reply, so its response is one of akt's own problems.
+                if let Some(status) = variant.status
+                    && !is_failure(variant.status)
+                {
                     let name = &variant.name;
                     let conditions = &variant.conditions;
                     statements

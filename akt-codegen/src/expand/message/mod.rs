@@ -2,6 +2,7 @@
 
 mod annotations;
 pub(crate) mod debug;
+mod failure;
 mod keys;
 pub(crate) mod named;
 mod parameters;
@@ -15,7 +16,7 @@ use crate::expand::{codec, generics};
 use crate::model::message::{Field, Message, Shape, Writer};
 use crate::model::name;
 use crate::parse::attributes::{except, for_rkyv};
-use crate::parse::surrogate::stand_in_arguments;
+use crate::parse::surrogate::{Scope, stand_in_arguments};
 use crate::span::{around, field_groups, own};
 use crate::syntax::peeled;
 
@@ -193,7 +194,12 @@ fn rkyv_wrapper(model: &Message, field: &Field) -> Option<TokenStream> {
         return named::writer(model, field);
     }
     let akt = &model.akt;
-    let arguments = stand_in_arguments(&field.ty, &model.generics, akt)?;
+    let scope = Scope {
+        akt,
+        generics: &model.generics,
+        via: &field.via,
+    };
+    let arguments = stand_in_arguments(&field.ty, scope)?;
     Some(quote!(#akt::GenericField<#arguments>))
 }
 
@@ -306,9 +312,11 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
         let version = Literal::u32_unsuffixed(model.version());
         quote!(const VERSION: ::core::primitive::u32 = #version;)
     });
+    let failure = failure::items(model);
     let schema = quote! {
         #head impl #declared #akt::Schema for #ident #used #clause {
             #version
+            #failure
             fn describe(__schema: &mut #akt::SchemaWriter) {
                 #described
             }

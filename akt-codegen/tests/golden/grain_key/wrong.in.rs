@@ -1,5 +1,5 @@
 #[derive(GrainKey)]
-pub enum Kind { A, B }
+pub enum Kind { A, #[grain_key(name = "A")] B, #[grain_key(name = "c/d")] C }
 #[derive(GrainKey)]
 pub union Bits { whole: u64 }
 #[derive(GrainKey)]

@@ -365,6 +365,24 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn failing_reply(
+            &mut self,
+        ) -> ::core::option::Option<&mut dyn ::akt::__private::FailingReply> {
+            use ::akt::__private::NeverFails as _;
+            match self {
+                __LedgerProtocol::Close { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                __LedgerProtocol::OnEntry { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                __LedgerProtocol::Named { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                _ => ::core::option::Option::None,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,
@@ -531,10 +549,11 @@ const _: () = {
         type Ref = LedgerRef;
         fn dispatch<'__a>(
             &'__a mut self,
-            __message: __LedgerProtocol,
+            mut __message: __LedgerProtocol,
             __ctx: &'__a mut ::akt::__private::Ctx<Self>,
             __slot: ::akt::__private::Slot<'__a>,
         ) -> ::akt::__private::Step<'__a> {
+            ::akt::__private::watch_failure(&mut __message);
             match __message {
                 __LedgerProtocol::Audit { year, __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"audit");

@@ -63,7 +63,10 @@ const _: () = {
             >,
             _: ::akt::__private::RequiresSerializable<
                 <__CacheProtocol<K, V, N> as ::akt::__private::WireProtocol>::Remoting,
-                usize,
+                <usize as ::akt::__private::StandIn<
+                    ::akt::__private::Leaf<{ ::akt::__private::is_foreign!(usize) }>,
+                    { ::akt::__private::is_foreign!(usize) },
+                >>::Sent,
             >,
             _: ::akt::__private::RequiresSerializable<
                 <__CacheProtocol<K, V, N> as ::akt::__private::WireProtocol>::Remoting,
@@ -106,7 +109,13 @@ const _: () = {
         > {
             match __name {
                 "width" => {
-                    let __value: usize = Self::WIDTH;
+                    let __value: <usize as ::akt::__private::StandIn<
+                        ::akt::__private::Leaf<{ ::akt::__private::is_foreign!(usize) }>,
+                        { ::akt::__private::is_foreign!(usize) },
+                    >>::Sent = <usize as ::akt::__private::StandIn<
+                        ::akt::__private::Leaf<{ ::akt::__private::is_foreign!(usize) }>,
+                        { ::akt::__private::is_foreign!(usize) },
+                    >>::leave(Self::WIDTH);
                     ::core::option::Option::Some(
                         ::akt::__private::std::boxed::Box::new(__value),
                     )
@@ -626,7 +635,13 @@ const _: () = {
     const __ALL_TRAVEL: ::core::primitive::bool = {
         use ::akt::__private::NotTravelling as _;
         let __all = true;
-        let __all = __all && ::akt::__private::TravelProbe::<usize>::TRAVELS;
+        let __all = __all
+            && ::akt::__private::TravelProbe::<
+                <usize as ::akt::__private::StandIn<
+                    ::akt::__private::Leaf<{ ::akt::__private::is_foreign!(usize) }>,
+                    { ::akt::__private::is_foreign!(usize) },
+                >>::Sent,
+            >::TRAVELS;
         __all
     };
     #[allow(clippy::result_large_err, clippy::type_complexity)]
@@ -670,13 +685,103 @@ const _: () = {
             (usize, V),
             (),
             ::core::convert::Infallible,
-        > = ::akt::__private::WireMethod::new::<
-            <::akt::__private::IfAllTravel<
-                { __ALL_TRAVEL },
-            > as ::akt::__private::Reach<
-                <Self as ::akt::__private::WireProtocol>::Remoting,
-            >>::Remoting,
-        >(Self::__method_evict);
+        > = ::akt::__private::WireMethod {
+            method: Self::__method_evict,
+            send: |__out, __method, (width, last), __reply| match ::akt::__private::send_call::<
+                <::akt::__private::IfAllTravel<
+                    { __ALL_TRAVEL },
+                > as ::akt::__private::Reach<
+                    <Self as ::akt::__private::WireProtocol>::Remoting,
+                >>::Remoting,
+                _,
+                _,
+                _,
+            >(
+                __out,
+                __method,
+                (
+                    <usize as ::akt::__private::StandIn<
+                        ::akt::__private::Leaf<{ ::akt::__private::is_foreign!(usize) }>,
+                        { ::akt::__private::is_foreign!(usize) },
+                    >>::leave(width),
+                    last,
+                ),
+                __reply,
+            ) {
+                ::core::result::Result::Ok(()) => ::core::result::Result::Ok(()),
+                ::core::result::Result::Err(
+                    ::akt::__private::Unsent {
+                        fault: __fault,
+                        message: ((width, last), __reply),
+                    },
+                ) => {
+                    ::core::result::Result::Err(::akt::__private::Unsent {
+                        fault: __fault,
+                        message: (
+                            (
+                                <usize as ::akt::__private::StandIn<
+                                    ::akt::__private::Leaf<
+                                        { ::akt::__private::is_foreign!(usize) },
+                                    >,
+                                    { ::akt::__private::is_foreign!(usize) },
+                                >>::back(width),
+                                last,
+                            ),
+                            __reply,
+                        ),
+                    })
+                }
+            },
+            open: |__call, __method| {
+                __call
+                    .open::<
+                        <::akt::__private::IfAllTravel<
+                            { __ALL_TRAVEL },
+                        > as ::akt::__private::Reach<
+                            <Self as ::akt::__private::WireProtocol>::Remoting,
+                        >>::Remoting,
+                        (
+                            <usize as ::akt::__private::StandIn<
+                                ::akt::__private::Leaf<
+                                    { ::akt::__private::is_foreign!(usize) },
+                                >,
+                                { ::akt::__private::is_foreign!(usize) },
+                            >>::Sent,
+                            _,
+                        ),
+                        _,
+                        _,
+                    >(__method)
+                    .map(|((width, last), __reply)| (
+                        (
+                            <usize as ::akt::__private::StandIn<
+                                ::akt::__private::Leaf<
+                                    { ::akt::__private::is_foreign!(usize) },
+                                >,
+                                { ::akt::__private::is_foreign!(usize) },
+                            >>::back(width),
+                            last,
+                        ),
+                        __reply,
+                    ))
+            },
+            info: ::akt::__private::MethodInfo::new::<
+                <::akt::__private::IfAllTravel<
+                    { __ALL_TRAVEL },
+                > as ::akt::__private::Reach<
+                    <Self as ::akt::__private::WireProtocol>::Remoting,
+                >>::Remoting,
+                (
+                    <usize as ::akt::__private::StandIn<
+                        ::akt::__private::Leaf<{ ::akt::__private::is_foreign!(usize) }>,
+                        { ::akt::__private::is_foreign!(usize) },
+                    >>::Sent,
+                    V,
+                ),
+                (),
+                ::core::convert::Infallible,
+            >,
+        };
         const __wire_drop_all: ::akt::__private::WireMethod<
             (),
             (),

@@ -250,6 +250,18 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn failing_reply(
+            &mut self,
+        ) -> ::core::option::Option<&mut dyn ::akt::__private::FailingReply> {
+            use ::akt::__private::NeverFails as _;
+            match self {
+                __AccountProtocol::Watch { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                _ => ::core::option::Option::None,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,
@@ -368,10 +380,11 @@ const _: () = {
         }
         fn dispatch<'__a>(
             &'__a mut self,
-            __message: __AccountProtocol,
+            mut __message: __AccountProtocol,
             __ctx: &'__a mut ::akt::__private::Ctx<Self>,
             __slot: ::akt::__private::Slot<'__a>,
         ) -> ::akt::__private::Step<'__a> {
+            ::akt::__private::watch_failure(&mut __message);
             match __message {
                 __AccountProtocol::Balance { days_ago, __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"balance");
@@ -559,12 +572,10 @@ const _: () = {
         __http_methods() -> ::akt::__private::std::vec::Vec <
         ::akt::__private::HttpMethod > { ::core::convert::From::from([{ let _ :
         ::akt::__private::RequiresPlainData < u64 >; let _ :
-        ::akt::__private::RequiresPlainData < ::core::convert::Infallible >; let _ :
         ::akt::__private::RequiresPlainData < u8 >; ::akt::__private::HttpMethod::new:: <
         u64, ::core::convert::Infallible > (__method_balance, "Returns the balance.",
         true).argument:: < u8 > (true) }, { let _ : ::akt::__private::RequiresPlainData <
-        u64 >; let _ : ::akt::__private::RequiresPlainData < Closed >; let _ :
-        ::akt::__private::RequiresPlainData < u64 >;
+        u64 >; let _ : ::akt::__private::RequiresPlainData < u64 >;
         ::akt::__private::HttpMethod::streaming:: < u64, Closed > (__method_watch, "",
         true).argument:: < u64 > (false) }]) } }
     }

@@ -220,6 +220,18 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn failing_reply(
+            &mut self,
+        ) -> ::core::option::Option<&mut dyn ::akt::__private::FailingReply> {
+            use ::akt::__private::NeverFails as _;
+            match self {
+                __AccountProtocol::OnTransfer { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                _ => ::core::option::Option::None,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,
@@ -329,10 +341,11 @@ const _: () = {
         ];
         fn dispatch<'__a>(
             &'__a mut self,
-            __message: __AccountProtocol,
+            mut __message: __AccountProtocol,
             __ctx: &'__a mut ::akt::__private::Ctx<Self>,
             __slot: ::akt::__private::Slot<'__a>,
         ) -> ::akt::__private::Step<'__a> {
+            ::akt::__private::watch_failure(&mut __message);
             match __message {
                 __AccountProtocol::OnTransfer { transfer, __reply } => {
                     let __slot = {

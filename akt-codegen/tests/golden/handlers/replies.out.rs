@@ -343,6 +343,21 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn failing_reply(
+            &mut self,
+        ) -> ::core::option::Option<&mut dyn ::akt::__private::FailingReply> {
+            use ::akt::__private::NeverFails as _;
+            match self {
+                __SpeakerProtocol::Path { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                __SpeakerProtocol::Alias { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                _ => ::core::option::Option::None,
+            }
+        }
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl SpeakerRef {
@@ -476,10 +491,11 @@ const _: () = {
         ];
         fn dispatch<'__a>(
             &'__a mut self,
-            __message: __SpeakerProtocol,
+            mut __message: __SpeakerProtocol,
             __ctx: &'__a mut ::akt::__private::Ctx<Self>,
             __slot: ::akt::__private::Slot<'__a>,
         ) -> ::akt::__private::Step<'__a> {
+            ::akt::__private::watch_failure(&mut __message);
             match __message {
                 __SpeakerProtocol::Unit { __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"unit");

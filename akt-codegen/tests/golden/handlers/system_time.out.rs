@@ -17,26 +17,8 @@ const _: () = {
         #[allow(clippy::too_many_arguments, clippy::type_complexity)]
         fn __types(
             _: ::akt::__private::Sends<::akt::__private::Lent<str>>,
-            _: ::akt::__private::Sends<
-                <SystemTime as ::akt::__private::StandIn<
-                    ::akt::__private::Leaf<
-                        { ::akt::__private::is_foreign!(SystemTime) },
-                    >,
-                    { ::akt::__private::is_foreign!(SystemTime) },
-                >>::Sent,
-            >,
-            _: ::akt::__private::Sends<
-                <Option<
-                    time::SystemTime,
-                > as ::akt::__private::StandIn<
-                    (
-                        ::akt::__private::Leaf<
-                            { ::akt::__private::is_foreign!(time::SystemTime) },
-                        >,
-                    ),
-                    { ::akt::__private::is_foreign!(time::SystemTime) },
-                >>::Sent,
-            >,
+            _: ::akt::__private::Sends<SystemTime>,
+            _: ::akt::__private::Sends<Option<time::SystemTime>>,
             _: ::akt::__private::Sends<String>,
             _: ::akt::__private::RequiresSerializable<
                 <__DeskProtocol as ::akt::__private::WireProtocol>::Remoting,
@@ -255,6 +237,18 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn failing_reply(
+            &mut self,
+        ) -> ::core::option::Option<&mut dyn ::akt::__private::FailingReply> {
+            use ::akt::__private::NeverFails as _;
+            match self {
+                __DeskProtocol::Due { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                _ => ::core::option::Option::None,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,
@@ -336,10 +330,11 @@ const _: () = {
         type Ref = DeskRef;
         fn dispatch<'__a>(
             &'__a mut self,
-            __message: __DeskProtocol,
+            mut __message: __DeskProtocol,
             __ctx: &'__a mut ::akt::__private::Ctx<Self>,
             __slot: ::akt::__private::Slot<'__a>,
         ) -> ::akt::__private::Step<'__a> {
+            ::akt::__private::watch_failure(&mut __message);
             match __message {
                 __DeskProtocol::Due { name, at, __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"due");

@@ -300,6 +300,18 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn failing_reply(
+            &mut self,
+        ) -> ::core::option::Option<&mut dyn ::akt::__private::FailingReply> {
+            use ::akt::__private::NeverFails as _;
+            match self {
+                __DeskProtocol::Find { __reply, .. } => {
+                    ::akt::__private::FailureProbe(__reply).failing()
+                }
+                _ => ::core::option::Option::None,
+            }
+        }
         fn argument(
             &self,
             __name: &::core::primitive::str,
@@ -473,10 +485,11 @@ const _: () = {
         ];
         fn dispatch<'__a>(
             &'__a mut self,
-            __message: __DeskProtocol<T>,
+            mut __message: __DeskProtocol<T>,
             __ctx: &'__a mut ::akt::__private::Ctx<Self>,
             __slot: ::akt::__private::Slot<'__a>,
         ) -> ::akt::__private::Step<'__a> {
+            ::akt::__private::watch_failure(&mut __message);
             match __message {
                 __DeskProtocol::Next { __reply } => {
                     let __reply = ::akt::__private::Ctx::hand(__ctx, __reply);

@@ -167,6 +167,18 @@ impl facade::__private::Protocol for __matchProtocol {
             _ => false,
         }
     }
+    #[inline]
+    fn failing_reply(
+        &mut self,
+    ) -> ::core::option::Option<&mut dyn facade::__private::FailingReply> {
+        use facade::__private::NeverFails as _;
+        match self {
+            __matchProtocol::Type { __reply, .. } => {
+                facade::__private::FailureProbe(__reply).failing()
+            }
+            _ => ::core::option::Option::None,
+        }
+    }
     fn argument(
         &self,
         __name: &::core::primitive::str,

@@ -175,6 +175,18 @@ impl ::akt::__private::Protocol for __LedgerProtocol {
             _ => false,
         }
     }
+    #[inline]
+    fn failing_reply(
+        &mut self,
+    ) -> ::core::option::Option<&mut dyn ::akt::__private::FailingReply> {
+        use ::akt::__private::NeverFails as _;
+        match self {
+            __LedgerProtocol::Post { __reply, .. } => {
+                ::akt::__private::FailureProbe(__reply).failing()
+            }
+            _ => ::core::option::Option::None,
+        }
+    }
     fn argument(
         &self,
         __name: &::core::primitive::str,

@@ -35,7 +35,7 @@ pub(super) fn watch<T: Send + 'static, E: Send + 'static>(
 }
 
 /// If the step is still running, marks it, and exempts outputs from its undo until the guard is dropped.
-fn report_error(ticket: &Ticket) -> Option<Gated> {
+pub(in crate::actor) fn report_error(ticket: &Ticket) -> Option<Gated> {
     let mut running = ticket
         .running()
         .filter(|running| running.step == ticket.step)?;

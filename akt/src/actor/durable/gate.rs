@@ -162,6 +162,9 @@ pub(crate) struct StepInfo {
 pub(crate) enum Fact {
     /// A transaction's handler has changed timers or other work, so the step must write.
     ChangedCell,
+    /// The handler can return an error with the status 500 or 503, which discards the step whatever the
+    /// kind's options are. This must precede [`begin`](Gate::begin).
+    HandlerMayFail,
     /// The handler has returned `Err`. If that discards the step, only the outputs that are held without
     /// its flag are sent.
     HandlerError,

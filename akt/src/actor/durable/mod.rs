@@ -6,7 +6,7 @@
 //!
 //! Without the `persistence` feature, `without_persistence.rs` takes the place of this module.
 
-mod error_watch;
+pub(super) mod error_watch;
 mod gate;
 pub(crate) mod methods;
 pub(crate) mod output;

@@ -109,7 +109,9 @@ impl<E> TransactionError<E> {
             AskFault::Panicked | AskFault::Decode(_) | AskFault::Refused(_) => {
                 Self::aborted(Some(index), fault)
             }
-            _ if fault.not_delivered() => Self::aborted(Some(index), fault),
+            _ if fault.not_delivered() || fault.is_handler_failure() => {
+                Self::aborted(Some(index), fault)
+            }
             _ => Self::OutcomeUnknown(fault),
         }
     }

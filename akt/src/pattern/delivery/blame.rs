@@ -14,6 +14,7 @@ pub(super) fn is_outage<E>(error: &AskError<E>) -> bool {
         | AskError::Unreachable(_)
         | AskError::Lost(_)
         | AskError::Rejected(_)
+        | AskError::Unavailable(_)
         // These last until a deployment is completed or rolled back.
         | AskError::Incompatible { .. }
         | AskError::NotSent(
@@ -31,6 +32,7 @@ pub(super) fn is_outage<E>(error: &AskError<E>) -> bool {
         // A deploy that adds the handler has not reached the consumer's node yet.
         AskError::Refused(_) if error.is_unknown_handler() => true,
         AskError::Handler(_)
+        | AskError::Internal(_)
         | AskError::Panicked
         | AskError::NoReply
         | AskError::Timeout

@@ -215,6 +215,9 @@ impl OutputGate for Entity {
     fn note(&self, fact: Fact) {
         match fact {
             Fact::ChangedCell => self.core().force_write(),
+            Fact::HandlerMayFail => {
+                self.core().allow_discard();
+            }
             Fact::HandlerError => self.core().note_handler_error(),
             Fact::FailedHandler(method) => self.core().note_failed_handler(method),
             Fact::DeferredStoredCall => self.core().note_deferred(),

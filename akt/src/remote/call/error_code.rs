@@ -87,6 +87,10 @@ const REFINEMENTS: [Refinement; 4] = [
 
 /// Refines [`StoreErrorKind::Rejected`] like the codes of [`REFINEMENTS`], but keeps the kind.
 const TOO_LARGE_TO_STORE: u32 = 3;
+/// These refine [`STORE`] too. Version 0.1.4 then sees a store error that promises the same: nothing was
+/// written, and only the first is transient.
+const HANDLER_UNAVAILABLE: u32 = 6;
+const HANDLER_FAILED: u32 = 7;
 
 /// Encodes an error as a frame addressed by `header`.
 pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
@@ -128,6 +132,16 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
                 header.fingerprint = TOO_LARGE_TO_STORE;
             }
             with_text(&mut text, error.detail(), STORE)
+        }
+        AskFault::Unavailable(why) => {
+            header.method = store_index(StoreErrorKind::Unavailable);
+            header.fingerprint = HANDLER_UNAVAILABLE;
+            with_text(&mut text, why, STORE)
+        }
+        AskFault::Internal(why) => {
+            header.method = store_index(StoreErrorKind::Rejected);
+            header.fingerprint = HANDLER_FAILED;
+            with_text(&mut text, why, STORE)
         }
         AskFault::NotSent(fault) => send_code(fault, &mut header, &mut text),
         AskFault::Handler(_) | AskFault::ForwardFailed(_) => {
@@ -251,6 +265,8 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         REJECTED => AskFault::Rejected(text()),
         DEADLOCK => AskFault::Deadlock(text()),
         REPLY_NOT_SENT => AskFault::ReplyNotSent(text()),
+        STORE if fingerprint == HANDLER_UNAVAILABLE => AskFault::Unavailable(text()),
+        STORE if fingerprint == HANDLER_FAILED => AskFault::Internal(text()),
         STORE if fingerprint == TOO_LARGE_TO_STORE => {
             AskFault::Store(StoreError::too_large(text()))
         }
@@ -325,6 +341,29 @@ mod tests {
         assert_eq!(fault_of(&frame).taken_index(), Some("slug"));
         frame.header.fingerprint = 0;
         assert_eq!(fault_of(&frame), fault(StoreErrorKind::Rejected));
+    }
+
+    #[test]
+    fn handler_failure_is_a_store_error_for_older_nodes() {
+        let cases = [
+            (
+                AskFault::Unavailable("db".into()),
+                StoreErrorKind::Unavailable,
+            ),
+            (AskFault::Internal("db".into()), StoreErrorKind::Rejected),
+        ];
+        for (sent, kind) in cases {
+            let mut bytes = fault_frame(Header::new(Kind::Fault), &sent).into();
+            let mut frame = Frame::split(&mut bytes).unwrap();
+            assert_eq!(fault_of(&frame), sent);
+            // Older nodes ignore a refinement that they do not know.
+            frame.header.fingerprint = u32::MAX;
+            assert_eq!(
+                fault_of(&frame),
+                AskFault::Store(StoreError::new(kind, "db"))
+            );
+            assert_eq!(fault_of(&frame).is_transient(), sent.is_transient());
+        }
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Calls to and from other nodes.
 
+#[cfg(feature = "cluster")]
+mod ask_error;
 pub(super) mod caller;
 pub(super) mod context;
 pub(super) mod control;

@@ -1,17 +1,17 @@
 //! Adapters for the standard containers. Each writes what the container's `Schema` impl writes.
 
-use core::hash::Hash;
+use core::hash::{BuildHasher, Hash};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 
 use super::Adapter;
 use crate::wire::schema_std::RESULT;
 use crate::wire::{HashKey, NamedWriter, OrdKey};
 
-fn put_nested<T: 'static, A: Adapter<T>>(value: &T, out: &mut NamedWriter<'_>) {
+pub(super) fn put_nested<T: 'static, A: Adapter<T>>(value: &T, out: &mut NamedWriter<'_>) {
     out.inside(|out| A::put_named(value, out));
 }
 
-fn put_list<'a, T: 'static, A: Adapter<T>>(
+pub(super) fn put_list<'a, T: 'static, A: Adapter<T>>(
     items: impl ExactSizeIterator<Item = &'a T>,
     out: &mut NamedWriter<'_>,
 ) {
@@ -124,31 +124,34 @@ macro_rules! lists {
 lists!(Vec, VecDeque, BoxedSlice);
 
 macro_rules! sets_and_maps {
-    ($($set:ident, $map:ident: $key:ident, $comparison:ident;)*) => {$(
-        impl<K: $comparison + Eq + 'static, A: Adapter<K, Owned: $key>> Adapter<$set<K>> for (A,)
+    ($($set:ident, $map:ident: $key:ident, $comparison:ident $(, $hasher:ident)?;)*) => {$(
+        impl<K, A: Adapter<K, Owned: $key> $(, $hasher)?> Adapter<$set<K $(, $hasher)?>> for (A,)
         where
+            K: $comparison + Eq + 'static,
+            $($hasher: BuildHasher + Default + 'static,)?
             for<'a> A::Borrowed<'a>: $comparison + Eq,
         {
             type Owned = $set<A::Owned>;
             type Borrowed<'a> = $set<A::Borrowed<'a>>;
 
-            fn borrowed(value: &$set<K>) -> Self::Borrowed<'_> {
+            fn borrowed(value: &$set<K $(, $hasher)?>) -> Self::Borrowed<'_> {
                 value.iter().map(A::borrowed).collect()
             }
 
-            fn from_owned(owned: Self::Owned) -> $set<K> {
+            fn from_owned(owned: Self::Owned) -> $set<K $(, $hasher)?> {
                 owned.into_iter().map(A::from_owned).collect()
             }
 
-            fn put_named(value: &$set<K>, out: &mut NamedWriter<'_>) {
+            fn put_named(value: &$set<K $(, $hasher)?>, out: &mut NamedWriter<'_>) {
                 out.claim::<A::Owned>(value.len());
                 out.open_list(value.len());
                 out.unordered(value.iter(), put_nested::<K, A>);
             }
         }
 
-        impl<K, V: 'static, A, B: Adapter<V>> Adapter<$map<K, V>> for (A, B)
+        impl<K, V: 'static, A, B: Adapter<V> $(, $hasher)?> Adapter<$map<K, V $(, $hasher)?>> for (A, B)
         where
+            $($hasher: BuildHasher + Default + 'static,)?
             K: $comparison + Eq + 'static,
             A: Adapter<K, Owned: $key>,
             for<'a> A::Borrowed<'a>: $comparison + Eq,
@@ -156,17 +159,17 @@ macro_rules! sets_and_maps {
             type Owned = $map<A::Owned, B::Owned>;
             type Borrowed<'a> = $map<A::Borrowed<'a>, B::Borrowed<'a>>;
 
-            fn borrowed(value: &$map<K, V>) -> Self::Borrowed<'_> {
+            fn borrowed(value: &$map<K, V $(, $hasher)?>) -> Self::Borrowed<'_> {
                 let entries = value.iter();
                 entries.map(|(key, value)| (A::borrowed(key), B::borrowed(value))).collect()
             }
 
-            fn from_owned(owned: Self::Owned) -> $map<K, V> {
+            fn from_owned(owned: Self::Owned) -> $map<K, V $(, $hasher)?> {
                 let entries = owned.into_iter();
                 entries.map(|(key, value)| (A::from_owned(key), B::from_owned(value))).collect()
             }
 
-            fn put_named(value: &$map<K, V>, out: &mut NamedWriter<'_>) {
+            fn put_named(value: &$map<K, V $(, $hasher)?>, out: &mut NamedWriter<'_>) {
                 out.claim::<(A::Owned, B::Owned)>(value.len());
                 out.open_map(value.len());
                 out.unordered(value.iter(), |(key, value), out| {
@@ -179,7 +182,7 @@ macro_rules! sets_and_maps {
 }
 
 sets_and_maps! {
-    HashSet, HashMap: HashKey, Hash;
+    HashSet, HashMap: HashKey, Hash, S;
     BTreeSet, BTreeMap: OrdKey, Ord;
 }
 

@@ -5,8 +5,9 @@ use crate::wire::Schema;
 
 /// A value in a durable map or log.
 ///
-/// Every type with a [`Schema`] qualifies. So do `SystemTime`, `serde_json::Value`, and the supported
-/// dates, times and decimals: alone, or in an `Option`, a `Vec` or a pair.
+/// Every type with a [`Schema`] qualifies. So do `usize`, `isize`, `Arc<str>`, `PathBuf`, `SystemTime`,
+/// `serde_json::Value`, and the supported dates, times and decimals: alone, or in an `Option`, a `Vec`
+/// or a pair.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be an entry of a durable collection",
     label = "not a stored type",
@@ -72,7 +73,13 @@ macro_rules! foreign {
     )+};
 }
 
-foreign!(std::time::SystemTime);
+foreign!(
+    std::time::SystemTime,
+    usize,
+    isize,
+    std::sync::Arc<str>,
+    std::path::PathBuf
+);
 #[cfg(feature = "json")]
 foreign!(serde_json::Value);
 #[cfg(feature = "rust_decimal")]

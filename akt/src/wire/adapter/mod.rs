@@ -6,11 +6,17 @@
 //! For `Vec<(SystemTime, u64)>`, that is `((Leaf<true>, Leaf<false>),)`.
 //!
 //! The result has the encodings and the fingerprint of `Vec<(UnixTime, u64)>`.
+//!
+//! Macros see only names, and a program may have an `Error` or a `Range` of its own. So a constant
+//! [probes](ForeignProbe) what each such name refers to, and selects the adapter.
 
+pub(super) mod cause;
 mod containers;
 #[cfg(feature = "persistence")]
 pub(super) mod entry;
 pub(super) mod generic_field;
+mod standard;
+pub(super) mod via;
 
 use core::marker::PhantomData;
 
@@ -28,7 +34,8 @@ use crate::wire::{
 #[diagnostic::on_unimplemented(
     message = "`{T}` cannot be sent between nodes",
     label = "not a wire type",
-    note = "put it in the containers of the standard library, or in a field of a `#[message]` type"
+    note = "put it in the containers of the standard library, or in a field of a `#[message]` type",
+    note = "in `via(…)`, `text` needs `Display` and `FromStr`; `serde` needs serde's traits and akt's `json` feature; `list`, `set` and `map` need `IntoIterator` and `FromIterator`"
 )]
 pub trait Adapter<T: 'static>: 'static {
     /// `T` with each foreign type replaced. Values are described and read as this type.
@@ -100,10 +107,48 @@ where
     pub const IS_FOREIGN: bool = true;
 }
 
+impl<T: Container> ForeignProbe<T> {
+    /// `T` is the container that its name suggests.
+    pub const IS_CONTAINER: bool = true;
+}
+
+impl<T: Schema> ForeignProbe<T> {
+    /// `T` needs no adapter.
+    pub const HAS_SCHEMA: bool = true;
+}
+
 /// The fallback of [`ForeignProbe`] for all other types.
 pub trait NotForeign {
     /// The type only has the name of a foreign type.
     const IS_FOREIGN: bool = false;
+    /// The type only has the name of a container.
+    const IS_CONTAINER: bool = false;
+    /// The type is not serializable by itself.
+    const HAS_SCHEMA: bool = false;
+}
+
+/// A container with an adapter, whose name a program might also give to a type of its own.
+pub trait Container {}
+
+/// The adapter `A` if the condition holds, and otherwise `B`.
+pub type Either<const CONDITION: bool, A, B> = <Condition<CONDITION> as Choose<A, B>>::Chosen;
+
+/// The result of a probe, as a type.
+#[derive(Debug)]
+pub struct Condition<const HOLDS: bool>;
+
+/// Implements [`Either`].
+pub trait Choose<A, B> {
+    /// `A` or `B`.
+    type Chosen;
+}
+
+impl<A, B> Choose<A, B> for Condition<true> {
+    type Chosen = A;
+}
+
+impl<A, B> Choose<A, B> for Condition<false> {
+    type Chosen = B;
 }
 
 impl<T: ?Sized> NotForeign for ForeignProbe<T> {}

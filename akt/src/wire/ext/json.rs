@@ -6,6 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::finite::FiniteFloats;
+use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Leaf};
 use crate::wire::coded::put_by;
 use crate::wire::{CodecError, CodedField, Json, MessageCodec, NamedWriter};
@@ -34,20 +35,29 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     }
 }
 
-/// A `Value` is serialized like a field with `#[message(codec = json)]`.
-impl Adapter<Value> for Leaf<true> {
-    type Owned = CodedField<Json, Value>;
-    type Borrowed<'a> = ByRef<'a, With<Value, Self::Owned>>;
+/// Implements an adapter that serializes a type like a field with `#[message(codec = json)]`.
+macro_rules! as_json {
+    ($([$($generics:tt)*] $type:ty => $adapter:ty;)*) => {$(
+        impl<$($generics)*> Adapter<$type> for $adapter {
+            type Owned = CodedField<Json, $type>;
+            type Borrowed<'a> = ByRef<'a, With<$type, Self::Owned>>;
 
-    fn borrowed(value: &Value) -> Self::Borrowed<'_> {
-        ByRef(With::cast(value))
-    }
+            fn borrowed(value: &$type) -> Self::Borrowed<'_> {
+                ByRef(With::cast(value))
+            }
 
-    fn from_owned(owned: Self::Owned) -> Value {
-        owned.0
-    }
+            fn from_owned(owned: Self::Owned) -> $type {
+                owned.0
+            }
 
-    fn put_named(value: &Value, out: &mut NamedWriter<'_>) {
-        put_by::<Json, Value>(value, out);
-    }
+            fn put_named(value: &$type, out: &mut NamedWriter<'_>) {
+                put_by::<Json, $type>(value, out);
+            }
+        }
+    )*};
+}
+
+as_json! {
+    [] Value => Leaf<true>;
+    [T: Serialize + DeserializeOwned + Send + 'static] T => ViaSerde;
 }

@@ -1,4 +1,4 @@
-//! Support for third-party formats and types, each behind a feature.
+//! Support for third-party formats and types. Each crate has a feature of its own.
 
 #[cfg(feature = "cbor")]
 mod cbor;
@@ -10,7 +10,6 @@ mod finite;
 mod json;
 #[cfg(feature = "protobuf")]
 mod protobuf;
-#[cfg(any(feature = "chrono", feature = "jiff", feature = "rust_decimal"))]
-mod text;
+pub(super) mod text;
 #[cfg(feature = "uuid")]
 mod uuid;

@@ -21,11 +21,16 @@ pub trait TextForm: Sized + Send + 'static {
 
     /// Parses untrusted text.
     fn from_text(text: &str) -> Option<Self>;
+
+    /// Returns the parser's own message for text that it refuses, if that should be shown.
+    fn refusal(_text: &str) -> Option<String> {
+        None
+    }
 }
 
 /// The wire type of a [`TextForm`].
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct AsText<T>(T);
+pub struct AsText<T>(pub(in crate::wire) T);
 
 impl<T: TextForm> AsText<T> {
     fn parse(text: &str) -> Result<Self, NamedError> {
@@ -86,7 +91,9 @@ impl<T: TextForm> Schema for AsText<T> {
     }
 
     fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
-        Self::parse(input.text()?)
+        let text = input.text()?;
+        // The reader hides a codec's error if the field is redacted.
+        Self::parse(text).map_err(|error| T::refusal(text).map_or(error, NamedError::of_codec))
     }
 }
 

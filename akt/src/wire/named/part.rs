@@ -49,7 +49,7 @@ pub const fn part_of<T: Schema>() -> Part<T> {
     message = "`{Self}` cannot be stored",
     label = "a durable actor stores this field",
     note = "mark a client, connection or cache `#[transient]`; each activation then creates it anew",
-    note = "to store the value, add `#[message]` to its type, or put `#[message(codec = json)]` on the field of a serde type"
+    note = "to store the value, add `#[message]` to its type; for another crate's type, write `#[message(via(Url = text))]` on the field, or `serde`, `list`, `set` or `map` in place of `text`"
 )]
 pub trait Storable: Sized {
     /// The functions for such a field.

@@ -74,6 +74,11 @@ impl<'a> NamedWriter<'a> {
         self.out.has_coded_order = true;
     }
 
+    /// Records that the output contains an internal cause.
+    pub(crate) fn mark_cause(&mut self) {
+        self.out.has_cause = true;
+    }
+
     /// Counts `count` heap-allocated values of type `T`, as a reader will.
     pub(crate) fn claim<T>(&mut self, count: usize) {
         let bytes = size_of::<T>().saturating_mul(count);

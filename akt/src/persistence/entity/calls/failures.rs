@@ -6,6 +6,7 @@
 //! | claims a unique value that is taken | is undone | the same |
 //! | panics, or cannot be called | is rolled back | is postponed, longer each time |
 //! | claims a value of an incomplete index | is undone | the same |
+//! | returns an error with the status 500 or 503 | is discarded | the same |
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -285,6 +286,18 @@ impl ReplySink for ErrorSink {
 
     fn fault(self: Box<Self>, fault: AskFault) {
         let step = &self.tracker.step;
+        if step.is_undone_by(&fault) {
+            let Some(mut record) = step.entity.core().stored_call().cloned() else {
+                return;
+            };
+            // A task's result outlasts any outage, but not a handler that keeps failing.
+            if !fault.is_transient() {
+                record = count_rollback(record);
+            }
+            let record = postponed(&step.entity, record, &fault);
+            let replying = step.replying();
+            return step.entity.core().put_with_reply(&replying, record);
+        }
         // Any other fault belongs to a handler that ran, and its step decides about the call.
         if !matches!(fault, AskFault::NoReply | AskFault::Panicked)
             && let Some(call) = step.entity.core().due_call(step.number)

@@ -203,7 +203,16 @@ impl ReplySink for KeyedSink {
     }
 
     fn fault(self: Box<Self>, fault: AskFault) {
+        if self.step.is_undone_by(&fault) {
+            self.step.entity.core().release_key(&self.key);
+            return self.send(Err(fault), identity);
+        }
         self.store(None);
-        self.send(Err(uncertain(fault)), identity);
+        let fault = match fault {
+            // The key is committed with the handler's changes, so no retry can succeed.
+            AskFault::Unavailable(why) | AskFault::Internal(why) => AskFault::ReplyNotSent(why),
+            fault => uncertain(fault),
+        };
+        self.send(Err(fault), identity);
     }
 }

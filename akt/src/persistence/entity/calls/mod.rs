@@ -172,6 +172,12 @@ impl CallStep {
         self.entity.ticket(self.number)
     }
 
+    /// Returns `true` if `fault` is a handler's failure that undoes this step, so that the call does not
+    /// count as handled. A deferred reply comes too late for that.
+    fn is_undone_by(&self, fault: &AskFault) -> bool {
+        fault.is_handler_failure() && self.entity.core().is_discarding(self.number)
+    }
+
     /// Describes a reply that this thread sends now.
     fn replying(&self) -> ReplyStep {
         ReplyStep {

@@ -258,8 +258,9 @@ impl ReplySink for Responder {
         if reply == Some(ReplyUse::Stashed) {
             return;
         }
-        let is_refusal =
-            fault.not_delivered() || matches!(fault, AskFault::Decode(_) | AskFault::Refused(_));
+        let is_refusal = fault.not_delivered()
+            || matches!(fault, AskFault::Decode(_) | AskFault::Refused(_))
+            || step.is_undone_by(&fault);
         let is_handled = !is_refusal || self.tracker.has_outlived_step();
         self.send(Err(CallFailure::new(is_handled, fault.to_string())));
     }

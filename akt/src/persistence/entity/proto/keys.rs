@@ -248,6 +248,15 @@ impl Core {
         self.step.counter = Some(counter);
     }
 
+    /// Takes back the key that the running step has added, so that a retry runs the handler again.
+    pub(crate) fn release_key(&mut self, key: &Key) {
+        self.step.counter = None;
+        for name in key.spellings().flat_map(Key::names) {
+            self.keys.remove(&name);
+            self.revert_call_record(&name);
+        }
+    }
+
     /// Stores the reply to a keyed call, or notes that it has none.
     pub(crate) fn store_reply(
         &mut self,

@@ -260,6 +260,19 @@ impl Core {
         }
     }
 
+    /// Returns `true` if `step` is running, and its handler's error will discard it.
+    pub(crate) fn is_discarding(&self, step: StepNumber) -> bool {
+        step == self.current() && matches!(self.step.prospect, Prospect::Discard)
+    }
+
+    /// Takes a record out of the running step, also if its handler's error discards the step.
+    pub(super) fn revert_call_record(&mut self, name: &Bytes) {
+        self.step.changes.revert(name);
+        if let Some(changes) = &mut self.step.call_changes {
+            changes.revert(name);
+        }
+    }
+
     pub(crate) fn note_failed_handler(&mut self, method: &'static str) {
         self.step.failed_handler = self.step.transaction().is_none().then_some(method);
     }

@@ -209,7 +209,11 @@ impl Shapes {
                 let length = outline.length.and_then(|length| length.try_into().ok());
                 Shape::List(add(item)?, length)
             }
-            ("map" | "ordered map", [key, item]) => Shape::Map(add(key)?, add(item)?),
+            ("map" | "ordered map" | "listed map", [key, item]) => {
+                Shape::Map(add(key)?, add(item)?)
+            }
+            // No response contains one: an error that has a cause is logged instead.
+            ("cause" | "unserializable", []) if is_http => Shape::Unit,
             ("tuple", parts) => {
                 let parts = parts.iter().map(|part| self.add(*part));
                 Shape::Tuple(parts.collect::<Result<_, _>>()?)
@@ -393,7 +397,7 @@ fn scalar(name: &str) -> Option<Shape> {
         "f32" => Shape::F32,
         "f64" => Shape::F64,
         "char" => Shape::Char,
-        "string" | "boxed string" => Shape::Text(None),
+        "string" | "boxed string" | "parsed string" => Shape::Text(None),
         "ipv4" => Shape::Text(Some("ipv4")),
         "ipv6" => Shape::Text(Some("ipv6")),
         "ip" => Shape::Text(Some("ip")),

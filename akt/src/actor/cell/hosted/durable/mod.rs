@@ -420,6 +420,9 @@ impl Turn<'_> {
         }
         let wraps_reply = !is_gated || ticket.gate.discards_on_error();
         let is_read_only = (durability.admit)(message, wraps_reply.then_some(&ticket));
+        if (durability.may_fail)(message) {
+            ticket.gate.note(Fact::HandlerMayFail);
+        }
         let access = if message.signal().is_some() {
             Access::Hook
         } else if is_read_only {

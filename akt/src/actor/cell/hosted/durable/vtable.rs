@@ -17,6 +17,8 @@ pub(in crate::actor::cell) struct DurableVTable {
     pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
     /// Makes the reply wait for the step, if one is given. Returns whether the handler takes `&self`.
     pub(super) admit: fn(&mut dyn AnyMessage, Option<&Ticket>) -> bool,
+    /// Returns whether the handler can return an error with the status 500 or 503.
+    pub(super) may_fail: fn(&mut dyn AnyMessage) -> bool,
     pub(super) options: fn(InboundCall) -> Option<HandlerOptions>,
 }
 
@@ -37,6 +39,7 @@ impl DurableVTable {
             methods: MethodTable::of::<A::Protocol>(),
             stored: stored::<A>,
             admit: admit::<A::Protocol>,
+            may_fail: may_fail::<A::Protocol>,
             options: |call| Some(A::Protocol::decode(call).ok()?.manner()),
         })
     }
@@ -54,4 +57,9 @@ fn admit<P: Protocol>(message: &mut dyn AnyMessage, ticket: Option<&Ticket>) -> 
         ticket.inspect(|ticket| message.gate_reply(ticket));
         message.is_read_only()
     })
+}
+
+fn may_fail<P: Protocol>(message: &mut dyn AnyMessage) -> bool {
+    let message = downcast::<P>(message).as_mut();
+    message.is_some_and(|message| message.failing_reply().is_some())
 }

@@ -1,0 +1,114 @@
+//! Decides whether a handler's error is sent to the client, and finds the errors in aliases of `Result`.
+
+use std::convert::Infallible;
+use std::error::Error;
+
+use super::method::{HttpError, HttpMethod, decode};
+use super::operation::{Answer, encode};
+use super::problem::Problem;
+use super::response::HandlerError;
+use crate::actor::{AskError, AskFault};
+use crate::wire::inspect::{Composite, describe};
+use crate::wire::{AlignedBuffer, Schema, Wire, WireType};
+
+/// Encodes an error for the client, or returns the problem that replaces it.
+pub(super) fn encode_error<E: Schema>(error: &E) -> Result<AlignedBuffer, Problem> {
+    match E::failure(error) {
+        Some(failure) => Err(AskFault::from(failure).into()),
+        None => without_cause(WireType::of::<E>(), encode(error)?),
+    }
+}
+
+/// Logs an error that contains a cause such as an `io::Error`, and keeps only its status.
+pub(super) fn without_cause(ty: WireType, error: AlignedBuffer) -> Result<AlignedBuffer, Problem> {
+    if !error.has_cause {
+        return Ok(error);
+    }
+    let variant = Composite::parse(error.as_slice()).and_then(|error| error.variant);
+    let name = variant.and_then(|names| names.split('|').next());
+    let status = name.and_then(|name| ty.outline().statuses.get(name).copied());
+    Err(Problem::internal(describe(error.as_slice())).with_status(status))
+}
+
+fn internal(error: &impl Wire) -> Problem {
+    match encode(error) {
+        Ok(error) => Problem::internal(describe(error.as_slice())),
+        Err(problem) => problem,
+    }
+}
+
+/// These errors are causes as a whole.
+macro_rules! causes {
+    ($([$($parameter:ident)?] $type:ty;)*) => {$(
+        #[diagnostic::do_not_recommend]
+        #[allow(private_interfaces, reason = "only generated code names this trait")]
+        impl<$($parameter: Schema)?> HttpError for $type {
+            fn wire_type() -> Option<WireType> {
+                None
+            }
+
+            fn answer(self) -> Result<Answer, Problem> {
+                Err(internal(&self))
+            }
+        }
+
+        #[diagnostic::do_not_recommend]
+        impl<$($parameter: Schema)?> HandlerError for $type {
+            fn __into_problem(self) -> Problem {
+                internal(&self)
+            }
+        }
+    )*};
+}
+
+causes! {
+    [] std::io::Error;
+    [] Box<dyn Error + Send + Sync>;
+    [] anyhow::Error;
+    [] AskFault;
+    [E] AskError<E>;
+}
+
+/// Reads the reply of a handler that returns `T`, which is an alias of `Result`.
+pub(super) fn read_aliased<T: Schema>(reply: &[u8]) -> Result<Answer, Problem> {
+    let Ok(result) = decode::<Result<T, Infallible>>(reply)?;
+    split_result(WireType::of::<T>(), &encode(&result)?)
+}
+
+fn split_result(ty: WireType, encoded: &AlignedBuffer) -> Result<Answer, Problem> {
+    let result = Composite::result(encoded.as_slice());
+    let mut content = AlignedBuffer::new();
+    content.extend_from_slice(result.field("0").unwrap_or_default());
+    if result.variant == Some("Ok") {
+        return Ok(Answer::Value(content));
+    }
+    content.has_cause = encoded.has_cause;
+    let error = ty.outline().parts.last().copied().unwrap_or(ty);
+    without_cause(error, content).map(Answer::Error)
+}
+
+impl HttpMethod {
+    /// If the handler returns an alias of `Result`, serves its two sides as a reply and an error. With
+    /// `is_enabled = false`, it warns instead.
+    pub(super) fn resolve_alias(&mut self, kind: &str, is_enabled: bool) {
+        let Some(read) = self.read_aliased else {
+            return;
+        };
+        let outline = self.output.outline();
+        let ([ok, error], None) = (outline.parts.as_slice(), self.error) else {
+            return;
+        };
+        if is_enabled {
+            self.output = *ok;
+            self.error = Some(*error);
+            self.read = read;
+        } else {
+            tracing::warn!(
+                kind,
+                method = self.method.name,
+                "a handler returns an alias of `Result`, so its route responds to an `Err` with 200; \
+                 write `#[handler(result)]` or select `Defaults::V2`, or write `result = false` to keep this"
+            );
+        }
+    }
+}

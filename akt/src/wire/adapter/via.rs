@@ -1,0 +1,207 @@
+//! The adapters that `via(…)` selects for the types of other crates. They rely only on standard traits.
+//!
+//! The adapter for `via(T = serde)` is in `ext::json`.
+
+use core::fmt::Display;
+use core::marker::PhantomData;
+use core::str::FromStr;
+
+use rkyv::rancor::Fallible;
+use rkyv::vec::{ArchivedVec, VecResolver};
+use rkyv::{Archive, Archived, Deserialize, Place, Serialize};
+
+use super::Adapter;
+use super::containers::put_nested;
+use crate::wire::ext::text::{AsText, TextForm};
+use crate::wire::{
+    EncodeError, NamedError, NamedReader, NamedWriter, Purpose, Schema, SchemaWriter,
+};
+
+/// Serializes a type as JSON, with its serde impls.
+#[derive(Debug)]
+pub struct ViaSerde;
+
+/// Serializes a type as a string, with its `Display` and `FromStr` impls.
+#[derive(Debug)]
+pub struct ViaText;
+
+/// The text form of any type with `Display` and `FromStr`.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Parsed<T>(T);
+
+impl<T: Display + FromStr<Err: Display> + Send + 'static> TextForm for Parsed<T> {
+    // It differs from the name of `String`, so that the schema check parses the stored strings.
+    const NAME: &'static str = "parsed string";
+
+    fn to_text(&self) -> String {
+        self.0.to_string()
+    }
+
+    fn from_text(text: &str) -> Option<Self> {
+        text.parse().ok().map(Self)
+    }
+
+    fn refusal(text: &str) -> Option<String> {
+        text.parse::<T>().err().map(|error| error.to_string())
+    }
+}
+
+impl<T: Display + FromStr<Err: Display> + Send + 'static> Adapter<T> for ViaText {
+    type Owned = AsText<Parsed<T>>;
+    type Borrowed<'a> = String;
+
+    fn borrowed(value: &T) -> String {
+        value.to_string()
+    }
+
+    fn from_owned(owned: Self::Owned) -> T {
+        owned.0.0
+    }
+
+    fn put_named(value: &T, out: &mut NamedWriter<'_>) {
+        let text = value.to_string();
+        // A state with such a value could never be loaded again.
+        if out.purpose() == Purpose::Storage && text.parse::<T>().is_err() {
+            let name = core::any::type_name::<T>();
+            let reason = format!("`{name}` cannot parse what its `Display` impl has written");
+            out.fail(EncodeError::Failed(reason.into()));
+        }
+        out.text(&text);
+    }
+}
+
+/// Writes the items of a set or a map in their own order, which may matter to the program, as that of an
+/// `IndexMap` does. Only a comparison sorts them, because a hash table has no order.
+fn put_entries<T>(
+    items: Vec<T>,
+    out: &mut NamedWriter<'_>,
+    write: impl Fn(T, &mut NamedWriter<'_>),
+) {
+    if matches!(out.purpose(), Purpose::Comparison(_)) {
+        out.unordered(items.into_iter(), |item, out| write(item, out));
+    } else {
+        items.into_iter().for_each(|item| write(item, out));
+    }
+}
+
+/// Serializes a collection as a `Vec` of its items, whose adapter is `A`.
+#[derive(Debug)]
+pub struct ViaList<A, const IS_SET: bool>(PhantomData<A>);
+
+impl<C, T: 'static, A: Adapter<T>, const IS_SET: bool> Adapter<C> for ViaList<A, IS_SET>
+where
+    C: IntoIterator<Item = T> + FromIterator<T> + 'static,
+    for<'a> &'a C: IntoIterator<Item = &'a T>,
+{
+    type Owned = Vec<A::Owned>;
+    type Borrowed<'a> = Vec<A::Borrowed<'a>>;
+
+    fn borrowed(value: &C) -> Self::Borrowed<'_> {
+        value.into_iter().map(A::borrowed).collect()
+    }
+
+    fn from_owned(owned: Self::Owned) -> C {
+        <Vec<A::Owned> as IntoIterator>::into_iter(owned)
+            .map(A::from_owned)
+            .collect()
+    }
+
+    fn put_named(value: &C, out: &mut NamedWriter<'_>) {
+        let items: Vec<&T> = value.into_iter().collect();
+        out.claim::<A::Owned>(items.len());
+        out.open_list(items.len());
+        if IS_SET {
+            put_entries(items, out, put_nested::<T, A>);
+        } else {
+            items.iter().for_each(|item| put_nested::<T, A>(item, out));
+        }
+    }
+}
+
+/// Serializes a collection as a map, whose keys and values have the adapters `A` and `B`.
+#[derive(Debug)]
+pub struct ViaMap<A, B>(PhantomData<(A, B)>);
+
+impl<C, K: 'static, V: 'static, A: Adapter<K>, B: Adapter<V>> Adapter<C> for ViaMap<A, B>
+where
+    C: IntoIterator<Item = (K, V)> + FromIterator<(K, V)> + 'static,
+    for<'a> &'a C: IntoIterator<Item = (&'a K, &'a V)>,
+{
+    type Owned = Entries<A::Owned, B::Owned>;
+    type Borrowed<'a> = Vec<(A::Borrowed<'a>, B::Borrowed<'a>)>;
+
+    fn borrowed(value: &C) -> Self::Borrowed<'_> {
+        let entries = value.into_iter();
+        entries
+            .map(|(key, value)| (A::borrowed(key), B::borrowed(value)))
+            .collect()
+    }
+
+    fn from_owned(owned: Self::Owned) -> C {
+        let entries = owned.0.into_iter();
+        entries
+            .map(|(key, value)| (A::from_owned(key), B::from_owned(value)))
+            .collect()
+    }
+
+    fn put_named(value: &C, out: &mut NamedWriter<'_>) {
+        let entries: Vec<(&K, &V)> = value.into_iter().collect();
+        out.claim::<(A::Owned, B::Owned)>(entries.len());
+        out.open_map(entries.len());
+        put_entries(entries, out, |(key, value), out| {
+            put_nested::<K, A>(key, out);
+            put_nested::<V, B>(value, out);
+        });
+    }
+}
+
+/// A map that keeps the order of its entries. In the named encoding, it looks like any other map.
+#[derive(Debug)]
+pub struct Entries<K, V>(Vec<(K, V)>);
+
+impl<K: Archive, V: Archive> Archive for Entries<K, V> {
+    type Archived = Archived<Vec<(K, V)>>;
+    type Resolver = VecResolver;
+
+    fn resolve(&self, resolver: VecResolver, out: Place<Self::Archived>) {
+        self.0.resolve(resolver, out);
+    }
+}
+
+impl<K: Archive, V: Archive, S: Fallible + ?Sized> Serialize<S> for Entries<K, V>
+where
+    Vec<(K, V)>: Serialize<S, Resolver = VecResolver>,
+{
+    fn serialize(&self, out: &mut S) -> Result<VecResolver, S::Error> {
+        self.0.serialize(out)
+    }
+}
+
+impl<K, V, F, D> Deserialize<Entries<K, V>, D> for ArchivedVec<F>
+where
+    F: Deserialize<(K, V), D>,
+    D: Fallible + ?Sized,
+{
+    fn deserialize(&self, input: &mut D) -> Result<Entries<K, V>, D::Error> {
+        let entries = self.iter().map(|entry| entry.deserialize(input));
+        entries.collect::<Result<_, _>>().map(Entries)
+    }
+}
+
+impl<K: Schema, V: Schema> Schema for Entries<K, V> {
+    fn describe(schema: &mut SchemaWriter) {
+        const { crate::wire::schema_std::assert_sized::<(K, V)>() };
+        schema.generic("listed map");
+        schema.visit::<K>();
+        schema.visit::<V>();
+        schema.end();
+    }
+
+    fn put(&self, out: &mut NamedWriter<'_>) {
+        out.map(self.0.iter().map(|(key, value)| (key, value)));
+    }
+
+    fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+        input.map().map(Self)
+    }
+}
