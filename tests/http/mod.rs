@@ -23,6 +23,7 @@ mod releases;
 mod requests;
 mod responses;
 mod sagas;
+mod serde;
 mod shutdown;
 mod socket;
 mod streams;

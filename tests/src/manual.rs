@@ -101,6 +101,9 @@ mod handler_errors {}
 #[doc = include_str!("../../docs/types.md")]
 mod types {}
 
+#[doc = include_str!("../../docs/serde.md")]
+mod serde_types {}
+
 #[doc = include_str!("../../docs/postgresql.md")]
 mod postgresql {}
 

@@ -21,6 +21,8 @@ const ALLOWED: &[(&str, usize)] = &[
     ("akt/src/wire/adapter/mod.rs", 3),
     ("akt/src/wire/codec.rs", 1),
     ("akt/src/wire/direct.rs", 1),
+    ("akt/src/wire/named/json/serde_code.rs", 2),
+    ("akt/src/wire/serde_info.rs", 1),
     ("akt/src/wire/times.rs", 1),
 ];
 

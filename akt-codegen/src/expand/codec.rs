@@ -100,13 +100,14 @@ pub(crate) fn traits(coded: &Coded<'_>) -> TokenStream {
     }
 }
 
-/// Returns the body of `Schema::describe`, and the other `Schema` methods.
-pub(crate) fn functions(akt: &TokenStream) -> (TokenStream, TokenStream) {
+/// Returns the body of `Schema::describe`, and the other `Schema` methods. `put` ends with `after_put`.
+pub(crate) fn functions(akt: &TokenStream, after_put: &TokenStream) -> (TokenStream, TokenStream) {
     (
         quote!(#akt::describe_coded::<Self>(__schema);),
         quote! {
             fn put(&self, __out: &mut #akt::NamedWriter<'_>) {
                 #akt::put_coded(self, __out);
+                #after_put
             }
             fn take(
                 __input: &mut #akt::NamedReader<'_>,

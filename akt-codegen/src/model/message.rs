@@ -1,9 +1,10 @@
 //! A type with `#[message]`.
 
 use proc_macro2::{Ident, TokenStream};
-use syn::{Attribute, Expr, Generics, LitStr, Type};
+use syn::{Attribute, Expr, Generics, LitStr, Path, Type};
 
 use crate::model::item::{ForwardedAttrs, ItemKind};
+use crate::model::serde::SerdeOption;
 use crate::model::via::Via;
 
 pub(crate) struct Message {
@@ -31,6 +32,9 @@ pub(crate) struct Message {
     pub(crate) part: bool,
     /// `codec = json`
     pub(crate) codec: Option<Codec>,
+    /// `check = Percent::validate`
+    pub(crate) check: Option<Path>,
+    pub(crate) serde: Vec<SerdeOption>,
     pub(crate) shape: Shape,
 }
 

@@ -14,4 +14,5 @@ pub(crate) mod message;
 pub(crate) mod name;
 pub(crate) mod ordered_key;
 pub(crate) mod parts;
+pub(crate) mod serde;
 pub(crate) mod via;

@@ -34,6 +34,8 @@ const MESSAGE: Spec = Spec {
         "drop_fields",
         "part",
         "codec",
+        "check",
+        "serde",
         "crate",
     ],
     foreign: &[],
@@ -68,6 +70,8 @@ pub(super) fn with_options(
     );
     let part = options.flag("part", diagnostics);
     let codec = codec(&mut options, &akt, diagnostics);
+    let check = check(&mut options, diagnostics);
+    let follows_serde = options.switch("serde", diagnostics);
     let head = Head::read(item, "`#[message]`", diagnostics)?;
     let shape = match syn::parse2::<DeriveInput>(item.clone()) {
         Ok(input) => shape(&input, &akt, diagnostics),
@@ -98,6 +102,8 @@ pub(super) fn with_options(
         dropped: dropped.map(|(_, names)| names).unwrap_or_default(),
         part,
         codec,
+        check,
+        serde: super::serde::options(item, follows_serde),
         ident: head.ident,
         generics: head.generics,
         shape,
@@ -165,6 +171,19 @@ fn from(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<(Ident, 
             None
         }
     }
+}
+
+/// `check = Percent::validate`
+fn check(options: &mut Options, diagnostics: &mut Diagnostics) -> Option<Path> {
+    let entry = options.take("check")?;
+    let path = entry
+        .assigned()
+        .and_then(|value| syn::parse2::<Path>(value.clone()).ok());
+    if path.is_none() {
+        let example = "check = Self::validate";
+        bad_value(&entry, "expects a function", example, diagnostics);
+    }
+    path
 }
 
 /// `codec = json` or `codec = crate::codecs::Protobuf`

@@ -60,11 +60,11 @@ pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
     CodedResolver, DecodeError, Directly, FieldWriter, ForeignProbe, GenericField, GrainKey,
     HashKey, Json, KeyError, KeyFields, KeyReader, KeyWriter, Leaf, Lends, Lent, MessageCodec,
-    Method, MethodId, NamedError, NamedReader, NamedWriter, NotForeign, NotRead, NotTime,
+    Method, MethodId, NamedError, NamedReader, NamedWriter, NotForeign, NotRead, NotSerde, NotTime,
     NotTravelling, Offered, Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter,
-    StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire, assert_protocol_apart,
-    assert_unique_methods, describe_coded, part_by, part_of, put_coded, resolve_coded,
-    serialize_coded, stable_id, stored_part_of, take_coded, text,
+    SerdeProbe, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire,
+    assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of, put_coded,
+    resolve_coded, serialize_coded, stable_id, stored_part_of, take_coded, text,
 };
 pub use crate::wire::{
     Either, ErrorProbe, Failure, NotAnError, Unserializable, ViaList, ViaMap, ViaSerde, ViaText,
@@ -106,6 +106,28 @@ macro_rules! __is_time {
     }};
 }
 pub use __is_time as is_time;
+
+/// Evaluates to the serde impls that the type has.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __serde_code {
+    ($ty:ty) => {{
+        use $crate::__private::{NotSerde as _, SerdeProbe as __Probe};
+        __Probe::<$ty>::code(__Probe::<$ty>::WRITE, __Probe::<$ty>::READ)
+    }};
+}
+pub use __serde_code as serde_code;
+
+/// Evaluates to the function that describes the type, if it is a wire type.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __describe_if_wire {
+    ($ty:ty) => {{
+        use $crate::__private::NotSerde as _;
+        $crate::__private::SerdeProbe::<$ty>::DESCRIBE
+    }};
+}
+pub use __describe_if_wire as describe_if_wire;
 
 /// The never type `!`, which stable Rust can name only as a return type. It is the reply type of a
 /// method whose reply type is not known yet.

@@ -54,6 +54,8 @@ pub(crate) struct Switches {
     pub(crate) applies_middleware_to_sockets: bool,
     /// Server-sent events end when their caller loses access, also in an API without a WebSocket.
     pub(crate) rechecks_event_streams: bool,
+    /// An HTTP API converts a type that has serde impls with those impls.
+    pub(crate) follows_serde: bool,
 
     /// A node refuses to start on a store that an unrelated node is using.
     pub(crate) refuses_shared_store: bool,
@@ -85,6 +87,7 @@ impl Defaults {
             serves_aliased_results: since_v2,
             applies_middleware_to_sockets: since_v2,
             rechecks_event_streams: since_v2,
+            follows_serde: since_v2,
 
             refuses_shared_store: since_v2,
             refuses_orphaned_data: since_v2,

@@ -176,6 +176,7 @@ mod tests {
             deadline: None,
             when_full: crate::actor::WhenFull::Reject,
             outsider: crate::actor::Caller::INTERNAL,
+            is_from_client: false,
             checks_arguments: false,
             extras: None,
             sink: None,

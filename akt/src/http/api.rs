@@ -17,7 +17,7 @@ use super::route::{self, Access, Authenticate};
 use super::serve::IdleTimeout;
 use super::socket::{self, View};
 use super::versions::Versions;
-use super::{HttpHandlers, Problem, client, events, grain, openapi};
+use super::{HttpHandlers, Problem, client, events, grain, openapi, serde_choice};
 use crate::actor::{CallInfo, Caller, WireProtocol};
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_IDLE_TIMEOUT_MAX, HTTP_TIMEOUT};
 use crate::base::ordered::OrderedMap;
@@ -65,9 +65,11 @@ impl Api {
     /// Creates an API without routes, for the system of a node or a client.
     pub fn new(system: &ActorSystem) -> Self {
         let switches = system.switches();
+        let mut shapes = Shapes::default();
+        shapes.serde_by_default = serde_choice::of_defaults(system);
         Self {
             system: system.clone(),
-            shapes: Shapes::default(),
+            shapes,
             kinds: OrderedMap::new(),
             handwritten: Vec::new(),
             has_query_keys: false,

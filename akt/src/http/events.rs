@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, Stream, StreamExt};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::capacity::{self, Budget, Query};
 use super::grain::authorize_events;
@@ -28,7 +28,7 @@ use crate::persistence::EventSourced;
 use crate::projection::Feed;
 use crate::system::ActorSystem;
 use crate::wire::WireType;
-use crate::wire::json::{Field, Fields, Integer, Shape};
+use crate::wire::json::{Field, Fields, Integer, Rendered, Shape};
 
 /// SQL stores number events with signed integers.
 const LAST_EVENT: u64 = i64::MAX.unsigned_abs();
@@ -131,7 +131,7 @@ fn query_failed(error: StoreError) -> Problem {
 }
 
 /// Converts a value from the named encoding.
-pub(super) type Render = Arc<dyn Fn(&[u8]) -> Result<Value, Problem> + Send + Sync>;
+pub(super) type Render = Arc<dyn Fn(&[u8]) -> Result<Rendered, Problem> + Send + Sync>;
 
 /// Sends `items` until they end or fail, or the system shuts down. `last_id` is `None` unless the
 /// stream is resumable.

@@ -7,16 +7,17 @@ use axum::http::request::Parts;
 use futures_util::future::BoxFuture;
 
 use super::capacity::{self, Upload};
-use super::operation::KeyUse;
+use super::operation::{KeyUse, decode_input};
 use super::problem::{Class, Problem};
 use super::request::{self, IDEMPOTENCY_KEY};
 use super::response::{Json, not_plain_data};
 use super::route::Service;
+use super::serde_choice::RouteShape;
 use crate::actor::Caller;
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
 use crate::base::time;
-use crate::wire::json::Shapes;
-use crate::wire::{Schema, Wire, WireType};
+use crate::wire::json::Direction;
+use crate::wire::{Schema, WireType};
 
 /// The extension of a request that an API has let through to a hand-written route.
 #[derive(Clone)]
@@ -75,10 +76,7 @@ impl<S: Sync, T: Schema> FromRequest<S> for Json<T> {
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
         let encoded = read_json(request, WireType::of::<T>()).await?;
-        let value = T::decode_stored(&encoded);
-        value
-            .map(Self)
-            .map_err(|error| Problem::unreadable(&error.to_string()))
+        decode_input(&encoded).map(Self)
     }
 }
 
@@ -101,8 +99,7 @@ fn read_json(request: Request, ty: WireType) -> BoxFuture<'static, Result<Vec<u8
         let _parsed = capacity::reserve_parsed(budget, &body).await?;
         let json = request::parse_body(&parts.headers, &body)?;
         let json = json.ok_or_else(Problem::missing_body)?;
-        let mut shapes = Shapes::default();
-        let shape = shapes.add(ty).map_err(not_plain_data)?;
-        Ok(shapes.parse(&shape, json)?)
+        let shape = RouteShape::of(ty, Direction::Input).map_err(not_plain_data)?;
+        Ok(shape.shapes.parse(&shape.root, json)?)
     })
 }

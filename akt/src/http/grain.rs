@@ -30,6 +30,9 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
     let mut timeouts = G::Protocol::TIMEOUTS.iter();
     let timeout = timeouts.find(|(name, _)| *name == method.name);
     let is_durable = G::DURABILITY.is_some();
+    for code in &handler.serde_code {
+        api.shapes.add_serde_code(*code);
+    }
     let arguments = arguments(api, handler);
     Operation {
         docs: handler.docs,
@@ -60,6 +63,7 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
 fn arguments(api: &mut Api, handler: &HttpMethod) -> Fields {
     let fields = handler.arguments.iter().map(|argument| {
         let mut field = Field::new(argument.names, api.shape(argument.ty));
+        field.accepts = argument.accepts;
         // A request that does not resume a stream gets 0.
         field.has_default =
             argument.has_default || (handler.is_stream && field.name == LAST_EVENT_ID);
@@ -120,7 +124,10 @@ fn decode<G: Grain>(
     input: Bytes,
     sink: Option<Box<dyn ReplySink>>,
 ) -> Result<G::Protocol, Problem> {
-    G::Protocol::decode(named_call(method.id, input, sink))
+    let mut call = named_call(method.id, input, sink);
+    // This runs the checks of the arguments' types.
+    call.is_from_client = true;
+    G::Protocol::decode(call)
         .map_err(|rejected| Problem::bad_arguments(method.name, rejected.into_fault()))
 }
 

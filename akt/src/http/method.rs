@@ -10,7 +10,7 @@ use super::handler_error::{encode_error, read_aliased};
 use super::operation::{Answer, Item, encode};
 use super::problem::Problem;
 use crate::actor::{AskFault, StreamError, Streaming};
-use crate::wire::{Method, Schema, Wire, WireType};
+use crate::wire::{Method, Schema, SerdeCode, Wire, WireType};
 
 /// An actor with handlers that are marked `#[handler(http)]`. Implemented by `#[handlers]`.
 #[diagnostic::on_unimplemented(
@@ -93,6 +93,8 @@ pub struct HttpMethod {
     pub(super) is_stream: bool,
     pub(super) error: Option<WireType>,
     pub(super) read: ReadReply,
+    /// The serde impls of the generic types in its signature.
+    pub(super) serde_code: Vec<SerdeCode>,
     /// Set if the reply is a `Result` that the macro has not recognized. It reads the two sides.
     pub(super) read_aliased: Option<ReadReply>,
 }
@@ -103,6 +105,7 @@ pub(super) struct Argument {
     pub(super) names: &'static str,
     pub(super) ty: WireType,
     pub(super) has_default: bool,
+    pub(super) accepts: fn(&[u8]) -> bool,
 }
 
 impl HttpMethod {
@@ -164,6 +167,7 @@ impl HttpMethod {
             is_stream: false,
             error: E::wire_type(),
             read,
+            serde_code: Vec::new(),
             read_aliased: None,
         }
     }
@@ -189,6 +193,13 @@ impl HttpMethod {
         self
     }
 
+    /// Adds the serde impls of a generic type, which cannot find them by itself.
+    #[must_use]
+    pub fn serde_code(mut self, code: SerdeCode) -> Self {
+        self.serde_code.push(code);
+        self
+    }
+
     /// Adds the next argument.
     #[must_use]
     pub fn argument<A: Schema>(mut self, has_default: bool) -> Self {
@@ -197,6 +208,7 @@ impl HttpMethod {
             names: names.unwrap_or_default(),
             ty: WireType::of::<A>(),
             has_default,
+            accepts: |encoded| A::decode_stored(encoded).is_ok(),
         });
         self
     }

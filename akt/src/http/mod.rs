@@ -1,5 +1,7 @@
 //! An HTTP API and its OpenAPI document, generated from `#[handler(http)]`.
 //!
+//! Requires the `http` feature.
+//!
 //! ```no_run
 //! use akt::Node;
 //! use akt::http::Api;
@@ -54,6 +56,7 @@ mod response;
 mod route;
 #[cfg(feature = "saga")]
 mod saga;
+mod serde_choice;
 mod serve;
 mod socket;
 mod unique_fields;

@@ -18,7 +18,7 @@ use crate::base::ordered::OrderedMap;
 use crate::grain::EarlyRefusal;
 use crate::system::ActorSystem;
 use crate::wire::json::{Fields, Integer, Shape};
-use crate::wire::{AlignedBuffer, GrainKey, KeyBytes, Wire};
+use crate::wire::{AlignedBuffer, GrainKey, KeyBytes, NamedError, Wire, check_input};
 
 /// The argument that makes a stream resumable. The `Last-Event-ID` header replaces it.
 pub(super) const LAST_EVENT_ID: &str = "last_event_id";
@@ -251,4 +251,12 @@ pub(super) fn encode(value: &impl Wire) -> Result<AlignedBuffer, Problem> {
         .encode_named(None, &mut out)
         .map_err(Problem::internal)?;
     Ok(out)
+}
+
+/// Decodes a request's value from the named encoding, and runs the checks of its type.
+pub(super) fn decode_input<T: Wire>(encoded: &[u8]) -> Result<T, Problem> {
+    let invalid = |error: NamedError| Problem::unreadable(&error.to_string());
+    let value = T::decode_stored(encoded).map_err(invalid)?;
+    check_input(&value, None).map_err(invalid)?;
+    Ok(value)
 }

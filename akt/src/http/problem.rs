@@ -8,11 +8,11 @@ use axum::body::Body;
 use axum::http::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::actor::{AskFault, SendFault, StoreErrorKind, StreamError};
 use crate::base::text::Sanitized;
-use crate::wire::json::{InputError, Shape, Shapes, Variant};
+use crate::wire::json::{InputError, Rendered, Shape, Shapes, Variant};
 
 pub(super) const PROBLEM_JSON: &str = "application/problem+json";
 
@@ -89,7 +89,7 @@ struct Details {
     class: Class,
     detail: Option<Cow<'static, str>>,
     field: Option<String>,
-    error: Option<Value>,
+    error: Option<Rendered>,
     allow: Option<&'static str>,
     is_incompatible: bool,
 }
@@ -152,8 +152,11 @@ impl Problem {
     /// Reports that the arguments of `method` cannot be decoded. An `Incompatible` fault has the text
     /// `"method (reason)"`, whose reason is that of [`unreadable`](Self::unreadable).
     pub(super) fn bad_arguments(method: &str, fault: AskFault) -> Self {
-        let AskFault::Incompatible { method: text, .. } = &fault else {
-            return Self::invalid("", fault);
+        let text = match &fault {
+            AskFault::Incompatible { method: text, .. } => text,
+            // A type's check has refused its value.
+            AskFault::Decode(reason) => return Self::unreadable(reason),
+            _ => return Self::invalid("", fault),
         };
         let reason = text.strip_prefix(method);
         let reason = reason.and_then(|rest| rest.strip_prefix(" (")?.strip_suffix(')'));
@@ -196,15 +199,9 @@ impl Problem {
         let Some(error) = shapes.render(shape, encoded) else {
             return Self::internal("the handler's error has no JSON form");
         };
-        let name = match &error {
-            Value::String(name) => Some(name),
-            Value::Object(tagged) => tagged.keys().next(),
-            _ => None,
-        };
-        let mut variants = shapes.variants(shape).iter();
-        let variant = variants.find(|variant| Some(&variant.name) == name);
+        let variant = shapes.variant_of(shape, encoded);
         let mut problem = Self::from(variant.map_or(Class::HANDLER_ERROR, Class::of_variant));
-        problem.0.detail = error.as_str().map(|text| text.to_owned().into());
+        problem.0.detail = error.string().map(Cow::Owned);
         problem.0.error = Some(error);
         problem
     }
@@ -263,18 +260,25 @@ impl Problem {
             is_incompatible,
             ..
         } = *self.0;
+        let plain = |value: Option<Value>| value.map(Rendered::Value);
         let members = [
-            ("type", Some(format!("urn:akt:{}", class.name).into())),
-            ("title", Some(class.title.into())),
-            ("status", Some(class.status.as_u16().into())),
-            ("detail", detail.map(Value::from)),
-            ("field", field.map(Value::from)),
+            (
+                "type",
+                plain(Some(format!("urn:akt:{}", class.name).into())),
+            ),
+            ("title", plain(Some(class.title.into()))),
+            ("status", plain(Some(class.status.as_u16().into()))),
+            ("detail", plain(detail.map(Value::from))),
+            ("field", plain(field.map(Value::from))),
             ("error", error),
-            ("incompatible", is_incompatible.then_some(Value::Bool(true))),
+            (
+                "incompatible",
+                plain(is_incompatible.then_some(true.into())),
+            ),
         ];
         let members = members.into_iter();
-        let members = members.filter_map(|(name, value)| Some((name.to_owned(), value?)));
-        Value::Object(members.collect::<Map<_, _>>()).to_string()
+        let members = members.filter_map(|(name, value)| Some((name, value?)));
+        Rendered::object(members.collect()).to_string()
     }
 }
 

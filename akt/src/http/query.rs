@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::problem::Problem;
 use super::request::parse_json;
-use crate::wire::json::{Field, Fields, Json, Shape, Shapes};
+use crate::wire::json::{Direction, Field, Fields, Json, Shape, Shapes};
 
 /// Returns the shape of a query parameter that is present. `None` is written by leaving it out.
 pub(super) fn parameter_shape<'a>(shapes: &Shapes, shape: &'a Shape) -> &'a Shape {
@@ -40,37 +40,95 @@ pub(super) fn parse(shapes: &Shapes, arguments: &Fields, uri: &Uri) -> Result<St
     let parameters = parameters(uri)?;
     let mut given = Vec::new();
     for argument in &arguments.0 {
-        let name = argument.name.as_str();
-        let texts = values_for(&parameters, argument);
-        let shape = shapes.resolve(parameter_shape(shapes, &argument.shape));
-        let value = match (shape, texts.as_slice()) {
-            // Generated clients send nothing for an empty list.
-            (Shape::List(_, None), []) if !argument.is_optional() => "[]".to_owned(),
-            (_, []) => continue,
-            (Shape::List(item, _), texts) => match whole_list(shapes, shape, texts) {
-                Some(list) => list,
-                None => {
-                    let items = texts
-                        .iter()
-                        .map(|text| parse_value(shapes, item, name, text));
-                    format!("[{}]", items.collect::<Result<Vec<_>, _>>()?.join(","))
-                }
-            },
-            (_, [text]) => parse_value(shapes, shape, name, text)?,
-            _ => return Err(Problem::invalid(name, "the parameter is repeated")),
+        let parameter = Parameter {
+            shapes,
+            argument,
+            shape: shapes.resolve_for(parameter_shape(shapes, &argument.shape), Direction::Input),
+            texts: values_for(&parameters, argument),
         };
-        given.push(format!("{}:{value}", Value::from(name)));
+        if let Some(value) = parameter.to_json()? {
+            given.push(format!("{}:{value}", Value::from(argument.name.as_str())));
+        }
     }
     Ok(format!("{{{}}}", given.join(",")))
 }
 
-/// Strings are unquoted, and everything else is JSON.
-fn parse_value(shapes: &Shapes, shape: &Shape, name: &str, text: &str) -> Result<String, Problem> {
-    if shapes.is_string(shape) {
-        return Ok(Value::from(text).to_string());
+/// How the text of a parameter stands for a value.
+#[derive(Clone, Copy)]
+enum Spelling {
+    /// It is the content of a string.
+    Unquoted,
+    Json,
+}
+
+/// The texts that a query has for one argument.
+struct Parameter<'a> {
+    shapes: &'a Shapes,
+    argument: &'a Field,
+    shape: &'a Shape,
+    texts: Vec<&'a str>,
+}
+
+impl Parameter<'_> {
+    /// Strings are unquoted, and everything else is JSON. Returns `None` if the argument is left out.
+    fn to_json(&self) -> Result<Option<String>, Problem> {
+        let shapes = self.shapes;
+        if self.texts.is_empty() {
+            // Generated clients send nothing for an empty list.
+            let is_list = matches!(self.shape, Shape::List(_, None));
+            return Ok((is_list && !self.argument.is_optional()).then(|| "[]".to_owned()));
+        }
+        let item = match self.shape {
+            Shape::List(item, _) => item,
+            Shape::Option(inner) if matches!(shapes.resolve(inner), Shape::Json) => inner,
+            shape => shape,
+        };
+        // Only a type's own serde code knows whether it reads a string.
+        let json = if shapes.follows_serde(item, Direction::Input) {
+            self.spell_as_accepted([Spelling::Unquoted, Spelling::Json])
+        } else if matches!(shapes.resolve(item), Shape::Json) {
+            self.spell_as_accepted([Spelling::Json, Spelling::Unquoted])
+        } else if shapes.is_string(item) {
+            self.spell(Spelling::Unquoted)
+        } else {
+            self.spell(Spelling::Json)
+        };
+        json.map(Some)
     }
-    parse_json(name, text.as_bytes())?;
-    Ok(text.to_owned())
+
+    /// Uses the first spelling that the argument's type accepts. If it accepts none, the caller reports the
+    /// type's error.
+    fn spell_as_accepted(&self, spellings: [Spelling; 2]) -> Result<String, Problem> {
+        let is_accepted = |json: &String| {
+            let encoded = self.shapes.parse(&self.argument.shape, Json::new(json));
+            encoded.is_ok_and(|encoded| (self.argument.accepts)(&encoded))
+        };
+        let candidates = spellings.into_iter();
+        let mut candidates = candidates.filter_map(|spelling| self.spell(spelling).ok());
+        match candidates.find(is_accepted) {
+            Some(json) => Ok(json),
+            None => (self.spell(Spelling::Json)).or_else(|_| self.spell(Spelling::Unquoted)),
+        }
+    }
+
+    fn spell(&self, spelling: Spelling) -> Result<String, Problem> {
+        let name = self.argument.name.as_str();
+        let value = |text: &&str| match spelling {
+            Spelling::Unquoted => Ok(Value::from(*text).to_string()),
+            Spelling::Json => parse_json(name, text.as_bytes()).map(|_| (*text).to_owned()),
+        };
+        match (self.shape, self.texts.as_slice()) {
+            (Shape::List(..), texts) => match whole_list(self.shapes, self.shape, texts) {
+                Some(list) => Ok(list),
+                None => {
+                    let items: Result<Vec<_>, _> = texts.iter().map(value).collect();
+                    Ok(format!("[{}]", items?.join(",")))
+                }
+            },
+            (_, [text]) => value(text),
+            _ => Err(Problem::invalid(name, "the parameter is repeated")),
+        }
+    }
 }
 
 /// Reads a list that is written as one JSON array. The types must match too, because a single element

@@ -3,17 +3,21 @@
 use std::convert::Infallible;
 
 use axum::http::StatusCode;
-use axum::http::header::CACHE_CONTROL;
 use axum::response::{IntoResponse, Response};
 
 use super::handler_error::encode_error;
 use super::operation::encode;
 use super::problem::Problem;
+use super::route::json_response;
+use super::serde_choice::RouteShape;
 use crate::grain::CallError;
-use crate::wire::json::{Shape, Shapes};
+use crate::wire::json::{Direction, Shape};
 use crate::wire::{AlignedBuffer, Schema, WireType};
 
 /// A request's body or a response, in the JSON of a generated route. `T` needs no serde derive.
+///
+/// It [follows serde](super::Api::follow_serde) as its API does. Outside of an API, that depends on the
+/// defaults of the system that [serves](super::serve) it.
 ///
 /// As an extractor, it refuses the same input as a generated route, with the same [`Problem`]. It has the limits
 /// of its [`Api`](super::Api), or their defaults in a route outside of one.
@@ -40,8 +44,7 @@ impl<T: Schema> IntoResponse for Json<T> {
 
 /// A value whose Rust type is erased.
 struct Encoded {
-    shapes: Shapes,
-    shape: Shape,
+    shape: RouteShape,
     bytes: AlignedBuffer,
 }
 
@@ -54,23 +57,20 @@ impl Encoded {
         value: &T,
         encode: fn(&T) -> Result<AlignedBuffer, Problem>,
     ) -> Result<Self, Problem> {
-        let mut shapes = Shapes::default();
         // This comes first, because encoding a reference would export its actor.
-        let shape = shapes.add(WireType::of::<T>()).map_err(not_plain_data)?;
+        let shape =
+            RouteShape::of(WireType::of::<T>(), Direction::Output).map_err(not_plain_data)?;
         let bytes = encode(value)?;
-        Ok(Self {
-            shapes,
-            shape,
-            bytes,
-        })
+        Ok(Self { shape, bytes })
     }
 
     fn into_reply(self) -> Response {
-        if matches!(self.shape, Shape::Unit) {
+        let RouteShape { shapes, root } = &self.shape;
+        if matches!(root, Shape::Unit) {
             return StatusCode::NO_CONTENT.into_response();
         }
-        match self.shapes.render(&self.shape, self.bytes.as_slice()) {
-            Some(value) => ([(CACHE_CONTROL, "no-store")], axum::Json(value)).into_response(),
+        match shapes.render(root, self.bytes.as_slice()) {
+            Some(value) => json_response(&value),
             None => Problem::internal("the reply has no JSON form").into_response(),
         }
     }
@@ -96,7 +96,8 @@ impl<E: Schema> HandlerError for E {
         }
         match Encoded::with(&self, encode_error) {
             Ok(error) => {
-                Problem::handler_error(&error.shapes, &error.shape, error.bytes.as_slice())
+                let RouteShape { shapes, root } = &error.shape;
+                Problem::handler_error(shapes, root, error.bytes.as_slice())
             }
             Err(problem) => problem,
         }

@@ -1,5 +1,6 @@
 //! Handles a request: authenticates it, authorizes it, reads its input, and only then makes the call.
 
+use std::fmt::Display;
 use std::sync::Arc;
 
 use axum::Router;
@@ -22,7 +23,7 @@ use super::versions::VERSIONS_PARAMETER;
 use super::{Api, client, events, handwritten, measures, middleware, query, request, socket};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
-use crate::wire::json::{Json, Shape};
+use crate::wire::json::{Json, Rendered, Shape};
 
 pub(super) static FINGERPRINT: HeaderName = HeaderName::from_static("akt-fingerprint");
 
@@ -56,6 +57,7 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
     access: Access,
     document: Value,
 ) -> Router<S> {
+    api.warn_of_ignored_serde();
     let own_routes = std::mem::take(&mut api.handwritten);
     let own_kind = own_routes.first().map(|_| handwritten::KIND);
     measures::declare(&api.system, api.kinds.keys().copied().chain(own_kind));
@@ -372,7 +374,7 @@ impl Service {
         Problem::handler_error(&self.api.shapes, shape, encoded)
     }
 
-    pub(super) fn render(&self, shape: &Shape, encoded: &[u8]) -> Result<Value, Problem> {
+    pub(super) fn render(&self, shape: &Shape, encoded: &[u8]) -> Result<Rendered, Problem> {
         let value = self.api.shapes.render(shape, encoded);
         value.ok_or_else(|| {
             Problem::internal("the reply has no JSON form, such as a time after the year 9999")
@@ -393,7 +395,7 @@ fn accepts_events(parts: &Parts) -> bool {
             .is_some_and(|accept| accept == "text/event-stream")
 }
 
-fn json_response(value: &Value) -> Response {
+pub(super) fn json_response(value: &dyn Display) -> Response {
     let mut response = Response::new(Body::from(value.to_string()));
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));

@@ -10,7 +10,9 @@ use futures_util::future::{Either, select};
 
 use super::Api;
 use super::handler_error::without_cause;
-use super::operation::{Answer, Input, Invocation, KeyUse, Operation, Output, Verbs, encode};
+use super::operation::{
+    Answer, Input, Invocation, KeyUse, Operation, Output, Verbs, decode_input, encode,
+};
 use super::problem::{Class, Problem};
 use super::response::HandlerError;
 use crate::actor::AskError;
@@ -19,7 +21,7 @@ use crate::saga::{
     KeyHash, Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, SignalError,
 };
 use crate::wire::json::{Fields, Shape};
-use crate::wire::{Schema, Wire, WireType, stable_id};
+use crate::wire::{Schema, WireType, stable_id};
 
 /// Whether sagas must exist. The routes share it, so the order of the builder's calls does not matter.
 #[derive(Clone)]
@@ -158,8 +160,7 @@ impl Invocation {
     }
 
     fn decode<T: Schema>(&self) -> Result<T, Problem> {
-        let value = T::decode_stored(&self.input);
-        value.map_err(|error| Problem::unreadable(&error.to_string()))
+        decode_input(&self.input)
     }
 }
 

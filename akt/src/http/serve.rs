@@ -24,8 +24,8 @@ use tokio::task::JoinSet;
 
 use super::capacity::{self, Activity, CONNECTIONS, OpenConnections, Socket};
 use super::measures::Open;
-use super::middleware;
 use super::overload::Pacer;
+use super::{middleware, serde_choice};
 use crate::base::limits::{HTTP_CONNECTIONS, HTTP_DRAIN, HTTP_IDLE_GRACE, HTTP_IDLE_TIMEOUT};
 use crate::base::time;
 use crate::server::unread::{self, UnreadBody};
@@ -188,7 +188,7 @@ async fn connection(
         // The API itself may refuse a CORS preflight.
         let uri = (request.method() != Method::OPTIONS).then(|| request.uri().clone());
         let system = system.clone();
-        let response = app.call(request);
+        let response = serde_choice::scope(serde_choice::of_defaults(&system), app.call(request));
         async move {
             let mut response = unread.drain(response.await?).await;
             // Only now, because hyper does not see a hang-up behind an unread body.

@@ -8,7 +8,7 @@ use std::fmt;
 
 use super::operation::{Input, Operation};
 use crate::base::ordered::OrderedSet;
-use crate::wire::json::{Body, Fields, Shape, Shapes};
+use crate::wire::json::{Shape, Shapes};
 use crate::wire::stable_id;
 
 /// A query parameter, because an application's CORS middleware could refuse a new header.
@@ -37,7 +37,7 @@ impl Versions {
         let mut roots = vec![operation.output.shape()];
         roots.extend(&operation.error);
         match &operation.input {
-            Input::Arguments(arguments) => roots.extend(shapes_of(arguments)),
+            Input::Arguments(arguments) => roots.extend(arguments.shapes()),
             #[cfg(feature = "saga")]
             Input::Value(shape) => roots.push(shape),
         }
@@ -45,30 +45,18 @@ impl Versions {
     }
 
     /// Finds the messages at any depth.
-    pub(super) fn of<'a>(shapes: &'a Shapes, mut pending: Vec<&'a Shape>) -> Self {
-        let mut seen = OrderedSet::new();
+    pub(super) fn of<'a>(shapes: &'a Shapes, roots: Vec<&'a Shape>) -> Self {
         let mut versions = OrderedSet::new();
-        while let Some(shape) = pending.pop() {
-            match shape {
-                Shape::Option(inner) | Shape::List(inner, _) => pending.push(inner),
-                Shape::Tuple(parts) => pending.extend(parts),
-                Shape::Map(key, item) => pending.extend([&**key, &**item]),
-                Shape::Message(index) if seen.insert(*index) => {
-                    let message = shapes.message(*index);
-                    versions.insert(Version {
-                        message: stable_id(&message.name) >> 32,
-                        number: message.version,
-                    });
-                    match &message.body {
-                        Body::Struct(fields) => pending.extend(shapes_of(fields)),
-                        Body::Enum(variants) => {
-                            pending.extend(variants.iter().flat_map(|it| shapes_of(&it.fields)));
-                        }
-                    }
-                }
-                _ => {}
+        shapes.walk(roots, &mut |shape| {
+            if let Shape::Message(index) = shape {
+                let message = shapes.message(*index);
+                versions.insert(Version {
+                    message: stable_id(&message.name) >> 32,
+                    number: message.version,
+                });
             }
-        }
+            true
+        });
         Self(versions)
     }
 
@@ -88,8 +76,4 @@ impl fmt::Display for Versions {
         }
         Ok(())
     }
-}
-
-fn shapes_of(fields: &Fields) -> impl Iterator<Item = &Shape> {
-    fields.0.iter().map(|field| &field.shape)
 }

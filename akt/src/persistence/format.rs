@@ -572,6 +572,7 @@ pub(crate) fn named_call(
         deadline: None,
         when_full: WhenFull::Reject,
         outsider: crate::actor::Caller::INTERNAL,
+        is_from_client: false,
         checks_arguments: false,
         extras: None,
     }

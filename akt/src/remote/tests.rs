@@ -324,6 +324,7 @@ async fn unforwardable_call_is_returned() {
         deadline: None,
         when_full: WhenFull::Reject,
         outsider: crate::actor::Caller::INTERNAL,
+        is_from_client: false,
         checks_arguments: false,
         extras: None,
         sink: None,

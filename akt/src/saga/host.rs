@@ -17,7 +17,7 @@ use super::engine::{Effects, Engine, StartedTask};
 use super::function::Function;
 use super::journal::{Entry, Journal, Remains, State};
 use super::lost_attempt::KeyRecordSlot;
-use super::payload::Payload;
+use super::payload::{CheckInput, Payload};
 use super::replay::Kind;
 use super::report::{
     announce, report_late_signal, report_reused_id, report_start_of_ended, report_unread,
@@ -130,7 +130,7 @@ impl<S: Saga> Host<S> {
             }
             return false;
         }
-        if let Some(input) = stored(input, ctx) {
+        if let Some(input) = stored(input, Some(Payload::check::<S>), ctx) {
             self.update(ctx, |engine, state| _ = engine.start(state, input));
         }
         true
@@ -334,7 +334,9 @@ impl<S: Saga> Host<S> {
         value: Payload,
         ctx: &mut Ctx<Self>,
     ) -> Result<(), SignalError> {
-        let Some(value) = stored(value, ctx) else {
+        let listed = S::SIGNALS.iter().find(|signal| signal.name == name);
+        let check = listed.map(|signal| signal.check_input);
+        let Some(value) = stored(value, check, ctx) else {
             return Ok(());
         };
         let entity = ctx.entity();
@@ -526,7 +528,18 @@ impl<S: Saga> Host<S> {
 }
 
 /// Returns the stored form of a payload, or fails the running handler.
-fn stored<S: Saga>(payload: Payload, ctx: &mut Ctx<Host<S>>) -> Option<Bytes> {
+fn stored<S: Saga>(
+    payload: Payload,
+    check: Option<CheckInput>,
+    ctx: &mut Ctx<Host<S>>,
+) -> Option<Bytes> {
+    if let Some(check) = check
+        && !ctx.caller().is_internal()
+        && let Err(refusal) = check(&payload, &ctx.system())
+    {
+        ctx.entity().put(Err(rejected(refusal)));
+        return None;
+    }
     let stored = payload.into_stored();
     stored.map_err(|error| ctx.entity().put(Err(error))).ok()
 }

@@ -153,7 +153,8 @@ pub trait Saga: Schema {
     /// sent durably.
     const SIGNAL_CAPACITY: usize = SAGA_SIGNALS;
 
-    /// The signals that an operator can send as JSON, with `akt sagas signal`.
+    /// The signals that an operator can send as JSON, with `akt sagas signal`. The host also needs
+    /// their types to run their `#[message(check = …)]` on a signal from a `Client`.
     const SIGNALS: &'static [SignalType] = &[];
 
     /// The result of a saga that completes.

@@ -11,6 +11,7 @@ use crate::persistence::format;
 use crate::system::ActorSystem;
 use crate::wire::{
     EncodeError, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter, UnknownFields, Wire,
+    check_input, has_check,
 };
 
 /// A value as its sender encoded it, or the reason why it could not.
@@ -19,6 +20,9 @@ use crate::wire::{
 /// looks like the value itself, which is what version 0.1.1 sends and expects.
 #[derive(Archive, Serialize, Deserialize)]
 pub struct Payload(Result<Vec<u8>, String>);
+
+/// [`Payload::check`] for one type.
+pub(super) type CheckInput = fn(&Payload, &ActorSystem) -> Result<(), NamedError>;
 
 impl Payload {
     pub(super) fn of(system: &ActorSystem, value: &impl Wire) -> Self {
@@ -32,6 +36,21 @@ impl Payload {
         });
         let stored = stored.map_err(|error| error.detail().to_string());
         Self(stored.and_then(|stored| format::payload(&stored).map(<[u8]>::to_vec)))
+    }
+
+    /// Runs the checks of `T`. A value that is no `T` passes, since newer code may have sent it. The saga
+    /// is suspended when it reads such a value.
+    pub(super) fn check<T: Schema>(&self, system: &ActorSystem) -> Result<(), NamedError> {
+        let Ok(encoded) = &self.0 else {
+            return Ok(());
+        };
+        if !has_check::<T>() {
+            return Ok(());
+        }
+        match system.enter(|| T::decode_stored(encoded)) {
+            Ok(value) => check_input(&value, None),
+            Err(_) => Ok(()),
+        }
     }
 
     pub(super) fn into_stored(self) -> Result<Bytes, StoreError> {

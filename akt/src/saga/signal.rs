@@ -5,11 +5,11 @@ use bytes::Bytes;
 
 use super::journal::{Journal, State};
 use super::obstacle::{Difference, Obstacle};
-use super::payload::{self, Payload};
+use super::payload::{self, CheckInput, Payload};
 use super::signal_pages::Page;
 use crate::base::limits::{DURABLE_STATE_BYTES, SAGA_SIGNAL_BYTES};
 use crate::system::ActorSystem;
-use crate::wire::{NamedError, Schema, Wire, WireType};
+use crate::wire::{NamedError, Schema, Wire, WireType, check_input};
 
 /// A `#[message]` that can be sent to a saga. See [`SagaCtx::receive`](super::SagaCtx::receive).
 pub trait SagaSignal: Schema {
@@ -26,6 +26,7 @@ pub struct SignalType {
     pub(super) wire_type: fn() -> WireType,
     /// Checks a value in the named encoding, and encodes it as the type does.
     pub(super) reencode: fn(&ActorSystem, &[u8]) -> Result<Payload, NamedError>,
+    pub(super) check_input: CheckInput,
     pub(super) check: fn(&Buffered) -> Result<(), Obstacle>,
 }
 
@@ -36,9 +37,11 @@ impl SignalType {
         Self {
             name: T::NAME,
             wire_type: WireType::of::<T>,
+            check_input: Payload::check::<T>,
             check: Buffered::check::<T>,
             reencode: |system, encoded| {
                 let signal = system.enter(|| T::decode_stored(encoded))?;
+                check_input(&signal, None)?;
                 Ok(Payload::of(system, &signal))
             },
         }

@@ -461,6 +461,8 @@ pub(crate) enum Purpose {
     Storage,
     /// Equal values must have equal bytes, so maps and sets are sorted. The result is never read.
     Comparison(CodedOrder),
+    /// The bytes are discarded, and the types run their [checks](super::check).
+    Check,
 }
 
 /// How a comparison treats the order inside a value with a codec, where a set looks like a list.

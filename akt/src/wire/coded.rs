@@ -6,6 +6,7 @@
 
 use core::error::Error;
 use core::fmt;
+use std::sync::Once;
 
 use rkyv::bytecheck::CheckBytes;
 use rkyv::munge::munge;
@@ -229,7 +230,28 @@ pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
     put_by::<T::Codec, T>(value, out);
 }
 
+impl NamedWriter<'_> {
+    /// Warns, once for each `reported`, that serde skips a field of a value that a codec stores.
+    #[doc(hidden)]
+    pub fn warn_of_lost_field(&self, reported: &Once, message: &str, field: &str) {
+        if self.purpose() == Purpose::Storage {
+            reported.call_once(|| {
+                tracing::warn!(
+                    r#type = message,
+                    field,
+                    "a codec stores this type, so the field that serde skips is lost at a restart; \
+                     store the type without `codec`, or write `#[serde(skip)]` if the loss is intended"
+                );
+            });
+        }
+    }
+}
+
 pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
+    // A check cannot see inside a codec's output, and encoding an address would export its target.
+    if out.purpose() == Purpose::Check {
+        return;
+    }
     out.has_coded_value |= !C::IS_ADDRESS;
     let result = if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
         out.mark_coded_order();

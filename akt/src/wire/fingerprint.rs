@@ -32,12 +32,18 @@ pub(crate) fn has_codec<T: Wire>() -> bool {
     known::<T>().has_codec
 }
 
+/// Returns `true` if a part of the type declares a check.
+pub(crate) fn has_check<T: Wire>() -> bool {
+    known::<T>().has_check
+}
+
 /// The cached properties of a schema.
 #[derive(Clone, Copy)]
 struct Known {
     fingerprint: u64,
     deep: bool,
     has_codec: bool,
+    has_check: bool,
 }
 
 fn known<T: Wire>() -> Known {
@@ -71,6 +77,7 @@ fn compute(visit: fn(&mut SchemaWriter)) -> Known {
     Known {
         deep: schema.is_deep(),
         has_codec: schema.has_codec(),
+        has_check: schema.has_check,
         fingerprint: xxh3_64(&schema.into_description()),
     }
 }

@@ -7,6 +7,7 @@
 mod adapter;
 mod body;
 mod borrowed;
+mod check;
 mod codec;
 mod coded;
 mod direct;
@@ -22,6 +23,7 @@ mod named;
 mod redaction;
 mod schema;
 mod schema_std;
+mod serde_info;
 #[cfg(test)]
 mod tests;
 mod times;
@@ -36,6 +38,7 @@ pub use adapter::entry::EntryValue;
 #[cfg(feature = "cluster")]
 pub(crate) use adapter::{Container, cause::Cause, cause::handler_errors};
 pub use borrowed::{Lends, Lent};
+pub(crate) use check::check_input;
 #[cfg(feature = "persistence")]
 pub(crate) use codec::check_codecs;
 pub use codec::{
@@ -44,6 +47,8 @@ pub use codec::{
 pub(crate) use codec::{CodedOrder, Purpose, encode_adapted, encode_adapted_named};
 pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
+#[cfg(feature = "saga")]
+pub(crate) use fingerprint::has_check;
 pub use fingerprint::{fingerprint, fold_fingerprint};
 pub(crate) use id::KindId;
 pub use id::{Method, MethodId, stable_id};
@@ -95,6 +100,7 @@ pub use self::{
         Arguments, BorrowedDefault, DefaultArgument, FromText, Storable, part_by, stored_part_of,
         text,
     },
+    serde_info::{NotSerde, SerdeCode, SerdeError, SerdeProbe},
     times::{Carries, NotTime, TimeProbe},
     view::{NotRead, Offered, Offers},
 };

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use rkyv::{Archive, Deserialize, Serialize, bytecheck::CheckBytes};
 
 use crate::base::limits::WIRE_DEPTH;
+use crate::wire::serde_info::SerdeOutline;
 use crate::wire::{
     NamedError, NamedReader, NamedWriter, Part, Wire, WireDecoder, WireEncoder, WireValidator,
 };
@@ -138,6 +139,8 @@ pub struct SchemaWriter {
     /// Whether a part of the type has a custom codec.
     has_codec: bool,
     pub(super) may_show_redacted: bool,
+    /// Whether a part of the type declares a check.
+    pub(super) has_check: bool,
     /// While it is set, the parts of a type are listed here instead of being described.
     outline: Option<Outline>,
 }
@@ -183,6 +186,7 @@ pub(crate) struct Outline {
     /// The HTTP statuses of the variants that declare one.
     pub(crate) statuses: BTreeMap<&'static str, u16>,
     pub(crate) renamed: Vec<Renamed>,
+    pub(crate) serde: SerdeOutline,
 }
 
 /// A field or variant that has `#[rename_from]`.
@@ -249,7 +253,6 @@ impl WireType {
         })
     }
 
-    #[cfg(feature = "cluster")]
     pub(crate) fn described_by(describe: fn(&mut SchemaWriter)) -> Self {
         Self {
             rust_name: "",
@@ -299,6 +302,21 @@ impl SchemaWriter {
     #[doc(hidden)]
     pub fn note_unredacted_debug(&mut self) {
         self.may_show_redacted = true;
+    }
+
+    /// Notes that the type declares a check. This is not part of the description.
+    #[doc(hidden)]
+    pub fn note_check(&mut self) {
+        self.has_check = true;
+    }
+
+    /// Returns where to record facts about serde, unless nothing will read them.
+    #[inline]
+    pub(super) fn serde_outline(&mut self) -> Option<&mut SerdeOutline> {
+        if !cfg!(feature = "http") {
+            return None;
+        }
+        Some(&mut self.outline.as_mut()?.serde)
     }
 
     /// Records the type's `drop_fields`. This is not part of the description.

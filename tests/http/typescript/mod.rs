@@ -13,6 +13,7 @@ use tempfile::TempDir;
 use crate::admin::webdriver::Browser;
 use crate::http::fixtures::{Account, Server, api, authenticate, host, runtime};
 use crate::http::nginx::{Nginx, site_of_the_manual};
+use crate::http::serde::oracle;
 use crate::http::socket::fixtures::Board;
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../akt/src/http/client");
@@ -169,6 +170,40 @@ fn compiled_runtime_is_current() {
         source("runtime.js") == expected,
         "run this test with BLESS=1"
     );
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn types_that_serde_converts_pass_tsc_and_cross_the_client() {
+    let server = oracle::server();
+    let project = Project::new();
+    project.write("client.ts", &server.get("/client.ts").body);
+    let mut usage = format!(
+        r#"import {{ connect, type types }} from "./client.js";
+        const mirror = connect({{ url: "http://{}/api" }}).Mirror(1);
+        async function check(input: types.CaseInput, expected: types.Case, isExact: boolean): Promise<void> {{
+          const actual = await mirror.echo({{ case: input }}).then(JSON.stringify, (error) => error.code);
+          if (actual !== (isExact ? JSON.stringify(expected) : "unreadable-reply")) throw new Error(actual);
+        }}
+        "#,
+        server.address
+    );
+    for row in oracle::ROWS {
+        // A literal may not have a property that its type lacks, and the first input has none.
+        let oracle::Input::Accepted(json) = row.inputs[0] else {
+            panic!("{} starts with an input that is refused", row.name);
+        };
+        let name = row.name;
+        let written = (row.oracle)(json).unwrap();
+        // JavaScript cannot even write the integers of this case.
+        let json = json.replace("18446744073709551615", "9007199254740994");
+        let is_exact = name != "Scalars";
+        usage +=
+            &format!("await check({{ {name}: {json} }}, {{ {name}: {written} }}, {is_exact});\n");
+    }
+    project.write("usage.ts", &usage);
+    project.run(&format!("{TSC} usage.ts"));
+    project.run("node out/usage.js");
 }
 
 #[test]

@@ -2,13 +2,35 @@
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
+use syn::{GenericArgument, PathArguments, Type};
 
 use crate::expand::handlers::context::{Block, method_name};
 use crate::expand::handlers::{surrogate, wire};
 use crate::model::handlers::Handler;
 use crate::parse::reply::segment;
 use crate::span::around;
+use crate::syntax::peeled;
 use crate::validate::http::streamed;
+
+/// The generic types that are known not to be messages. Their serde impls need not be compiled.
+const CONTAINERS: [&str; 16] = [
+    "Arc",
+    "BTreeMap",
+    "BTreeSet",
+    "Box",
+    "Cow",
+    "DateTime",
+    "HashMap",
+    "HashSet",
+    "Lent",
+    "Offered",
+    "Option",
+    "Result",
+    "Streaming",
+    "Vec",
+    "VecDeque",
+    "View",
+];
 
 pub(super) fn implementation(block: &Block<'_>) -> TokenStream {
     let Block {
@@ -50,10 +72,10 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let without_result = is_plain.then(|| quote!(.without_result()));
     let aliases = handler.wire.name.iter().chain(&handler.wire.aliases);
 
-    let (ok, err) = block.reply_sides(&handler.reply);
+    let (reply, err) = block.reply_sides(&handler.reply);
     let (constructor, ok) = match streamed(handler) {
         Some(item) => (quote!(streaming), item.to_token_stream()),
-        None => (quote!(new), surrogate::wire_type(block, handler, &ok)),
+        None => (quote!(new), surrogate::wire_type(block, handler, &reply)),
     };
     // Building the router checks the error. It may contain an `io::Error`, which is not `RefUnwindSafe`.
     let mut types = Vec::new();
@@ -67,6 +89,14 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
         arguments.extend(quote!(.argument::<#ty>(#has_default)));
         types.push(ty);
     }
+    let declared = handler.method.sent().map(|sent| &sent.sent_ty);
+    let declared = declared.chain([&reply, &err]);
+    let mut generic = Vec::new();
+    for ty in declared.filter_map(|ty| syn::parse2(ty.clone()).ok()) {
+        find_generic_types(&ty, &mut generic);
+    }
+    let serde_code = quote!(#(.serde_code(#akt::serde_code!(#generic)))*);
+
     // A type parameter cannot be checked here, so building the router checks it.
     let checks = types
         .iter()
@@ -76,8 +106,41 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
         #conditions
         {
             #(let _: #checks;)*
-            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #without_result #(.alias(#aliases))* #arguments
+            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #without_result #(.alias(#aliases))* #arguments #serde_code
         }
+    }
+}
+
+/// Finds the types like `Page<Order>` at any depth. Whether one implements serde's traits depends on its
+/// arguments, so its own `#[message]` cannot tell.
+fn find_generic_types(ty: &Type, found: &mut Vec<Type>) {
+    match peeled(ty) {
+        Type::Array(array) => find_generic_types(&array.elem, found),
+        Type::Tuple(tuple) => {
+            for element in &tuple.elems {
+                find_generic_types(element, found);
+            }
+        }
+        Type::Path(path) => {
+            if let Some(qualified) = &path.qself {
+                return find_generic_types(&qualified.ty, found);
+            }
+            let Some(last) = path.path.segments.last() else {
+                return;
+            };
+            let PathArguments::AngleBracketed(list) = &last.arguments else {
+                return;
+            };
+            if !CONTAINERS.iter().any(|name| last.ident == name) {
+                found.push(ty.clone());
+            }
+            for argument in &list.args {
+                if let GenericArgument::Type(inner) = argument {
+                    find_generic_types(inner, found);
+                }
+            }
+        }
+        _ => {}
     }
 }
 

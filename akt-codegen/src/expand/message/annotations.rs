@@ -1,11 +1,12 @@
-//! Adds what the HTTP API needs to a message's description: doc comments, defaults, statuses and former names.
-//! None is part of the fingerprint.
+//! Adds what the HTTP API needs to a message's description: doc comments, defaults, statuses, former names
+//! and what it declares for serde. None is part of the fingerprint.
 
 use proc_macro2::TokenStream;
 use quote::quote;
 use syn::LitStr;
 
 use crate::model::message::{Field, Message, Shape, is_failure, names};
+use crate::model::serde::SerdeOption;
 
 /// Generates a statement for each item that has an annotation. An item is named by its variant and
 /// its field, which are empty where they do not apply.
@@ -30,6 +31,29 @@ pub(super) fn annotations(model: &Message) -> TokenStream {
             }
         }
         Shape::Unknown => {}
+    }
+    statements.extend(serde(model));
+    statements
+}
+
+fn serde(model: &Message) -> TokenStream {
+    let akt = &model.akt;
+    let mut statements = quote!(__schema.annotate_serde_code(#akt::serde_code!(Self)););
+    for option in &model.serde {
+        let SerdeOption {
+            conditions,
+            variant,
+            field,
+            key,
+            value,
+            proxy,
+        } = option;
+        statements
+            .extend(quote!(#conditions __schema.annotate_serde(#variant, #field, #key, #value);));
+        if let Some(proxy) = proxy {
+            let describe = quote!(#akt::describe_if_wire!(#proxy));
+            statements.extend(quote!(#conditions __schema.annotate_serde_proxy(#key, #describe);));
+        }
     }
     statements
 }

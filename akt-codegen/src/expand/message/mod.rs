@@ -1,6 +1,7 @@
 //! Expands `#[message]` into rkyv's derives and the `Schema` and `Message` impls.
 
 mod annotations;
+mod checks;
 pub(crate) mod debug;
 mod failure;
 mod keys;
@@ -294,7 +295,7 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
     let head = quote!(#conditions #[automatically_derived]);
     let (declared, used, clause) = generics::split(&parameters::described(model));
     let (described, named) = if valid && model.codec.is_some() {
-        codec::functions(akt)
+        codec::functions(akt, &checks::after_put(model))
     } else if valid {
         let described = described(model);
         let annotations = annotations::annotations(model);
@@ -312,6 +313,7 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
         let version = Literal::u32_unsuffixed(model.version());
         quote!(const VERSION: ::core::primitive::u32 = #version;)
     });
+    let check = checks::described(model);
     let failure = failure::items(model);
     let schema = quote! {
         #head impl #declared #akt::Schema for #ident #used #clause {
@@ -319,6 +321,7 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
             #failure
             fn describe(__schema: &mut #akt::SchemaWriter) {
                 #described
+                #check
             }
             #named
         }

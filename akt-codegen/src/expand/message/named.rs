@@ -65,9 +65,11 @@ pub(crate) fn functions(model: &Message) -> TokenStream {
         Shape::Unknown => return stubs(model),
     };
     let upcast = upcast(model);
+    let checks = super::checks::after_put(model);
     quote! {
         fn put(&self, __out: &mut #akt::NamedWriter<'_>) {
             #put
+            #checks
         }
         fn take(
             __input: &mut #akt::NamedReader<'_>,

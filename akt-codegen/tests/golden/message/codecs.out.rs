@@ -253,6 +253,7 @@ where
                         );
                 },
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { id: __part0, value: __part1 } = self;

@@ -144,6 +144,7 @@ impl ::akt::__private::Schema for Shape {
                         );
                 },
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {
@@ -371,6 +372,11 @@ impl ::akt::__private::Schema for Place {
         __schema.annotate("", "", "Its resolver has fields without words.", false);
         __schema.annotate("Counter", "", "At a counter.", false);
         __schema.annotate("Counter", "town", "In this town.", false);
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
+        __schema.annotate_serde("", "", "untagged", "");
+        __schema.annotate_serde("Counter", "town", "default", "");
+        __schema.annotate_serde("", "", "akt.derive.serialize", "");
+        __schema.annotate_serde("", "", "akt.derive.deserialize", "");
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {
@@ -561,6 +567,7 @@ impl ::akt::__private::Schema for Status {
                 "Between nodes a variant has its place, and no number.",
                 false,
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {
@@ -634,6 +641,7 @@ impl ::akt::__private::Schema for Turn {
                 "Its user wants to see what rkyv makes, and says how.",
                 false,
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {

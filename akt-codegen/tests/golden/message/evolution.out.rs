@@ -186,6 +186,7 @@ impl ::akt::__private::Schema for Transfer {
         __schema.annotate_names("", "amount|sum|value");
         __schema.annotate("", "by", "", true);
         __schema.annotate("", "at", "", true);
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { from: __part0, amount: __part1, by: __part2, at: __part3 } = self;
@@ -449,6 +450,7 @@ impl ::akt::__private::Schema for Kind {
         __schema.annotate_names("", "Paper|Book");
         __schema.annotate("Food", "cold", "", true);
         __schema.annotate_names("Food", "lasts|days");
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {

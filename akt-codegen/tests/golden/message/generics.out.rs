@@ -104,6 +104,7 @@ where
                     __fields.field("body", ::akt::__private::part_of::<[T; N]>());
                 },
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { body: __part0 } = self;
@@ -227,6 +228,7 @@ impl<const N: usize> ::akt::__private::Schema for Code<N> {
                     __fields.field("0", ::akt::__private::part_of::<[u8; N]>());
                 },
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { 0: __part0 } = self;
@@ -318,6 +320,7 @@ where
                     __fields.field("of", ::akt::__private::part_of::<PhantomData<O>>());
                 },
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { map: __part0, set: __part1, of: __part2 } = self;

@@ -149,6 +149,7 @@ impl ::akt::__private::Schema for Expr {
                         );
                 },
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {

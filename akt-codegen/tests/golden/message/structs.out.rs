@@ -128,6 +128,7 @@ impl ::akt::__private::Schema for Transfer {
                 },
             );
         __schema.annotate("", "", "Moves money.", false);
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { to: __part0, #[cfg(feature = "notes")] r#type: __part1 } = self;
@@ -309,6 +310,7 @@ impl other::__private::Schema for Pair {
                         );
                 },
             );
+        __schema.annotate_serde_code(other::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut other::__private::NamedWriter<'_>) {
         let Self { 0: __part0, 1: __part1 } = self;
@@ -449,6 +451,7 @@ impl ::akt::__private::Schema for Unit {
                 ::core::concat!(::core::env!("CARGO_PKG_NAME"), ".", "Unit"),
                 |_| {},
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self {} = self;
@@ -544,6 +547,7 @@ impl ::akt::__private::Schema for Rows {
                         );
                 },
             );
+        __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         let Self { 0: __part0 } = self;

@@ -29,8 +29,8 @@ use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::wire;
 use crate::wire::{
-    AlignedBuffer, Arguments, DecodeError, EncodeError, Encoding, Method, MethodId, SchemaWriter,
-    Wire,
+    AlignedBuffer, Arguments, DecodeError, EncodeError, Encoding, Method, MethodId, NamedError,
+    SchemaWriter, Wire,
 };
 
 /// Whether an actor can be reached from other nodes: [`RemoteYes`] or [`RemoteNo`].
@@ -90,6 +90,15 @@ pub trait Codec<T>: Remoting {
     /// See [`decode`](Self::decode).
     fn open(body: &Bytes, form: Encoding, arguments: &'static Arguments) -> Result<T, DecodeError>;
 
+    /// Runs the checks of the arguments' types.
+    ///
+    /// # Errors
+    /// Fails if one of them refuses its value.
+    #[doc(hidden)]
+    fn check(_value: &T, _arguments: &'static Arguments) -> Result<(), NamedError> {
+        Ok(())
+    }
+
     /// Returns the type's schema fingerprint, or 0 if the actor is not remote.
     fn fingerprint() -> u64;
 
@@ -127,6 +136,10 @@ impl<T: Wire> Codec<T> for RemoteYes {
             Encoding::Archived => T::decode_shared(body),
             Encoding::Named => T::decode_named(body, Some(arguments)),
         }
+    }
+
+    fn check(value: &T, arguments: &'static Arguments) -> Result<(), NamedError> {
+        wire::check_input(value, Some(arguments))
     }
 
     fn fingerprint() -> u64 {
@@ -546,9 +559,29 @@ impl InboundCall {
         if form == Encoding::Archived && ours != call.fingerprint {
             return Err(call.undecodable(Signature { method, types }, ours, None));
         }
-        match <R as Codec<A>>::open(&call.body, form, &method.arguments) {
-            Ok(arguments) => Ok((arguments, call.take_reply::<R, T, E>())),
-            Err(error) => Err(call.undecodable(Signature { method, types }, ours, Some(error))),
+        let arguments = match <R as Codec<A>>::open(&call.body, form, &method.arguments) {
+            Ok(arguments) => arguments,
+            Err(error) => {
+                return Err(call.undecodable(Signature { method, types }, ours, Some(error)));
+            }
+        };
+        if call.is_from_outside()
+            && let Err(refusal) = <R as Codec<A>>::check(&arguments, &method.arguments)
+        {
+            return Err(call.refused_by_check(method, &refusal));
+        }
+        Ok((arguments, call.take_reply::<R, T, E>()))
+    }
+
+    #[cold]
+    fn refused_by_check(&mut self, method: &Method, refusal: &NamedError) -> RejectedCall {
+        // The reason is not logged, because it may quote the value.
+        tracing::debug!(handler = method.name, "a type's check has refused a call");
+        RejectedCall {
+            sink: self.sink.take(),
+            fault: AskFault::Decode(refusal.to_string().into()),
+            expected: None,
+            undecided: None,
         }
     }
 

@@ -167,6 +167,7 @@ impl Loopback {
             deadline: None,
             when_full: WhenFull::Reject,
             outsider: crate::actor::Caller::INTERNAL,
+            is_from_client: false,
             checks_arguments: false,
             extras: None,
         }

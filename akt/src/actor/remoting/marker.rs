@@ -23,6 +23,7 @@ impl InboundCall {
             deadline: Some(time::now()),
             when_full: WhenFull::Reject,
             outsider: Caller::INTERNAL,
+            is_from_client: false,
             checks_arguments: false,
             extras: None,
         }

@@ -152,6 +152,8 @@ pub struct InboundCall {
     pub(crate) when_full: WhenFull,
     /// The client or foreign node that made the call. It is internal for a member's own call.
     pub(crate) outsider: Caller,
+    /// Set for a client's call, also if its certificate is a member's, which makes it no outsider.
+    pub(crate) is_from_client: bool,
     /// Set when the call is decoded for its handler, and not just to be inspected.
     pub(crate) checks_arguments: bool,
     pub(crate) extras: Option<Box<CallExtras>>,
@@ -183,6 +185,20 @@ pub(crate) struct CallExtras {
 impl InboundCall {
     pub(crate) fn context(&self) -> Option<MessageContext> {
         self.extras.as_ref()?.context.clone()
+    }
+
+    /// Returns `true` if the checks of the arguments' types must run. A member's own call is not checked,
+    /// because it can carry a value that was stored before a check became stricter.
+    pub(crate) fn is_from_outside(&self) -> bool {
+        self.is_from_client || !self.outsider.is_internal()
+    }
+
+    /// Gives the call inside an envelope the origin of that envelope.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn with_origin_of(mut self, envelope: &Self) -> Self {
+        self.outsider = envelope.outsider.clone();
+        self.is_from_client = envelope.is_from_client;
+        self
     }
 
     /// Returns the context with the call's verified origin, for the actor that handles it.
@@ -253,6 +269,7 @@ impl InboundCall {
             deadline: None,
             when_full: WhenFull::Reject,
             outsider: Caller::INTERNAL,
+            is_from_client: false,
             checks_arguments: false,
             extras: None,
         };

@@ -66,6 +66,7 @@ fn on_behalf(part: &Part, envelope: Envelope, deadline: Instant) -> InboundCall 
     let mut call = envelope.into_call(None);
     call.deadline = Some(deadline);
     call.outsider = part.request.outsider.clone();
+    call.is_from_client = part.request.is_from_client;
     if let Some(context) = &part.request.context {
         call.extras.get_or_insert_default().context = Some(context.clone());
     }

@@ -4,15 +4,17 @@
 
 use super::names::{Scope, documented, pascal_case, property, quoted};
 use super::routes::{ClientKind, Mode, Route};
-use crate::base::ordered::{OrderedMap, OrderedSet};
+use super::serde_types;
+use crate::base::ordered::OrderedMap;
 use crate::http::operation::{Input, Operation};
-use crate::wire::json::{Body, Field, Fields, Shape, Shapes, Variant};
+use crate::wire::json::{Body, Direction, Field, Fields, NamedType, Shape, Shapes, Variant};
 
 pub(super) fn write(shapes: &Shapes, kinds: &[ClientKind<'_>]) -> String {
     let mut writer = Writer {
         shapes,
         scope: Scope::default(),
         names: OrderedMap::new(),
+        serde_names: OrderedMap::new(),
         types: Vec::new(),
     };
     let mut scope = Scope::default();
@@ -41,7 +43,7 @@ pub(super) fn write(shapes: &Shapes, kinds: &[ClientKind<'_>]) -> String {
 }
 
 /// Puts declarations in braces, and indents them.
-fn block(declarations: &[String]) -> String {
+pub(super) fn block(declarations: &[String]) -> String {
     format!(
         "{{\n  {}\n}}",
         declarations.join("\n").replace('\n', "\n  ")
@@ -49,12 +51,6 @@ fn block(declarations: &[String]) -> String {
 }
 
 /// A request may omit optional fields, but a response has all of them.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Direction {
-    Input,
-    Output,
-}
-
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct MessageType {
     index: usize,
@@ -65,6 +61,8 @@ struct Writer<'a> {
     shapes: &'a Shapes,
     scope: Scope,
     names: OrderedMap<MessageType, String>,
+    /// The types of the messages that serde converts, by Rust name.
+    serde_names: OrderedMap<(&'static str, Direction), String>,
     types: Vec<String>,
 }
 
@@ -163,8 +161,15 @@ impl Writer<'_> {
             Shape::List(item, _) => format!("{}[]", self.shape(item, direction)),
             Shape::Tuple(parts) => self.tuple(parts.iter(), direction),
             Shape::Map(key, item) => {
-                let key = self.shape(key, direction);
+                let key = if serde_types::is_quoted_key(self.shapes, key, direction) {
+                    "string".to_owned()
+                } else {
+                    self.shape(key, direction)
+                };
                 format!("globalThis.Map<{key}, {}>", self.shape(item, direction))
+            }
+            Shape::Message(_) if let Some(ty) = self.shapes.serde_type(shape, direction) => {
+                self.serde_message(NamedType(ty), direction)
             }
             Shape::Message(index) => format!("types.{}", self.message(*index, direction)),
         }
@@ -211,11 +216,34 @@ impl Writer<'_> {
         block(&[documented(variant.docs, &member)])
     }
 
+    /// Refers to the type of a message that serde converts, and declares the type if it is new.
+    fn serde_message(&mut self, message: NamedType, wanted: Direction) -> String {
+        let needs_input_type = wanted == Direction::Input && message.differs_by_direction();
+        let (direction, suffix) = if needs_input_type {
+            (Direction::Input, "Input")
+        } else {
+            (Direction::Output, "")
+        };
+        let key = (message.rust_name(), direction);
+        if let Some(name) = self.serde_names.get(&key) {
+            return format!("types.{name}");
+        }
+        let name = format!("{}{suffix}", pascal_case(&message.wire_name()));
+        let name = self.scope.reserve(&name);
+        self.serde_names.insert(key, name.clone());
+        let ty = serde_types::write(&message.describe(direction), &mut |inner| {
+            self.serde_message(inner, direction)
+        });
+        let declaration = format!("export type {name} = {ty};");
+        self.types.push(documented(message.docs(), &declaration));
+        format!("types.{name}")
+    }
+
     /// Returns the name of a message's type, and declares the type if it is new.
     fn message(&mut self, index: usize, wanted: Direction) -> String {
         let shapes = self.shapes;
-        let needs_input_type = wanted == Direction::Input
-            && has_optional_field(shapes, &Shape::Message(index), &mut OrderedSet::new());
+        let needs_input_type =
+            wanted == Direction::Input && differs_by_direction(shapes, &Shape::Message(index));
         let direction = if needs_input_type {
             Direction::Input
         } else {
@@ -249,29 +277,23 @@ impl Writer<'_> {
     }
 }
 
-/// Returns `true` if a request may omit a field at any depth. It skips the messages in `seen`.
-fn has_optional_field(shapes: &Shapes, shape: &Shape, seen: &mut OrderedSet<usize>) -> bool {
-    if let Shape::Message(index) = shape
-        && !seen.insert(*index)
-    {
-        return false;
-    }
-    let mut in_shape = |part: &Shape| has_optional_field(shapes, part, seen);
-    match shape {
-        Shape::Option(inner) | Shape::List(inner, _) => in_shape(inner),
-        Shape::Tuple(parts) => parts.iter().any(in_shape),
-        Shape::Map(key, item) => in_shape(key) || in_shape(item),
-        Shape::Message(index) => {
-            let mut in_fields = |fields: &Fields| {
-                let is_named = !fields.is_tuple();
-                let mut fields = fields.0.iter();
-                fields.any(|field| (is_named && field.is_optional()) || in_shape(&field.shape))
-            };
-            match &shapes.message(*index).body {
-                Body::Struct(fields) => in_fields(fields),
-                Body::Enum(variants) => variants.iter().any(|variant| in_fields(&variant.fields)),
-            }
-        }
-        _ => false,
-    }
+/// Returns `true` if a request may omit a field at any depth, or has another form than a response.
+fn differs_by_direction(shapes: &Shapes, root: &Shape) -> bool {
+    let has_optional =
+        |fields: &Fields| !fields.is_tuple() && fields.0.iter().any(Field::is_optional);
+    let mut differs = false;
+    shapes.walk(vec![root], &mut |shape| {
+        let Shape::Message(index) = shape else {
+            return true;
+        };
+        let by_serde = Direction::BOTH.map(|direction| shapes.serde_type(shape, direction));
+        differs |= match (by_serde, &shapes.message(*index).body) {
+            ([Some(ty), Some(_)], _) => NamedType(ty).differs_by_direction(),
+            ([Some(_), None] | [None, Some(_)], _) => true,
+            (_, Body::Struct(fields)) => has_optional(fields),
+            (_, Body::Enum(variants)) => variants.iter().any(|it| has_optional(&it.fields)),
+        };
+        by_serde.iter().all(Option::is_none)
+    });
+    differs
 }

@@ -42,6 +42,7 @@ function example(shape, parents = []) {
   if (shape === undefined || parents.length > EXAMPLE_DEPTH) return null;
   if (typeof shape === "string") return EXAMPLES[shape] ?? null;
   if (typeof shape === "number") return example(schema.messages[shape], [...parents, shape]);
+  if ("example" in shape) return shape.example;
   if ("option" in shape) return null;
   if ("tuple" in shape) return shape.tuple.map(inner);
   if ("key" in shape) return shape.isObject ? {} : [];

@@ -7,6 +7,7 @@
 mod declarations;
 mod names;
 mod routes;
+mod serde_types;
 mod table;
 
 use std::future::ready;

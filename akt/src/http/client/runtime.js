@@ -101,8 +101,8 @@ function encodeScalar(shape, value) {
         return btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join(""));
     return value;
 }
-function unreadable(reason) {
-    throw new AktError(problemOf("unreadable-reply", 0, `${reason}; the server has other types than this client`));
+function unreadable(reason, hint = "the server has other types than this client") {
+    throw new AktError(problemOf("unreadable-reply", 0, `${reason}; ${hint}`));
 }
 function addMissingFields(fields, value) {
     for (const { name, shape } of fields) {
@@ -129,6 +129,12 @@ function decodeScalar(shape, value) {
         return Uint8Array.from(atob(value), (char) => char.charCodeAt(0));
     return value;
 }
+function checkIntegers(value) {
+    if (Number.isInteger(value) && !Number.isSafeInteger(value))
+        unreadable("an integer exceeds 53 bits", "let serde write it as a string");
+    if (typeof value === "object" && value !== null)
+        Object.values(value).forEach(checkIntegers);
+}
 function convert(schema, direction, shape, value) {
     const inner = (part, content) => convert(schema, direction, part, content);
     if (shape === undefined || value === undefined || value === null)
@@ -137,6 +143,11 @@ function convert(schema, direction, shape, value) {
         return inner(schema.messages[shape], value);
     if (typeof shape === "string")
         return direction === "encode" ? encodeScalar(shape, value) : decodeScalar(shape, value);
+    if ("example" in shape) {
+        if (direction === "decode" && shape.hasWideIntegers)
+            checkIntegers(value);
+        return value;
+    }
     if ("option" in shape)
         return inner(shape.option, value);
     if (direction === "decode" && "list" in shape && !Array.isArray(value))

@@ -122,7 +122,8 @@ export type Shape =
   | { tuple: Shape[] }
   | { key: Shape; value: Shape; isObject: boolean }
   | { fields: Member[] }
-  | { variants: Member[] };
+  | { variants: Member[] }
+  | { example: unknown; hasWideIntegers: boolean; signature: string };
 
 /** @internal A field, or a variant, which has no shape if it has no content. */
 export interface Member {
@@ -334,8 +335,8 @@ function encodeScalar(shape: string, value: unknown): unknown {
   return value;
 }
 
-function unreadable(reason: string): never {
-  throw new AktError(problemOf("unreadable-reply", 0, `${reason}; the server has other types than this client`));
+function unreadable(reason: string, hint: string = "the server has other types than this client"): never {
+  throw new AktError(problemOf("unreadable-reply", 0, `${reason}; ${hint}`));
 }
 
 /** A missing field throws only when it is read, because the page may not use it. */
@@ -359,12 +360,22 @@ function decodeScalar(shape: string, value: unknown): unknown {
   return value;
 }
 
+/** serde writes every integer as a number, which `JSON.parse` has rounded if it exceeds 53 bits. */
+function checkIntegers(value: unknown): void {
+  if (Number.isInteger(value) && !Number.isSafeInteger(value)) unreadable("an integer exceeds 53 bits", "let serde write it as a string");
+  if (typeof value === "object" && value !== null) Object.values(value).forEach(checkIntegers);
+}
+
 /** Converts a value to or from JSON. Unknown fields and variants pass unchanged, since the server may be newer. */
 function convert(schema: Schema, direction: "encode" | "decode", shape: Shape | undefined, value: unknown): unknown {
   const inner = (part: Shape | undefined, content: unknown): unknown => convert(schema, direction, part, content);
   if (shape === undefined || value === undefined || value === null) return value;
   if (typeof shape === "number") return inner(schema.messages[shape], value);
   if (typeof shape === "string") return direction === "encode" ? encodeScalar(shape, value) : decodeScalar(shape, value);
+  if ("example" in shape) {
+    if (direction === "decode" && shape.hasWideIntegers) checkIntegers(value);
+    return value;
+  }
   if ("option" in shape) return inner(shape.option, value);
   if (direction === "decode" && "list" in shape && !Array.isArray(value)) unreadable("expected a list");
   if (typeof value !== "object") return value;

@@ -3,10 +3,11 @@
 use serde_json::{Value, json};
 
 use super::routes::{ClientKind, Mode, Route};
+use super::serde_types;
 use crate::base::ordered::OrderedMap;
 use crate::http::Api;
 use crate::http::operation::{Input, KeyUse};
-use crate::wire::json::{Body, Fields, Shape, Variant};
+use crate::wire::json::{Body, Direction, Fields, NamedType, Shape, Shapes, Variant};
 use crate::wire::stable_id;
 
 pub(super) fn schema(api: &Api, kinds: &[ClientKind<'_>]) -> Value {
@@ -54,10 +55,20 @@ fn repeat(mode: Mode<'_>) -> &'static str {
     }
 }
 
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct MessageForm {
+    /// The index in the API's shapes.
+    index: usize,
+    /// `None` if both directions have the same entry.
+    direction: Option<Direction>,
+}
+
 struct Table<'a> {
     api: &'a Api,
-    /// Maps the index of a message in the API's shapes to its position in `messages`.
-    positions: OrderedMap<usize, usize>,
+    /// The direction of the shapes that are being written.
+    direction: Direction,
+    /// Maps each message to its position in `messages`.
+    positions: OrderedMap<MessageForm, usize>,
     messages: Vec<Value>,
 }
 
@@ -65,6 +76,7 @@ impl<'a> Table<'a> {
     fn new(api: &'a Api) -> Self {
         Self {
             api,
+            direction: Direction::Input,
             positions: OrderedMap::new(),
             messages: Vec::new(),
         }
@@ -93,15 +105,18 @@ impl<'a> Table<'a> {
                     verb = "POST";
                 }
                 timeout = operation.timeout.unwrap_or(timeout);
+                self.direction = Direction::Input;
                 input = match &operation.input {
                     Input::Arguments(arguments) => self.fields(arguments),
                     #[cfg(feature = "saga")]
                     Input::Value(shape) => self.shape(shape),
                 };
+                self.direction = Direction::Output;
                 error = operation.error.as_ref().map(|error| self.shape(error));
                 operation.output.shape()
             }
         };
+        self.direction = Direction::Output;
         json!({
             "method": route.method,
             "property": route.property,
@@ -139,7 +154,12 @@ impl<'a> Table<'a> {
             Shape::Tuple(parts) => self.tuple(parts.iter()),
             Shape::Map(key, item) => {
                 let is_object = api.shapes.is_object_key(key);
-                json!({ "key": self.shape(key), "value": self.shape(item), "isObject": is_object })
+                let key = if serde_types::is_quoted_key(&api.shapes, key, self.direction) {
+                    json!("string")
+                } else {
+                    self.shape(key)
+                };
+                json!({ "key": key, "value": self.shape(item), "isObject": is_object })
             }
             Shape::Message(index) => Value::from(self.message(*index)),
         }
@@ -172,15 +192,23 @@ impl<'a> Table<'a> {
     }
 
     fn message(&mut self, index: usize) -> usize {
-        if let Some(position) = self.positions.get(&index) {
+        let shapes = &self.api.shapes;
+        let shape = Shape::Message(index);
+        let form = MessageForm {
+            index,
+            direction: has_one_serde_impl(shapes, &shape).then_some(self.direction),
+        };
+        if let Some(position) = self.positions.get(&form) {
             return *position;
         }
         // The position is taken first, because the message may contain itself.
         let position = self.messages.len();
-        self.positions.insert(index, position);
+        self.positions.insert(form, position);
         self.messages.push(Value::Null);
-        let api = self.api;
-        let body = match &api.shapes.message(index).body {
+        let body = match &shapes.message(index).body {
+            _ if let Some(ty) = shapes.serde_type(&shape, self.direction) => {
+                serde_types::entry(shapes, &shape, NamedType(ty))
+            }
             Body::Struct(fields) => self.fields(fields),
             Body::Enum(variants) => {
                 let members = variants.iter().map(|variant| self.variant(variant));
@@ -192,4 +220,15 @@ impl<'a> Table<'a> {
         }
         position
     }
+}
+
+/// Returns `true` if serde converts a message at any depth in only one direction.
+fn has_one_serde_impl(shapes: &Shapes, root: &Shape) -> bool {
+    let mut found = false;
+    shapes.walk(vec![root], &mut |shape| {
+        let [reads, writes] = Direction::BOTH.map(|it| shapes.serde_type(shape, it).is_some());
+        found |= reads != writes;
+        true
+    });
+    found
 }

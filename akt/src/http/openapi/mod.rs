@@ -1,10 +1,11 @@
 //! The OpenAPI 3.1 document of an API.
 
 mod schema;
+mod serde_schema;
 
 use serde_json::{Map, Value, json};
 
-use self::schema::{Direction, Schemas, described, integer_text};
+use self::schema::{Schemas, described, integer_text};
 use super::Api;
 use super::operation::{Input, KeyUse, Kind, Operation, Output, path_segment};
 use super::path::{KEY_PARAMETER, KEY_PLACEHOLDER};
@@ -13,7 +14,7 @@ use super::query::parameter_shape;
 use super::request::{IDEMPOTENCY_KEY, LAST_EVENT_ID_HEADER};
 use crate::base::limits::{GRAIN_KEY_BYTES, HTTP_IDEMPOTENCY_KEY_BYTES};
 use crate::base::ordered::OrderedSet;
-use crate::wire::json::{Field, Integer, Shape};
+use crate::wire::json::{Direction, Field, Integer, Shape};
 
 type Object = Map<String, Value>;
 
@@ -175,7 +176,8 @@ impl Writer<'_> {
         let shape = parameter_shape(shapes, &argument.shape);
         let mut is_required = !argument.is_optional();
         let mut form = "schema";
-        let schema = if let Shape::List(item, length) = shapes.resolve(shape) {
+        let resolved = shapes.resolve_for(shape, Direction::Input);
+        let schema = if let Shape::List(item, length) = resolved {
             is_required &= length.is_some();
             self.repeated(item, *length)
         } else if self.is_plain(shape) {
@@ -190,6 +192,10 @@ impl Writer<'_> {
     /// Returns `true` if a client can write the value in a URL without encoding it as JSON.
     fn is_plain(&self, shape: &Shape) -> bool {
         let shapes = &self.api.shapes;
+        let resolved = shapes.resolve_for(shape, Direction::Input);
+        if let Some(ty) = shapes.serde_type(resolved, Direction::Input) {
+            return serde_schema::is_scalar(ty);
+        }
         shapes.is_string(shape)
             || matches!(
                 shapes.resolve(shape),
@@ -215,7 +221,7 @@ impl Writer<'_> {
 
     /// Returns the schema of a value in a URL, where a string looks like a number.
     fn unquoted(&mut self, shape: &Shape) -> Value {
-        match self.api.shapes.resolve(shape) {
+        match self.api.shapes.resolve_for(shape, Direction::Input) {
             Shape::Integer(integer) if integer.is_wide() => integer_text(*integer),
             _ => self.schemas.of(shape, Direction::Input),
         }

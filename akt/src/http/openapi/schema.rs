@@ -2,26 +2,25 @@
 
 use serde_json::{Value, json};
 
-use super::Object;
+use super::{Object, serde_schema};
 use crate::base::ordered::OrderedMap;
-use crate::wire::json::{Body, Field, Fields, Integer, SAFE_INTEGER, Shape, Shapes, Variant};
+use crate::wire::json::{
+    Body, Direction, Field, Fields, Integer, NamedType, SAFE_INTEGER, Shape, Shapes, Variant,
+};
 
 const PROBLEM: &str = "Problem";
 /// The lowest number that rounds to an infinite `f32`.
 const F32_OVERFLOW: f64 = 3.402_823_567_797_336_6e38;
 
+/// Collects the named schemas of a document.
+///
 /// A message has a schema for each direction. A request may omit a field or write a 64-bit integer as
 /// a number, and a response may have fields that a later version adds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Direction {
-    Input,
-    Output,
-}
-
-/// Collects the named schemas of a document.
 pub(super) struct Schemas<'a> {
     shapes: &'a Shapes,
     names: OrderedMap<(usize, Direction), String>,
+    /// The schemas of the messages that serde converts, by Rust name.
+    serde_names: OrderedMap<(&'static str, Direction), String>,
     components: Object,
 }
 
@@ -42,6 +41,7 @@ impl<'a> Schemas<'a> {
         Self {
             shapes,
             names: OrderedMap::new(),
+            serde_names: OrderedMap::new(),
             components: Object::from_iter([(PROBLEM.to_owned(), problem)]),
         }
     }
@@ -57,6 +57,12 @@ impl<'a> Schemas<'a> {
                 if self.shapes.is_nullable(inner) {
                     some = tagged("Some", some);
                 }
+                if direction == Direction::Input
+                    && matches!(self.shapes.resolve(inner), Shape::Json)
+                {
+                    // The marker is optional here, so any value is valid.
+                    return json!({});
+                }
                 json!({ "anyOf": [some, { "type": "null" }] })
             }
             Shape::List(item, None) => {
@@ -69,6 +75,7 @@ impl<'a> Schemas<'a> {
             Shape::Tuple(parts) => self.tuple(parts.iter(), direction),
             Shape::Map(key, item) if self.shapes.is_object_key(key) => {
                 let names = match self.shapes.resolve(key) {
+                    _ if self.shapes.follows_serde(key, direction) => json!({ "type": "string" }),
                     Shape::Integer(integer) => integer_text(*integer),
                     _ => self.of(key, direction),
                 };
@@ -77,6 +84,9 @@ impl<'a> Schemas<'a> {
             Shape::Map(key, item) => {
                 let pair = self.tuple([&**key, &**item].into_iter(), direction);
                 json!({ "type": "array", "items": pair })
+            }
+            Shape::Message(_) if let Some(ty) = self.shapes.serde_type(shape, direction) => {
+                self.serde_reference(NamedType(ty), direction)
             }
             Shape::Message(index) => reference(&self.component(*index, direction)),
             other => scalar(other, direction),
@@ -128,6 +138,21 @@ impl<'a> Schemas<'a> {
         self.components
             .insert(name.clone(), described(schema, message.docs));
         name
+    }
+
+    /// Refers to the schema of a message that serde converts, and adds the schema if it is new.
+    pub(super) fn serde_reference(&mut self, message: NamedType, direction: Direction) -> Value {
+        let key = (message.rust_name(), direction);
+        if let Some(name) = self.serde_names.get(&key) {
+            return reference(name);
+        }
+        let wire_name = message.wire_name();
+        let name = self.reserve(wire_name.rsplit('.').next().unwrap_or_default(), direction);
+        self.serde_names.insert(key, name.clone());
+        let schema = serde_schema::of(self, &message.describe(direction), direction);
+        self.components
+            .insert(name.clone(), described(schema, message.docs()));
+        reference(&name)
     }
 
     /// Takes a name that no other schema has.
@@ -257,7 +282,7 @@ fn example(format: &str) -> Option<&'static str> {
     })
 }
 
-fn integer_number(integer: Integer) -> Value {
+pub(super) fn integer_number(integer: Integer) -> Value {
     let safe =
         |magnitude: u128| i64::try_from(magnitude.min(SAFE_INTEGER.into())).unwrap_or_default();
     let maximum = safe(integer.max);

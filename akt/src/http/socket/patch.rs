@@ -14,6 +14,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::base::identity::LocalHash;
 use crate::base::limits::socket::{PATCH_BASE_BYTES, PATCHED_RESULT_BYTES};
+use crate::wire::json::has_inexact_integer;
 
 /// Separate from the API's budget, because a base is only an optimization and must refuse no request.
 static BASE_BYTES: Semaphore = Semaphore::const_new(PATCH_BASE_BYTES);
@@ -58,6 +59,10 @@ impl Document {
 }
 
 fn diff(old: &[u8], new: &[u8]) -> Option<Bytes> {
+    // The comparison would miss a change of such a number, or send it rounded.
+    if has_inexact_integer(old) || has_inexact_integer(new) {
+        return None;
+    }
     let mut writer = Writer {
         operations: Vec::new(),
         remaining: new.len().checked_sub("[]".len())?,

@@ -10,7 +10,7 @@ use crate::base::panic::Contained;
 use crate::pattern::delivery::{Delivery, DeliveryId};
 use crate::wire::{
     AlignedBuffer, ArchivedCoded, CodecError, Coded, CodedResolver, MessageCodec, NamedError,
-    NamedReader, NamedWriter, Schema, SchemaWriter, Wire, put_coded, resolve_coded,
+    NamedReader, NamedWriter, Purpose, Schema, SchemaWriter, Wire, put_coded, resolve_coded,
     serialize_coded, take_coded,
 };
 
@@ -86,6 +86,10 @@ impl<M: Schema + Sync> Schema for Delivery<M> {
     }
 
     fn put(&self, out: &mut NamedWriter<'_>) {
+        // The codec would hide the message from its checks.
+        if out.purpose() == Purpose::Check {
+            return M::put(self, out);
+        }
         put_coded(self, out);
     }
 

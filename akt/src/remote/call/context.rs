@@ -121,6 +121,9 @@ pub(in crate::remote) struct Body {
     /// The ask is an attempt of a reliable delivery. Versions before 0.1.5 neither send nor read this.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_delivery: bool,
+    /// The sender forwards a client's call. Versions before 0.1.5 neither send nor read this.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_for_client: bool,
     headers: Headers,
 }
 
@@ -137,6 +140,8 @@ impl Body {
     /// Sets the origin of a call from a peer with these permissions. Only a member is believed, and a
     /// delegate about its user. This also replaces any caller that a propagator has extracted.
     fn set_origin(&mut self, call: &mut InboundCall, permissions: Permissions) {
+        // This only adds checks, so any peer is believed.
+        call.is_from_client |= self.is_for_client;
         let mut named = Caller::INTERNAL;
         if permissions == Permissions::MEMBER {
             named = self.caller.take().map_or(named, Caller::from_credentials);
@@ -170,6 +175,7 @@ impl Peer {
         &self,
         context: Option<&MessageContext>,
         outsider: &Caller,
+        is_for_client: bool,
         epoch: Option<Epoch>,
         out: &mut AlignedBuffer,
     ) -> Result<(), SendFault> {
@@ -186,10 +192,12 @@ impl Peer {
             client: context.requester().map(|it| it.arrival().client),
             is_from_route: context.is_from_route(),
             is_delivery: context.is_delivery(),
+            is_for_client,
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
-        let has_origin = body.caller.is_some() || body.outsider.is_some() || body.is_from_route;
+        let has_origin =
+            body.caller.is_some() || body.outsider.is_some() || body.is_from_route || is_for_client;
         if body.has_context() || has_origin || body.sequence.is_some() || epoch.is_some() {
             let body = cbor::encode(&body);
             let limit = limits::REMOTE_CONTEXT_BYTES;

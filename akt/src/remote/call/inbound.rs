@@ -165,6 +165,7 @@ impl Inbound {
                 WhenFull::Reject
             },
             outsider: self.caller.identity.clone(),
+            is_from_client: crate::remote::node_id::is_client(self.from.addr),
             checks_arguments: false,
             extras: None,
         };

@@ -116,6 +116,8 @@ struct OutboundCall<'a> {
     context: Option<MessageContext>,
     /// The origin of a forwarded call.
     outsider: Caller,
+    /// The call is forwarded for a client.
+    is_for_client: bool,
     lane_key: u64,
     /// The handler, which for an envelope is the one inside.
     handler: MethodId,
@@ -141,6 +143,7 @@ impl<'a> OutboundCall<'a> {
             buffer: take_buffer(),
             context: MessageContext::current(),
             outsider: Caller::INTERNAL,
+            is_for_client: false,
             lane_key: target.lane_key(),
             handler: MethodId(0),
             arguments_offset: Some(0),
@@ -174,12 +177,14 @@ impl<'a> OutboundCall<'a> {
         let epoch = super::epochs::current();
         if self.context.is_some()
             || !self.outsider.is_internal()
+            || self.is_for_client
             || epoch.is_some()
             || self.peer.propagator.is_some()
         {
             self.peer.write_context(
                 self.context.as_ref(),
                 &self.outsider,
+                self.is_for_client,
                 epoch,
                 &mut self.buffer,
             )?;
@@ -427,6 +432,7 @@ fn send_encoded(
     outbound.may_overflow = call.when_full != WhenFull::Reject;
     outbound.context = call.context().or(outbound.context.take());
     outbound.outsider = call.outsider.clone();
+    outbound.is_for_client = call.is_from_client;
     if let Some(left) = call.time_left() {
         // Less than a millisecond is too short for a round trip, and 0 would mean no timeout.
         if left < SHORTEST_TIMEOUT {

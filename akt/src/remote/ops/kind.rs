@@ -120,6 +120,8 @@ impl Remote {
                 let args = remote
                     .within(|| A::Args::decode_named(args, None))
                     .map_err(|error| OperationError::Arguments(error.to_string()))?;
+                crate::wire::check_input(&args, None)
+                    .map_err(|refusal| OperationError::Arguments(refusal.to_string()))?;
                 let mut spawn = kind.prepare(remote.core.system(), parent, args);
                 if let Some(name) = name {
                     spawn = spawn.name(name);

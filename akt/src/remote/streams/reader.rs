@@ -11,10 +11,11 @@ use crate::actor::{AskFault, PendingReply, SendFault, StreamError, Values};
 use crate::base::limits::STREAM_CREDIT;
 use crate::remote::NodeId;
 use crate::remote::compat::method_map::form_code;
+use crate::remote::node_id::is_client;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{Header, Kind, frame};
 use crate::remote::streams::body::{self, Batch, End};
-use crate::wire::{AlignedBuffer, Encoding, Schema};
+use crate::wire::{AlignedBuffer, Encoding, Schema, check_input};
 
 pub(super) struct Reader<T> {
     peer: Arc<Peer>,
@@ -92,7 +93,22 @@ impl<T: Schema> Reader<T> {
         self.answer = Some(answered);
     }
 
-    fn arrived(&mut self, batch: Batch<T>) {
+    /// Ends a stream from outside the cluster before the first value that a check refuses.
+    fn check(&self, batch: &mut Batch<T>) {
+        if !is_client(self.node.addr) && !self.peer.is_foreign() {
+            return;
+        }
+        let mut values = batch.values.iter().enumerate();
+        let refused =
+            values.find_map(|(index, value)| Some((index, check_input(value, None).err()?)));
+        if let Some((index, refusal)) = refused {
+            batch.values.truncate(index);
+            batch.end = Some(Err(StreamError::Transfer(refusal.to_string().into())));
+        }
+    }
+
+    fn arrived(&mut self, mut batch: Batch<T>) {
+        self.check(&mut batch);
         self.awaits_consumption |= !batch.values.is_empty();
         self.unread += batch.values.len();
         self.most_unread = self.unread;

@@ -67,7 +67,8 @@ impl<'p, 'w, 'a> ArgumentWriter<'p, 'w, 'a> {
 
     /// A comparison must give the same bytes as in earlier releases.
     fn has_note(&self) -> bool {
-        self.arguments.is_of_handler && !matches!(self.parts.purpose(), Purpose::Comparison(_))
+        let is_read = matches!(self.parts.purpose(), Purpose::Transfer | Purpose::Storage);
+        self.arguments.is_of_handler && is_read
     }
 
     /// A new argument needs a default, so a stored call that outlives a required one has met a release

@@ -65,6 +65,22 @@ impl<'a> NamedWriter<'a> {
         self.fault.get_or_insert(fault);
     }
 
+    pub(crate) fn has_failed(&self) -> bool {
+        self.fault.is_some()
+    }
+
+    /// Adds a field's name to the refusal of a check inside it. A position would mean nothing to the sender.
+    #[cold]
+    fn locate_refusal(&mut self, name: &str) {
+        let name = present(name);
+        if self.out.purpose() == Purpose::Check
+            && name.parse::<usize>().is_err()
+            && let Some(EncodeError::Failed(reason)) = &mut self.fault
+        {
+            *reason = format!("`{name}`: {reason}").into();
+        }
+    }
+
     pub(crate) fn purpose(&self) -> Purpose {
         self.out.purpose()
     }
@@ -370,7 +386,11 @@ impl PartWriter<'_, '_> {
         self.out.name(name);
         let length = self.out.leave();
         let start = self.out.out.pos();
+        let had_failed = self.out.has_failed();
         self.out.inside(write);
+        if self.out.has_failed() && !had_failed {
+            self.out.locate_refusal(name);
+        }
         let written = self.out.out.pos() - start;
         self.out.fill(length, written);
     }

@@ -106,7 +106,7 @@ pub(super) fn open(
             body,
             checks_arguments,
         }) => {
-            let call = named_call(method, body, envelope.sink.take());
+            let call = named_call(method, body, envelope.sink.take()).with_origin_of(&envelope);
             admit_keyed(entity, key, checks_arguments, call, decode);
         }
         Some(Envelope::Due { activation, token }) => {

@@ -70,6 +70,7 @@ pub(crate) fn admit_transaction(
         plan: call.plan,
         context: envelope.context(),
         outsider: envelope.outsider.clone(),
+        is_from_client: envelope.is_from_client,
         response: Arc::clone(&response),
     };
     let mut core = entity.core();
@@ -86,7 +87,7 @@ pub(crate) fn admit_transaction(
     drop(core);
     let entity = entity.to_arc();
     let sink = Box::new(HandlerSink { entity, step });
-    decode(named_call(call.method, call.body, Some(sink)));
+    decode(named_call(call.method, call.body, Some(sink)).with_origin_of(&envelope));
 }
 
 /// Receives the result of a handler that runs in a transaction.

@@ -37,6 +37,7 @@ pub(crate) struct Request {
     pub(crate) plan: Bytes,
     pub(crate) context: Option<MessageContext>,
     pub(crate) outsider: Caller,
+    pub(crate) is_from_client: bool,
     /// The caller gets this once the part is resolved. If it is not set, the caller gets the fault
     /// of an abort, or else an empty reply.
     pub(crate) response: Arc<OnceLock<Bytes>>,

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::render::Renderer;
+use super::rendered::Rendered;
 use super::shape::{Shape, Shapes};
 use super::text::Json;
 use crate::wire::schema::WireType;
@@ -37,13 +38,14 @@ impl Converter {
 
     /// Renders all fields. Returns `None` if the value is malformed.
     pub(crate) fn render(&self, encoded: &[u8]) -> Option<Value> {
-        self.shapes.render(&self.root, encoded)
+        let rendered = self.shapes.render(&self.root, encoded);
+        rendered.map(Rendered::into_value)
     }
 
     /// Like [`render`](Self::render), with [`HIDDEN`](super::HIDDEN) for the redacted fields.
     pub(crate) fn render_redacted(&self, encoded: &[u8]) -> Option<Value> {
         let renderer = Renderer::new(&self.shapes).redacting();
-        renderer.all(&self.root, encoded)
+        renderer.all(&self.root, encoded).map(Rendered::into_value)
     }
 
     /// Encodes a value, or returns where and why it does not fit the type.

@@ -3,12 +3,23 @@
 //! Parsing follows a `Shape`, because JSON does not tell a struct from a map, or a
 //! string from a duration. It only chooses the encoding, and the type's own reader then checks the
 //! value. Rendering follows the encoding's tags, and consults the shape where there is one.
+//!
+//! For HTTP, a type that implements serde's traits is converted by that code instead, with everything
+//! inside it. Only its description for OpenAPI and TypeScript interprets the attributes.
 
 #![cfg_attr(not(feature = "http"), allow(dead_code))]
 
 mod converter;
 mod parse;
 mod render;
+mod rendered;
+#[cfg(feature = "http")]
+mod serde_code;
+#[cfg(feature = "http")]
+mod serde_names;
+#[cfg(feature = "http")]
+mod serde_type;
+mod serde_use;
 mod shape;
 mod text;
 
@@ -19,6 +30,8 @@ pub(crate) use converter::Converter;
 #[cfg(feature = "http")]
 pub(crate) use {
     parse::InputError,
+    rendered::{Rendered, has_inexact_integer},
+    serde_type::{JsonType, NamedType, Property},
     shape::{Body, Field, Fields, Integer, Shape, Shapes, Variant},
     text::{Json, Object},
 };
@@ -38,6 +51,25 @@ const SOME: &str = "Some";
 /// The keys that mark bytes in [`Form::Operator`].
 const UTF8: &str = "utf8";
 const HEX: &str = "hex";
+
+/// Whether JSON is read from a request or written to a response. A type can have a form for each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Direction {
+    Input,
+    Output,
+}
+
+impl Direction {
+    pub(crate) const BOTH: [Self; 2] = [Self::Input, Self::Output];
+
+    /// Returns the one of two serde terms that applies to this direction.
+    fn choose(self, deserialize: &'static str, serialize: &'static str) -> &'static str {
+        match self {
+            Self::Input => deserialize,
+            Self::Output => serialize,
+        }
+    }
+}
 
 /// Selects one of the two released mappings.
 ///

@@ -6,11 +6,13 @@ use std::time::{Duration, UNIX_EPOCH};
 
 #[cfg(feature = "http")]
 use base64::prelude::{BASE64_STANDARD, Engine};
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use super::shape::{Body, Field, Fields, Integer, Names, Shape, Shapes, Variant};
 use super::text::{Entry, Items, Json, Object};
-use super::{END_OF_TIME, Form, HEX, SAFE_INTEGER, SOME, UTF8, unhex};
+use super::{Direction, END_OF_TIME, Form, HEX, SAFE_INTEGER, SOME, UTF8, unhex};
+use crate::wire::SerdeError;
 use crate::wire::named::value::write_count;
 use crate::wire::named::{DEPTH, Tag};
 
@@ -18,6 +20,8 @@ use crate::wire::named::{DEPTH, Tag};
 const ARGUMENTS: u32 = 1;
 /// The most characters of a request that an error repeats.
 const QUOTED_CHARS: usize = 64;
+/// The most characters of a `Deserialize` impl's error that a client gets.
+const SERDE_ERROR_CHARS: usize = 512;
 
 /// A value that does not fit its type.
 #[derive(Debug)]
@@ -59,6 +63,17 @@ impl InputError {
         match form {
             Form::Http => self.in_field(form, &place),
             Form::Operator => self.after(place),
+        }
+    }
+}
+
+impl From<SerdeError> for InputError {
+    fn from(error: SerdeError) -> Self {
+        // Both can quote the request.
+        let shorten = |text: String| text.chars().take(SERDE_ERROR_CHARS).collect();
+        Self {
+            field: shorten(error.path),
+            reason: shorten(error.message),
         }
     }
 }
@@ -120,6 +135,9 @@ impl<'a> Parser<'a> {
             }
             Shape::Tuple(parts) => self.list(parts.iter(), array(value, Some(parts.len()))?)?,
             Shape::Map(key, item) => self.map(key, item, value)?,
+            Shape::Message(_) if let Some(read) = self.shapes.serde_code(shape).read => {
+                self.out.extend(read(value.text())?.as_slice());
+            }
             Shape::Message(index) => {
                 let message = self.shapes.message(*index);
                 match &message.body {
@@ -224,6 +242,9 @@ impl<'a> Parser<'a> {
             return self.value(inner, value);
         }
         let Some(value) = only(value, SOME) else {
+            if matches!(self.shapes.resolve(inner), Shape::Json) {
+                return self.value(inner, value);
+            }
             return Err(InputError::expected(r#"null or {"Some": …}"#));
         };
         self.value(inner, value)
@@ -277,8 +298,13 @@ impl<'a> Parser<'a> {
             let number = Whole::parse(&name).filter(|_| is_number);
             let number = number.and_then(|_| name.parse::<i64>().ok());
             let given = number.map_or_else(|| Value::from(&*name), Value::from);
+            let json = if self.shapes.follows_serde(key, Direction::Input) {
+                self.serde_key(key, &name)
+            } else {
+                given.to_string()
+            };
             let entry = self
-                .value(key, Json::new(&given.to_string()))
+                .value(key, Json::new(&json))
                 .and_then(|()| self.value(item, value));
             entry.map_err(|error| match self.form {
                 Form::Http => error.in_field(self.form, &name),
@@ -286,6 +312,16 @@ impl<'a> Parser<'a> {
             })?;
         }
         Ok(())
+    }
+
+    /// Returns the JSON of a key that serde reads. An object quotes it, even if serde expects a number.
+    fn serde_key(&self, key: &Shape, name: &str) -> String {
+        let quoted = Value::from(name).to_string();
+        let is_json = serde_json::from_str::<IgnoredAny>(name).is_ok();
+        if is_json && self.shapes.parse(key, Json::new(&quoted)).is_err() {
+            return name.to_owned();
+        }
+        quoted
     }
 
     fn variant(&mut self, version: u32, variants: &[Variant], value: Json<'_>) -> Parsed {

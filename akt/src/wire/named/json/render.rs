@@ -4,10 +4,13 @@ use std::time::{Duration, UNIX_EPOCH};
 
 #[cfg(feature = "http")]
 use base64::prelude::{BASE64_STANDARD, Engine};
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
-use super::shape::{Body, Field, Shape, Shapes, is_tuple};
+use super::rendered::{Rendered, has_inexact_integer};
+use super::shape::{Body, Field, Shape, Shapes, Variant, is_tuple};
 use super::{END_OF_TIME, Form, HEX, HIDDEN, SAFE_INTEGER, SOME, UTF8, hex};
+use crate::base::text::Sanitized;
 use crate::wire::named::names::{REDACTED, present};
 use crate::wire::named::value::{Cursor, Record};
 use crate::wire::named::{DEPTH, METADATA_PREFIX, Tag};
@@ -21,8 +24,18 @@ const INLINE_DEPTH: usize = 32;
 
 impl Shapes {
     /// Returns `None` if the value is malformed or has no JSON form.
-    pub(crate) fn render(&self, shape: &Shape, encoded: &[u8]) -> Option<Value> {
+    pub(crate) fn render(&self, shape: &Shape, encoded: &[u8]) -> Option<Rendered> {
         Renderer::new(self).all(shape, encoded)
+    }
+
+    /// Returns the variant of an enum's value, also inside newtypes. Its JSON may not name it.
+    pub(crate) fn variant_of(&self, shape: &Shape, encoded: &[u8]) -> Option<&Variant> {
+        let mut record = Record::parse(encoded)?;
+        while record.variant.is_none() {
+            record = Record::parse(record.fields.first()?.value)?;
+        }
+        let name = record.variant.map(present)?;
+        self.variants(shape).iter().find(|own| own.name == name)
     }
 }
 
@@ -50,12 +63,12 @@ impl<'a> Renderer<'a> {
         self
     }
 
-    pub(super) fn all(self, shape: &Shape, encoded: &[u8]) -> Option<Value> {
+    pub(super) fn all(self, shape: &Shape, encoded: &[u8]) -> Option<Rendered> {
         let mut input = Cursor(encoded);
         self.next(shape, &mut input).filter(|_| input.0.is_empty())
     }
 
-    fn next(mut self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+    fn next(mut self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Rendered> {
         self.depth = (self.depth <= DEPTH).then_some(self.depth + 1)?;
         let start = input.0;
         let tag = input.tag()?;
@@ -70,28 +83,34 @@ impl<'a> Renderer<'a> {
             (Tag::Map, _) => self.map(OPAQUE, OPAQUE, input),
             (Tag::Structure | Tag::Variant, _) => {
                 input.0 = start;
-                self.record(shape, Record::parse(input.value()?)?)
+                let encoded = input.value()?;
+                match self.shapes.serde_code(shape).write {
+                    Some(write) => written_by_serde(write(encoded)),
+                    None => self.record(shape, Record::parse(encoded)?),
+                }
             }
             (Tag::Bytes, _) => self.bytes(shape, input.sized()?),
-            _ => scalar(self.shapes.form, shape, tag, input),
+            _ => scalar(self.shapes.form, shape, tag, input).map(Rendered::Value),
         }
     }
 
-    fn some(self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+    fn some(self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Rendered> {
         let inner = self.next(shape, input)?;
         let is_marked = match self.shapes.form {
             Form::Http => self.shapes.is_nullable(shape),
             Form::Operator if matches!(self.shapes.resolve(shape), Shape::Json) => true,
-            Form::Operator => inner.is_null() || has_only(&inner, SOME),
+            Form::Operator => {
+                matches!(&inner, Rendered::Value(inner) if inner.is_null() || has_only(inner, SOME))
+            }
         };
         Some(if is_marked {
-            json!({ SOME: inner })
+            Rendered::object(vec![(SOME, inner)])
         } else {
             inner
         })
     }
 
-    fn list(self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+    fn list(self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Rendered> {
         let indices = 0..input.count()?;
         // A `VecDeque<u8>` is written as a list.
         if self.shapes.form == Form::Http && matches!(shape, Shape::Bytes) {
@@ -106,10 +125,10 @@ impl<'a> Renderer<'a> {
             Shape::Tuple(parts) => self.next(parts.get(index).unwrap_or(OPAQUE), input),
             _ => self.next(OPAQUE, input),
         });
-        items.collect::<Option<_>>().map(Value::Array)
+        items.collect::<Option<_>>().map(Rendered::array)
     }
 
-    fn map(self, key: &Shape, item: &Shape, input: &mut Cursor<'_>) -> Option<Value> {
+    fn map(self, key: &Shape, item: &Shape, input: &mut Cursor<'_>) -> Option<Rendered> {
         let keys = Self {
             is_in_key: true,
             ..self
@@ -118,19 +137,21 @@ impl<'a> Renderer<'a> {
         for _ in 0..input.count()? {
             entries.push([keys.next(key, input)?, self.next(item, input)?]);
         }
-        let is_scalar = |[key, _]: &[Value; 2]| key.is_string() || key.is_number();
+        let is_scalar = |[key, _]: &[Rendered; 2]| {
+            matches!(key, Rendered::Value(Value::String(_) | Value::Number(_)))
+        };
         let is_object = match self.shapes.form {
             Form::Http => self.shapes.is_object_key(key),
             Form::Operator => entries.iter().all(is_scalar),
         };
         if !is_object {
-            return Some(entries.into_iter().map(Vec::from).collect());
+            let pairs = entries.into_iter().map(Vec::from).map(Rendered::array);
+            return Some(Rendered::array(pairs.collect()));
         }
-        let entries = entries.into_iter().map(|[key, value]| match key {
-            Value::String(key) => (key, value),
-            key => (key.to_string(), value),
-        });
-        Some(entries.collect())
+        let entries = entries
+            .into_iter()
+            .map(|[key, value]| (key.string().unwrap_or_else(|| key.to_string()), value));
+        Some(Rendered::object(entries.collect()))
     }
 
     /// Returns the fields that the type declares for its struct or for this variant.
@@ -148,7 +169,7 @@ impl<'a> Renderer<'a> {
         Some(fields.0.as_slice())
     }
 
-    fn record(self, shape: &Shape, record: Record<'_>) -> Option<Value> {
+    fn record(self, shape: &Shape, record: Record<'_>) -> Option<Rendered> {
         let variant = record.variant.map(present);
         let declared = self.declared(shape, variant);
         let mut fields = record.fields;
@@ -164,7 +185,7 @@ impl<'a> Renderer<'a> {
         }
         let values = fields.iter().map(|field| {
             if self.hides_redacted && field.names.contains(REDACTED) {
-                return Some(Value::from(HIDDEN));
+                return Some(Value::from(HIDDEN).into());
             }
             let name = present(field.names);
             let own = declared.and_then(|all| all.iter().find(|own| own.name == name));
@@ -172,23 +193,27 @@ impl<'a> Renderer<'a> {
         });
         let mut values: Vec<_> = values.collect::<Option<_>>()?;
         let names = || fields.iter().map(|field| present(field.names));
-        let content: Value = if !is_tuple(names()) {
-            names().zip(values).collect()
+        let content = if !is_tuple(names()) {
+            Rendered::object(names().zip(values).collect())
         } else if values.len() == 1 {
             values.pop()?
         } else {
-            Value::Array(values)
+            Rendered::array(values)
         };
         Some(match variant {
             None => content,
-            Some(variant) if fields.is_empty() => variant.into(),
-            Some(variant) => Value::from_iter([(variant, content)]),
+            Some(variant) if fields.is_empty() => Value::from(variant).into(),
+            Some(variant) => Rendered::object(vec![(variant, content)]),
         })
     }
 
-    fn bytes(self, shape: &Shape, bytes: &[u8]) -> Option<Value> {
-        match (self.shapes.form, shape) {
+    fn bytes(self, shape: &Shape, bytes: &[u8]) -> Option<Rendered> {
+        let value = match (self.shapes.form, shape) {
             (_, Shape::Uuid) if bytes.len() == 16 => uuid(bytes),
+            (Form::Http, Shape::Json) if has_inexact_integer(bytes) => {
+                serde_json::from_slice::<IgnoredAny>(bytes).ok()?;
+                return String::from_utf8(bytes.to_vec()).ok().map(Rendered::text);
+            }
             (Form::Http, Shape::Json) => serde_json::from_slice(bytes).ok(),
             #[cfg(feature = "http")]
             (Form::Http, Shape::Bytes) => Some(BASE64_STANDARD.encode(bytes).into()),
@@ -204,8 +229,16 @@ impl<'a> Renderer<'a> {
                 Ok(text) if !text.contains('\0') => json!({ UTF8: text }),
                 _ => json!({ HEX: hex(bytes) }),
             }),
-        }
+        };
+        value.map(Rendered::Value)
     }
+}
+
+fn written_by_serde(json: Result<String, String>) -> Option<Rendered> {
+    let json = json.inspect_err(|error| {
+        tracing::warn!(error = %Sanitized(error), "a `Serialize` impl has failed");
+    });
+    json.ok().map(Rendered::text)
 }
 
 /// Returns `true` if a value of this shape can start with this tag.

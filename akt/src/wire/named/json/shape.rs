@@ -1,8 +1,10 @@
 //! The structure of wire types, as far as JSON needs it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Form;
+use super::serde_use::MessageSerde;
+use super::{Direction, Form};
+use crate::wire::SerdeCode;
 use crate::wire::named::names::{OR, present};
 use crate::wire::schema::{Member, Outline, WireType};
 use crate::wire::schema_std::{RESULT, RESULTS};
@@ -88,6 +90,8 @@ pub(crate) struct Message {
     pub(crate) docs: &'static str,
     pub(crate) version: u32,
     pub(crate) body: Body,
+    /// `None` unless it is a `#[message]` type.
+    pub(super) serde: Option<MessageSerde>,
 }
 
 #[derive(Debug)]
@@ -125,6 +129,10 @@ impl Names {
 pub(crate) struct Fields(pub(crate) Vec<Field>);
 
 impl Fields {
+    pub(crate) fn shapes(&self) -> impl Iterator<Item = &Shape> {
+        self.0.iter().map(|field| &field.shape)
+    }
+
     pub(crate) fn is_tuple(&self) -> bool {
         is_tuple(self.0.iter().map(|field| field.name.as_str()))
     }
@@ -150,6 +158,8 @@ pub(crate) struct Field {
     pub(crate) docs: &'static str,
     pub(crate) shape: Shape,
     pub(crate) has_default: bool,
+    /// For a handler's argument, whether its type can read a value in the named encoding.
+    pub(crate) accepts: fn(&[u8]) -> bool,
 }
 
 impl Field {
@@ -160,6 +170,7 @@ impl Field {
             docs: "",
             shape,
             has_default: false,
+            accepts: |_| true,
         }
     }
 
@@ -173,6 +184,11 @@ impl Field {
 #[derive(Debug, Default)]
 pub(crate) struct Shapes {
     pub(super) form: Form,
+    /// Whether types that have not chosen for themselves use their serde impls. With `None`, they do
+    /// not, but nobody has chosen that.
+    pub(crate) serde_by_default: Option<bool>,
+    /// The impls of generic messages by Rust name, which only code that names the arguments can find.
+    pub(super) generic_code: BTreeMap<&'static str, SerdeCode>,
     messages: Vec<Message>,
     /// By Rust name.
     indices: BTreeMap<&'static str, usize>,
@@ -198,7 +214,7 @@ impl Shapes {
             };
         }
         if outline.is_message || outline.name == "result" {
-            return self.add_message(ty.rust_name, &outline).map(Shape::Message);
+            return self.add_message(ty, &outline).map(Shape::Message);
         }
         let mut add = |part: &WireType| self.add(*part).map(Box::new);
         Ok(match (outline.name.as_str(), outline.parts.as_slice()) {
@@ -237,15 +253,13 @@ impl Shapes {
             docs: "",
             version,
             body,
+            serde: None,
         });
         Shape::Message(self.messages.len() - 1)
     }
 
-    fn add_message(
-        &mut self,
-        name: &'static str,
-        outline: &Outline,
-    ) -> Result<usize, &'static str> {
+    fn add_message(&mut self, ty: WireType, outline: &Outline) -> Result<usize, &'static str> {
+        let name = ty.rust_name;
         if let Some(index) = self.indices.get(name) {
             return Ok(*index);
         }
@@ -261,6 +275,7 @@ impl Shapes {
                 RESULT
             },
             body: Body::Struct(Fields::default()),
+            serde: outline.is_message.then(|| MessageSerde::new(ty, outline)),
         });
         let body = if outline.is_message {
             self.body(outline)?
@@ -325,10 +340,54 @@ impl Shapes {
         &self.messages[index]
     }
 
-    /// Returns the shape inside any newtypes, which has the same JSON form.
-    pub(crate) fn resolve<'a>(&'a self, mut shape: &'a Shape) -> &'a Shape {
+    /// Calls `visit` for the shapes at any depth of `pending`, but once for each message. If it returns
+    /// `false`, the parts of that shape are left out.
+    pub(crate) fn walk<'a>(
+        &'a self,
+        mut pending: Vec<&'a Shape>,
+        visit: &mut dyn FnMut(&'a Shape) -> bool,
+    ) {
+        let mut seen = BTreeSet::new();
+        while let Some(shape) = pending.pop() {
+            let is_new = !matches!(shape, Shape::Message(index) if !seen.insert(*index));
+            if !is_new || !visit(shape) {
+                continue;
+            }
+            match shape {
+                Shape::Option(inner) | Shape::List(inner, _) => pending.push(inner),
+                Shape::Tuple(parts) => pending.extend(parts),
+                Shape::Map(key, item) => pending.extend([&**key, &**item]),
+                Shape::Message(index) => match &self.message(*index).body {
+                    Body::Struct(fields) => pending.extend(fields.shapes()),
+                    Body::Enum(variants) => {
+                        pending.extend(variants.iter().flat_map(|variant| variant.fields.shapes()));
+                    }
+                },
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns the shape inside any newtypes, which has the same JSON form unless serde converts one.
+    pub(crate) fn resolve<'a>(&'a self, shape: &'a Shape) -> &'a Shape {
+        self.resolve_until(shape, &|_| false)
+    }
+
+    /// Like [`resolve`](Self::resolve), but stops at a type that serde converts in this direction.
+    pub(crate) fn resolve_for<'a>(&'a self, shape: &'a Shape, direction: Direction) -> &'a Shape {
+        self.resolve_until(shape, &|shape| self.serde_type(shape, direction).is_some())
+    }
+
+    fn resolve_until<'a>(
+        &'a self,
+        mut shape: &'a Shape,
+        is_final: &dyn Fn(&Shape) -> bool,
+    ) -> &'a Shape {
         for _ in 0..NEWTYPE_DEPTH {
             let Shape::Message(index) = shape else { break };
+            if is_final(shape) {
+                break;
+            }
             let Body::Struct(fields) = &self.message(*index).body else {
                 break;
             };
@@ -350,10 +409,13 @@ impl Shapes {
 
     /// Returns `true` if a value can be `null`. An option of it is then written as `{"Some": …}`.
     pub(crate) fn is_nullable(&self, shape: &Shape) -> bool {
-        matches!(
-            self.resolve(shape),
-            Shape::Unit | Shape::Option(_) | Shape::Json
-        )
+        // serde has no such marker.
+        Direction::BOTH.into_iter().all(|direction| {
+            matches!(
+                self.resolve_for(shape, direction),
+                Shape::Unit | Shape::Option(_) | Shape::Json
+            )
+        })
     }
 
     /// Returns `true` if every value is written as a string.
@@ -384,13 +446,13 @@ fn names_of<'a>(outline: &Outline, parent: &str, name: &'a str) -> &'a str {
     own.map_or(name, |own| own.names)
 }
 
-fn docs_of(outline: &Outline, variant: &str, field: &str) -> &'static str {
+pub(super) fn docs_of(outline: &Outline, variant: &str, field: &str) -> &'static str {
     let mut annotations = outline.annotations.iter();
     let own = annotations.find(|own| own.variant == variant && own.field == field);
     own.map_or("", |own| own.docs)
 }
 
-fn scalar(name: &str) -> Option<Shape> {
+pub(super) fn scalar(name: &str) -> Option<Shape> {
     Some(match name {
         "()" | "phantom" => Shape::Unit,
         "bool" => Shape::Bool,

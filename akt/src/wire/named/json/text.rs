@@ -10,6 +10,7 @@ use std::sync::LazyLock;
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Map, Value};
 
+use super::rendered::has_inexact_integer;
 use super::shape::Field;
 
 /// `false` if the application enables the `preserve_order` feature of `serde_json`.
@@ -28,6 +29,10 @@ impl<'a> Json<'a> {
     /// `text` must be valid JSON of limited depth, without duplicate fields.
     pub(crate) fn new(text: &'a str) -> Self {
         Self(text.trim_ascii())
+    }
+
+    pub(super) fn text(self) -> &'a str {
+        self.0
     }
 
     pub(super) fn is_null(self) -> bool {
@@ -76,13 +81,16 @@ impl<'a> Json<'a> {
     }
 }
 
-/// Writes the same text as a `Value` would.
+/// Writes the same text as a `Value` would, but rounds no integer.
 impl fmt::Display for Json<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(object) = self.object() {
             return write!(f, "{object}");
         }
         let Some(items) = self.array() else {
+            if !self.0.starts_with('"') && has_inexact_integer(self.0.as_bytes()) {
+                return f.write_str(self.0);
+            }
             return write!(f, "{}", self.shallow());
         };
         f.write_str("[")?;
@@ -170,11 +178,17 @@ mod tests {
         for text in [
             " null\n",
             "[ [ ] , { } ,\r\n\t[[true]], \"\" ]",
-            "[0,-0,1.50,1e2,-7,18446744073709551615,18446744073709551616]",
+            "[0,-0,1.50,1e2,-7,18446744073709551615]",
             r#"{ "b" : {"z":1,"":[2]} , "\u0061" : ",:]}\"\\", "é":"\ud83d\ude00\/" }"#,
         ] {
             let value: Value = serde_json::from_str(text).unwrap();
             assert_eq!(Json::new(text).to_string(), value.to_string());
         }
+    }
+
+    #[test]
+    fn integers_beyond_64_bits_are_exact() {
+        let text = "[18446744073709551616,-9223372036854775809]";
+        assert_eq!(Json::new(text).to_string(), text);
     }
 }

@@ -366,6 +366,7 @@ impl<'a> World<'a> {
                     plan: Bytes::new(),
                     context: None,
                     outsider: Caller::INTERNAL,
+                    is_from_client: false,
                     response: Arc::default(),
                 };
                 core.join(Box::new(PartCall { request, key: None }));

@@ -1,0 +1,57 @@
+//! Runs a type's own serde impls, between JSON and the named encoding.
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::wire::serde_info::{ReadJson, WriteJson};
+use crate::wire::{AlignedBuffer, NamedReader, Schema, SerdeError, SerdeProbe, Wire};
+
+impl<T: Schema + Serialize> SerdeProbe<T> {
+    /// `T` implements `Serialize`.
+    pub const WRITE: Option<WriteJson> = Some(write::<T>);
+}
+
+impl<T: Schema + DeserializeOwned> SerdeProbe<T> {
+    /// `T` implements `Deserialize`.
+    pub const READ: Option<ReadJson> = Some(read::<T>);
+}
+
+fn write<T: Schema + Serialize>(encoded: &[u8]) -> Result<String, String> {
+    let mut json = Ok(String::new());
+    // This process has just encoded the value, so the budget that protects against peers does not apply.
+    let decoded = NamedReader::read_stored(encoded, &mut |input| {
+        json = serde_json::to_string(&T::take(input)?);
+        Ok(())
+    });
+    decoded.map_err(|error| error.to_string())?;
+    json.map_err(|error| error.to_string())
+}
+
+fn read<T: Schema + DeserializeOwned>(json: &str) -> Result<AlignedBuffer, SerdeError> {
+    let mut input = serde_json::Deserializer::from_str(json);
+    let value: T = serde_path_to_error::deserialize(&mut input).map_err(located)?;
+    let mut encoded = AlignedBuffer::new();
+    match value.encode_named(None, &mut encoded) {
+        Ok(()) => Ok(encoded),
+        Err(error) => Err(SerdeError {
+            path: String::new(),
+            message: error.to_string(),
+        }),
+    }
+}
+
+fn located(error: serde_path_to_error::Error<serde_json::Error>) -> SerdeError {
+    let has_path = error.path().iter().next().is_some();
+    let path = if has_path {
+        error.path().to_string()
+    } else {
+        String::new()
+    };
+
+    // The position counts from the start of the value, and not from that of the request.
+    let error = error.into_inner();
+    let position = format!(" at line {} column {}", error.line(), error.column());
+    let text = error.to_string();
+    let message = text.strip_suffix(&position).unwrap_or(&text).to_owned();
+    SerdeError { path, message }
+}

@@ -1,0 +1,187 @@
+//! Decides which messages serde converts, and finds the declarations that have no effect otherwise.
+
+use super::Direction;
+use super::shape::{Shape, Shapes};
+use crate::wire::schema::Outline;
+use crate::wire::serde_info::SerdeOption;
+use crate::wire::{SerdeCode, WireType};
+
+/// The key of `#[message(serde = …)]`, whose value is `true` or `false`.
+const DECLARED: &str = "akt.follow";
+
+/// The options that change neither the JSON nor which values are accepted.
+const INERT: [&str; 4] = ["borrow", "bound", "crate", "expecting"];
+const ONLY_FOR_INPUT: [&str; 10] = [
+    "alias",
+    "default",
+    "deny_unknown_fields",
+    "deserialize_with",
+    "field_identifier",
+    "from",
+    "other",
+    "skip_deserializing",
+    "try_from",
+    "variant_identifier",
+];
+const ONLY_FOR_OUTPUT: [&str; 5] = [
+    "getter",
+    "into",
+    "serialize_with",
+    "skip_serializing",
+    "skip_serializing_if",
+];
+
+/// What a message declares about serde.
+#[derive(Debug)]
+pub(super) struct MessageSerde {
+    ty: WireType,
+    code: SerdeCode,
+    options: Vec<SerdeOption>,
+    declared: Option<bool>,
+}
+
+impl MessageSerde {
+    pub(super) fn new(ty: WireType, outline: &Outline) -> Self {
+        let options = outline.serde.options.clone();
+        let declared = options.iter().find(|option| option.key == DECLARED);
+        Self {
+            ty,
+            code: outline.serde.code,
+            declared: declared.map(|option| option.value == "true"),
+            options,
+        }
+    }
+}
+
+/// Returns `true` if the macro has seen that the impl for this direction is derived.
+pub(super) fn is_derived(options: &[SerdeOption], direction: Direction) -> bool {
+    let key = direction.choose("akt.derive.deserialize", "akt.derive.serialize");
+    options.iter().any(|option| option.key == key)
+}
+
+fn has_impl(code: SerdeCode, direction: Direction) -> bool {
+    match direction {
+        Direction::Input => code.read.is_some(),
+        Direction::Output => code.write.is_some(),
+    }
+}
+
+/// A message that is converted without its serde code, although that would give another result.
+pub(crate) struct IgnoredSerde {
+    pub(crate) rust_name: &'static str,
+    /// Such as ``"`skip_serializing` on `password`"``.
+    pub(crate) declarations: Vec<String>,
+    /// Whether serde is selected, but akt has not found the impl.
+    pub(crate) lacks_impl: bool,
+}
+
+impl Shapes {
+    /// Supplies the impls of a generic message.
+    pub(crate) fn add_serde_code(&mut self, code: SerdeCode) {
+        if code.read.is_some() || code.write.is_some() {
+            self.generic_code.insert(code.rust_name, code);
+        }
+    }
+
+    fn message_serde(&self, shape: &Shape) -> Option<&MessageSerde> {
+        match shape {
+            Shape::Message(index) => self.message(*index).serde.as_ref(),
+            _ => None,
+        }
+    }
+
+    fn known_code(&self, serde: &MessageSerde) -> SerdeCode {
+        let generic = self.generic_code.get(serde.code.rust_name);
+        generic.copied().unwrap_or(serde.code)
+    }
+
+    /// Returns the impls that convert this shape itself.
+    pub(super) fn serde_code(&self, shape: &Shape) -> SerdeCode {
+        // Operators must see what is stored.
+        match self.message_serde(shape) {
+            Some(serde)
+                if self.form == super::Form::Http
+                    && serde.declared.or(self.serde_by_default) == Some(true) =>
+            {
+                self.known_code(serde)
+            }
+            _ => SerdeCode::default(),
+        }
+    }
+
+    /// Returns the type of this shape itself, if serde converts it in this direction.
+    pub(crate) fn serde_type(&self, shape: &Shape, direction: Direction) -> Option<WireType> {
+        let serde = self.message_serde(shape)?;
+        has_impl(self.serde_code(shape), direction).then_some(serde.ty)
+    }
+
+    /// Returns `true` if serde converts the shape, or the content of its newtypes.
+    pub(crate) fn follows_serde(&self, shape: &Shape, direction: Direction) -> bool {
+        let resolved = self.resolve_for(shape, direction);
+        self.serde_type(resolved, direction).is_some()
+    }
+
+    /// Finds the messages in `roots` whose serde declarations have no effect, although nobody chose that.
+    pub(crate) fn ignored_serde(
+        &self,
+        roots: Vec<&Shape>,
+        direction: Direction,
+    ) -> Vec<IgnoredSerde> {
+        let mut found = Vec::new();
+        self.walk(roots, &mut |shape| {
+            if self.serde_type(shape, direction).is_some() {
+                return false;
+            }
+            let serde = self.message_serde(shape);
+            found.extend(serde.and_then(|serde| self.ignored_in(serde, direction)));
+            true
+        });
+        found
+    }
+
+    fn ignored_in(&self, serde: &MessageSerde, direction: Direction) -> Option<IgnoredSerde> {
+        let is_selected = match serde.declared.or(self.serde_by_default) {
+            Some(false) => return None,
+            choice => choice.is_some(),
+        };
+        let options = serde.options.iter();
+        let options = options.filter(|option| has_effect(option, direction));
+        let mut declarations: Vec<_> = options.map(describe).collect();
+
+        let name = direction.choose("Deserialize", "Serialize");
+        if is_derived(&serde.options, direction) {
+            // A plain derive matters only to a program that expects serde's JSON.
+            if is_selected {
+                declarations.push(format!("`derive({name})`"));
+            }
+        } else if has_impl(self.known_code(serde), direction) {
+            declarations.push(format!("`impl {name}`"));
+        }
+        (!declarations.is_empty()).then_some(IgnoredSerde {
+            rust_name: serde.code.rust_name,
+            declarations,
+            lacks_impl: is_selected,
+        })
+    }
+}
+
+fn has_effect(option: &SerdeOption, direction: Direction) -> bool {
+    let (key, side) = option.key.split_once('.').unwrap_or((option.key, ""));
+    let of_other_direction: &[&str] = match direction {
+        Direction::Input => &ONLY_FOR_OUTPUT,
+        Direction::Output => &ONLY_FOR_INPUT,
+    };
+    key != "akt"
+        && !INERT.contains(&key)
+        && !of_other_direction.contains(&key)
+        && side != direction.choose("serialize", "deserialize")
+}
+
+fn describe(option: &SerdeOption) -> String {
+    let key = option.key.split('.').next().unwrap_or_default();
+    match (option.variant, option.field) {
+        ("", "") => format!("`{key}`"),
+        (item, "") | ("", item) => format!("`{key}` on `{item}`"),
+        (variant, field) => format!("`{key}` on `{variant}.{field}`"),
+    }
+}

@@ -1,0 +1,305 @@
+//! A durable grain whose types were written for serde, on every way in and out of an API.
+
+use std::collections::BTreeMap;
+
+use akt::Defaults::{self, V1, V2};
+use akt::http::{Api, Json, Problem};
+use akt::node::NodeBuilder;
+use akt::prelude::*;
+use akt_tests::support::{Wait, Warnings};
+use axum::Router;
+use axum::routing::post;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::oracle::{Hex, Level, Page, Positive};
+use crate::http::client::{JSON, problem, reply};
+use crate::http::fixtures::{Server, bare, runtime};
+
+#[message]
+#[derive(Serialize, Deserialize, Clone, Default)]
+#[serde(rename_all = "camelCase")]
+struct User {
+    user_id: u64,
+    #[serde(skip_serializing)]
+    password_hash: String,
+    #[serde(skip_deserializing)]
+    role: String,
+}
+
+#[message]
+#[derive(Serialize, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+struct Id(u64);
+
+#[message]
+#[derive(Serialize)]
+#[serde(tag = "code", rename_all = "snake_case")]
+enum Refusal {
+    #[message(status = 402)]
+    NoFunds { missing: u64 },
+}
+
+#[message(serde)]
+#[derive(Serialize)]
+struct Always(u64);
+
+#[message(serde = false)]
+#[derive(Serialize)]
+#[serde(rename_all = "UPPERCASE")]
+struct Never {
+    id: u64,
+}
+
+#[message(codec = json)]
+#[derive(Serialize, Deserialize)]
+struct Sku(String);
+
+#[message(codec = json)]
+#[derive(Serialize, Deserialize)]
+struct Huge(u128);
+
+#[message(codec = json)]
+#[derive(Serialize, Deserialize, Default)]
+struct Coded {
+    #[serde(skip_serializing, default)]
+    secret: String,
+}
+
+#[grain(key = u8, name = "Roster", durable(events = User))]
+#[derive(Default)]
+struct Roster {
+    users: Vec<User>,
+}
+
+#[handlers]
+impl Roster {
+    #[handler(http)]
+    pub fn register(&self, user: User, ctx: &mut Ctx<Self>) {
+        ctx.emit(user);
+    }
+
+    #[handler(http(get))]
+    pub fn page(&self) -> Page<User> {
+        let items = self.users.clone();
+        Page { items }
+    }
+
+    #[handler]
+    pub fn secrets(&self) -> Vec<(String, String)> {
+        let users = self.users.iter().cloned();
+        users.map(|user| (user.password_hash, user.role)).collect()
+    }
+
+    #[handler(http)]
+    pub fn withdraw(&self, amounts: Vec<Positive>) -> Result<(), Refusal> {
+        let missing = amounts.len() as u64;
+        Err(Refusal::NoFunds { missing })
+    }
+
+    #[handler(http(get))]
+    pub fn chosen(&self) -> (Always, Never, Id) {
+        (Always(1), Never { id: 2 }, Id(3))
+    }
+
+    #[handler(http(get))]
+    pub fn find(
+        &self,
+        id: Id,
+        levels: Vec<Level>,
+        hex: Option<Hex>,
+    ) -> (Id, Vec<Level>, Option<Hex>) {
+        (id, levels, hex)
+    }
+
+    #[handler(http)]
+    pub fn keyed(&self, map: BTreeMap<Id, u8>) -> BTreeMap<Id, u8> {
+        map
+    }
+
+    #[handler(http(get))]
+    pub fn coded(&self, sku: Option<Sku>, huge: Huge) -> (String, Huge) {
+        (sku.map(|sku| sku.0).unwrap_or_default(), huge)
+    }
+
+    #[on(event)]
+    fn apply(&mut self, user: User) {
+        self.users.push(user);
+    }
+}
+
+async fn echo(user: Json<User>) -> Result<Json<User>, Problem> {
+    Ok(user)
+}
+
+type Setting = fn(Api) -> Api;
+
+fn node(defaults: Defaults) -> NodeBuilder {
+    bare().defaults(defaults).grain::<Roster>()
+}
+
+fn start(node: NodeBuilder, setting: Setting) -> Server {
+    let runtime = runtime();
+    let node = runtime.wait(node.start()).unwrap();
+    let api = Api::new(node.system()).grain::<Roster>().events::<Roster>();
+    let api = setting(api.public_route("/echo", post(echo))).public();
+    let outside = Router::new().route("/outside", post(echo));
+    Server::start(&runtime, node.system(), 0, api.merge(outside))
+}
+
+fn user() -> Value {
+    json!({ "userId": 7, "passwordHash": "h", "role": "admin" })
+}
+
+#[test]
+fn hidden_field_is_stored_and_never_served() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = format!("sqlite:{}", folder.path().join("users.db").display());
+    let server = start(node(V2).store(store.as_str()), |api| api);
+    let registered = server.post("/Roster/1/register", json!({ "user": user() }));
+    assert_eq!(registered.status, 204, "{registered:?}");
+    server.stop();
+
+    let server = start(node(V2).store(store.as_str()), |api| api);
+    let served = r#"{"userId":7,"role":""}"#;
+    let page = server.get("/Roster/1/page");
+    assert_eq!(page.body, format!(r#"{{"Items":[{served}]}}"#));
+    let mut events = server.begin("GET", "/Roster/1/events", &[], "").events();
+    assert!(events.next().unwrap().ends_with(served));
+    for route in ["/echo", "/outside"] {
+        assert_eq!(server.post(route, user()).body, served, "{route}");
+    }
+
+    let users = server.system.grain::<Roster>(1);
+    let secrets = server.runtime.wait(async { users.secrets().await });
+    assert_eq!(secrets.unwrap(), [("h".to_owned(), String::new())]);
+}
+
+#[test]
+fn refused_value_names_its_field_and_errors_keep_their_status() {
+    let server = start(node(V2), |api| api);
+    let refused = server.post("/Roster/1/withdraw", json!({ "amounts": [1, -500] }));
+    let refused = problem(&refused, 400, "invalid-input");
+    assert_eq!(refused["field"], "amounts[1]");
+    assert_eq!(refused["detail"], "`amounts[1]`: must be positive");
+
+    let nested = server.post("/Roster/1/register", json!({ "user": { "userId": "7" } }));
+    assert_eq!(
+        problem(&nested, 400, "invalid-input")["field"],
+        "user.userId"
+    );
+    assert_eq!(server.activations(), 0);
+
+    let failed = server.post("/Roster/1/withdraw", json!({ "amounts": [1] }));
+    let failed = problem(&failed, 402, "handler-error");
+    assert_eq!(failed["error"], json!({ "code": "no_funds", "missing": 1 }));
+}
+
+#[test]
+fn type_overrides_the_api_which_overrides_the_defaults() {
+    let cases: [(_, Setting, _); 4] = [
+        (V1, |api| api, false),
+        (V1, |api| api.follow_serde(true), true),
+        (V2, |api| api, true),
+        (V2, |api| api.follow_serde(false), false),
+    ];
+    for (defaults, setting, follows) in cases {
+        let server = start(node(defaults), setting);
+        let id = if follows { json!(3) } else { json!("3") };
+        assert_eq!(
+            reply(server.get("/Roster/1/chosen")),
+            json!([1, { "id": "2" }, id])
+        );
+        let status = if follows { 200 } else { 400 };
+        assert_eq!(server.post("/echo", user()).status, status);
+    }
+}
+
+#[test]
+fn queries_and_keys_have_the_plain_form() {
+    let server = start(node(V2), |api| api);
+    let found = server.get("/Roster/1/find?id=5&levels=high&levels=verylow&hex=10");
+    assert_eq!(found.body, r#"[5,["high","verylow"],"10"]"#);
+    assert_eq!(server.get("/Roster/1/find?id=5").body, "[5,[],null]");
+    let refused = server.get("/Roster/1/find?id=5&levels=High");
+    assert_eq!(
+        problem(&refused, 400, "invalid-input")["field"],
+        "levels[0]"
+    );
+
+    let map = json!({ "18446744073709551615": 1 });
+    assert_eq!(
+        reply(server.post("/Roster/1/keyed", json!({ "map": map }))),
+        map
+    );
+}
+
+#[test]
+fn json_codec_accepts_the_plain_form_and_is_exact() {
+    const HUGE: &str = "25000000000000000001";
+    let server = start(node(V1), |api| api);
+    let expected = |sku: &str| format!(r#"["{sku}",{HUGE}]"#);
+    for (given, sku) in [("ab", "ab"), ("12", "12"), ("%22ab%22", "ab"), ("null", "")] {
+        let response = server.get(&format!("/Roster/1/coded?huge={HUGE}&sku={given}"));
+        assert_eq!(response.body, expected(sku), "{given}");
+    }
+    for given in [r#""ab""#, r#"{"Some":"ab"}"#] {
+        let body = format!(r#"{{"sku":{given},"huge":{HUGE}}}"#);
+        let response = server.begin("POST", "/Roster/1/coded", &[JSON], &body);
+        assert_eq!(response.response().body, expected("ab"), "{given}");
+    }
+}
+
+#[tokio::test]
+async fn api_warns_of_each_ignored_declaration_unless_that_was_chosen() {
+    let warnings = Warnings::capture();
+    let warned = async |defaults, setting: Setting| {
+        let node = node(defaults).start().await.unwrap();
+        warnings.take();
+        let _router: Router = setting(Api::new(node.system()).grain::<Roster>()).public();
+        warnings.take()
+    };
+
+    let log = warned(V1, |api| api).await;
+    for expected in [
+        "`rename_all`, `skip_deserializing` on `role`\"",
+        "`rename_all`, `skip_serializing` on `password_hash`\"",
+        "`try_from`\"",
+        "`impl Deserialize`",
+        "`Defaults::V2`",
+    ] {
+        assert!(log.contains(expected), "{expected} is not in {log}");
+    }
+    for unaffected in ["::Id\"", "::Never\"", "::Always\""] {
+        assert!(!log.contains(unaffected), "{log}");
+    }
+    assert_eq!(warned(V1, |api| api.follow_serde(false)).await, "");
+    assert_eq!(warned(V2, |api| api).await, "");
+}
+
+#[actor(durable, name = "Keeper")]
+#[derive(Default)]
+struct Keeper {
+    coded: Coded,
+}
+
+#[handlers]
+impl Keeper {
+    #[handler]
+    pub fn keep(&mut self, secret: String) {
+        self.coded.secret = secret;
+    }
+}
+
+#[tokio::test]
+async fn storing_a_codec_that_loses_a_field_warns_once() {
+    let warnings = Warnings::capture();
+    let node = bare().start().await.unwrap();
+    let keeper = node.system().spawn(Keeper::default()).name("keeper");
+    let keeper = keeper.await.unwrap();
+    for secret in ["a", "b"] {
+        keeper.keep(secret.to_owned()).await.unwrap();
+    }
+    let log = warnings.take();
+    assert_eq!(log.matches("lost at a restart").count(), 1, "{log}");
+    assert!(log.contains("secret"), "{log}");
+}
