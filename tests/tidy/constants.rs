@@ -8,7 +8,24 @@ const ALLOWED: &[(&str, usize)] = &[
     ("akt/src/actor/macro_support/sync_probe.rs", 1),
     ("akt/src/actor/options.rs", 1),
     ("akt/src/actor/remoting/private.rs", 1),
-    ("akt/src/base/limits.rs", 345),
+    ("akt/src/base/limits/actors.rs", 24),
+    ("akt/src/base/limits/cluster.rs", 23),
+    ("akt/src/base/limits/delivery.rs", 18),
+    ("akt/src/base/limits/durable.rs", 26),
+    ("akt/src/base/limits/grains.rs", 18),
+    ("akt/src/base/limits/http.rs", 10),
+    ("akt/src/base/limits/mod.rs", 10),
+    ("akt/src/base/limits/patterns.rs", 26),
+    ("akt/src/base/limits/projections.rs", 20),
+    ("akt/src/base/limits/remote.rs", 46),
+    ("akt/src/base/limits/sagas.rs", 15),
+    ("akt/src/base/limits/services.rs", 32),
+    ("akt/src/base/limits/store.rs", 26),
+    ("akt/src/base/limits/streams.rs", 5),
+    ("akt/src/base/limits/system.rs", 22),
+    ("akt/src/base/limits/tasks.rs", 4),
+    ("akt/src/base/limits/telemetry.rs", 15),
+    ("akt/src/base/limits/testkit.rs", 5),
     ("akt/src/persistence/collections/field.rs", 2),
     ("akt/src/persistence/store/entries.rs", 1),
     ("akt/src/persistence/store/mod.rs", 1),
@@ -61,7 +78,10 @@ mod tests {
     #[test]
     fn new_public_constant_is_found() {
         let code = "pub const A: u8 = 1; pub(crate) const B: u8 = 2; pub const fn c() {}";
-        planted([("akt/src/a.rs", code), ("akt/src/base/limits.rs", code)])
-            .breaks(no_new_public_constants, [("akt/src/a.rs", "(1, limit 0)")]);
+        planted([
+            ("akt/src/a.rs", code),
+            ("akt/src/base/limits/http.rs", code),
+        ])
+        .breaks(no_new_public_constants, [("akt/src/a.rs", "(1, limit 0)")]);
     }
 }
