@@ -9,9 +9,11 @@ mod consul;
 mod dns;
 mod etcd;
 mod fake_http;
+#[cfg(target_os = "linux")]
 mod kubernetes;
 #[cfg(target_os = "linux")]
 mod manifests;
+#[cfg(target_os = "linux")]
 mod mdns;
 mod nats;
 pub mod server;

@@ -146,6 +146,7 @@ pub fn shell(script: &str) -> String {
 }
 
 /// Returns a shell command that runs the current test again, in new namespaces and in `role`.
+#[cfg(target_os = "linux")]
 pub fn rerun(unshare_flags: &str, role: &str) -> String {
     format!(
         "env AKT_TEST_ROLE={role} unshare {unshare_flags} '{}' --ignored --nocapture --exact {}",
@@ -155,6 +156,7 @@ pub fn rerun(unshare_flags: &str, role: &str) -> String {
 }
 
 /// Returns the role given to [`rerun`], or an empty string in the original process.
+#[cfg(target_os = "linux")]
 pub fn role() -> String {
     std::env::var("AKT_TEST_ROLE").unwrap_or_default()
 }
