@@ -1,5 +1,7 @@
 //! Versioned sets of default behavior.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 /// Selects a set of default behaviors, as an edition does for the Rust language.
 ///
 /// A program that selects none gets [`V1`](Self::V1), so upgrading akt never changes its behavior.
@@ -95,5 +97,20 @@ impl Defaults {
             times_out_local_grain_asks: since_v2,
             refuses_unknown_arguments: since_v2,
         }
+    }
+}
+
+/// Whether a system of this process has selected [`Switches::follows_serde`].
+static ANY_SYSTEM_FOLLOWS_SERDE: AtomicBool = AtomicBool::new(false);
+
+impl Switches {
+    /// Makes the switches of a system known to the code that cannot find its system.
+    pub(crate) fn announce(self) {
+        ANY_SYSTEM_FOLLOWS_SERDE.fetch_or(self.follows_serde, Ordering::Relaxed);
+    }
+
+    #[cfg(feature = "http")]
+    pub(crate) fn any_system_follows_serde() -> bool {
+        ANY_SYSTEM_FOLLOWS_SERDE.load(Ordering::Relaxed)
     }
 }

@@ -101,7 +101,7 @@ fn send<G: Grain>(
             let envelope = Envelope::Keyed {
                 method: method.id,
                 key: key.text.clone().into(),
-                body: key_alias::attach(&arguments, key.alias.as_deref()),
+                body: key_alias::attach(&arguments, &key.notes),
                 checks_arguments: true,
             };
             G::Protocol::from_inbound(Box::new(envelope.into_call(sink)))

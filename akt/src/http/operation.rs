@@ -16,6 +16,7 @@ use super::versions::Versions;
 use crate::actor::MessageContext;
 use crate::base::ordered::OrderedMap;
 use crate::grain::EarlyRefusal;
+use crate::persistence::key_alias::KeyNotes;
 use crate::system::ActorSystem;
 use crate::wire::json::{Fields, Integer, Shape};
 use crate::wire::{AlignedBuffer, GrainKey, KeyBytes, NamedError, Wire, check_input};
@@ -151,6 +152,16 @@ pub(super) enum Input {
     Value(Shape),
 }
 
+impl Input {
+    pub(super) fn shapes(&self) -> Vec<&Shape> {
+        match self {
+            Self::Arguments(arguments) => arguments.shapes().collect(),
+            #[cfg(feature = "saga")]
+            Self::Value(shape) => vec![shape],
+        }
+    }
+}
+
 pub(super) enum Output {
     Value(Shape),
     /// A value that may not exist yet.
@@ -198,8 +209,8 @@ pub(super) enum KeyUse {
 pub(super) struct StoredKey {
     /// Derived from the header as it was sent.
     pub(super) text: String,
-    /// Derived from the header without its quotes, if it has any.
-    pub(super) alias: Option<String>,
+    /// Their alias is derived from the header without its quotes, if it has any.
+    pub(super) notes: KeyNotes,
 }
 
 /// An authorized and validated request.

@@ -12,8 +12,8 @@ use super::unique_fields::UniqueFields;
 use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::{HTTP_IDEMPOTENCY_KEY_BYTES, HTTP_JSON_DEPTH};
-use crate::persistence::key_alias::HTTP_KEY_PREFIX;
-use crate::wire::json::{Fields, Json, Object};
+use crate::persistence::key_alias::{HTTP_KEY_PREFIX, KeyNotes};
+use crate::wire::json::{Fields, Json, Object, hex};
 
 pub(super) const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
 pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";
@@ -171,8 +171,17 @@ pub(super) fn idempotency_key(
         .and_then(|rest| rest.strip_suffix(b"\""));
     Ok(Some(StoredKey {
         text: scoped_key(key, caller),
-        alias: unquoted.map(|key| scoped_key(key, caller)),
+        notes: KeyNotes {
+            alias: unquoted.map(|key| scoped_key(key, caller)),
+            request: None,
+        },
     }))
+}
+
+/// Hashes a request's JSON, without its white space.
+pub(super) fn body_hash(body: Json<'_>) -> String {
+    let digest = ring::digest::digest(&SHA256, body.to_string().as_bytes());
+    hex(digest.as_ref())
 }
 
 /// Hashes a key with the user, so that nobody gets another's reply.

@@ -23,7 +23,7 @@ use super::versions::VERSIONS_PARAMETER;
 use super::{Api, client, events, handwritten, measures, middleware, query, request, socket};
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
-use crate::wire::json::{Json, Rendered, Shape};
+use crate::wire::json::{Direction, Json, Rendered, Shape};
 
 pub(super) static FINGERPRINT: HeaderName = HeaderName::from_static("akt-fingerprint");
 
@@ -329,6 +329,11 @@ impl Service {
         if is_post {
             idempotency_key =
                 request::idempotency_key(&parts.headers, operation.keys, &target.caller)?;
+        }
+        if let (Some(key), Some(body)) = (&mut idempotency_key, body)
+            && shapes.runs_serde(operation.input.shapes(), Direction::Input)
+        {
+            key.notes.request = Some(request::body_hash(body));
         }
         let client = Client::of(parts, &target.caller)?;
         Ok(Invocation {

@@ -17,6 +17,7 @@ use super::problem::{Class, Problem};
 use super::response::HandlerError;
 use crate::actor::AskError;
 use crate::base::time;
+use crate::persistence::key_alias::KeyNotes;
 use crate::saga::{
     KeyHash, Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, SignalError,
 };
@@ -197,7 +198,10 @@ async fn signal<S: Saga, T: SagaSignal>(
                     let name = stable_id(T::NAME);
                     let scoped = |key: String| format!("{key}/{name:x}");
                     let call = call.idempotency_key(scoped(key.text));
-                    let call = call.with_alias(key.alias.map(scoped));
+                    let call = call.with_notes(KeyNotes {
+                        alias: key.notes.alias.map(scoped),
+                        ..key.notes
+                    });
                     call.check_arguments().timeout(timeout)
                 }
                 None => call.timeout(timeout).into_future(),

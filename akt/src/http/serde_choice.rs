@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use parking_lot::Mutex;
 
 use super::Api;
-use super::operation::Input;
+use crate::base::defaults::Switches;
 use crate::system::ActorSystem;
 use crate::wire::WireType;
 use crate::wire::json::{Direction, Shape, Shapes};
@@ -39,11 +39,7 @@ impl Api {
         let mut outputs = Vec::new();
         for kind in self.kinds.values() {
             for operation in kind.operations.values() {
-                match &operation.input {
-                    Input::Arguments(arguments) => inputs.extend(arguments.shapes()),
-                    #[cfg(feature = "saga")]
-                    Input::Value(shape) => inputs.push(shape),
-                }
+                inputs.extend(operation.input.shapes());
                 outputs.push(operation.output.shape());
                 outputs.extend(&operation.error);
             }
@@ -74,13 +70,20 @@ impl RouteShape {
     /// Fails with the name of a part that has no JSON form.
     pub(super) fn of(ty: WireType, direction: Direction) -> Result<Self, &'static str> {
         /// An API does not know the types of its hand-written routes at startup, so each is reviewed when it is
-        /// first used. This has at most two entries for each type in the program.
-        static REVIEWED: Mutex<BTreeSet<(&str, Direction)>> = Mutex::new(BTreeSet::new());
+        /// first used. This has a few entries for each type in the program.
+        static REVIEWED: Mutex<BTreeSet<(&str, Direction, Option<bool>)>> =
+            Mutex::new(BTreeSet::new());
 
         let mut shapes = Shapes::default();
-        shapes.serde_by_default = SERDE_BY_DEFAULT.try_with(|choice| *choice).unwrap_or(None);
+        // Another server, or a spawned task, must not serve a field that the program's defaults hide.
+        let of_process = |_| Switches::any_system_follows_serde().then_some(true);
+        let of_request = SERDE_BY_DEFAULT.try_with(|choice| *choice);
+        shapes.serde_by_default = of_request.unwrap_or_else(of_process);
         let root = shapes.add(ty)?;
-        let is_first_use = REVIEWED.lock().insert((ty.rust_name, direction));
+        let is_first_use =
+            REVIEWED
+                .lock()
+                .insert((ty.rust_name, direction, shapes.serde_by_default));
         if is_first_use {
             warn_of_ignored(&shapes, vec![&root], direction);
         }

@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use super::operation::{Input, Operation};
+use super::operation::Operation;
 use crate::base::ordered::OrderedSet;
 use crate::wire::json::{Shape, Shapes};
 use crate::wire::stable_id;
@@ -36,11 +36,7 @@ impl Versions {
     pub(super) fn of_operation(shapes: &Shapes, operation: &Operation) -> Self {
         let mut roots = vec![operation.output.shape()];
         roots.extend(&operation.error);
-        match &operation.input {
-            Input::Arguments(arguments) => roots.extend(arguments.shapes()),
-            #[cfg(feature = "saga")]
-            Input::Value(shape) => roots.push(shape),
-        }
+        roots.extend(operation.input.shapes());
         Self::of(shapes, roots)
     }
 

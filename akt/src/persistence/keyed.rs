@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::format::{Envelope, check_idempotency_key};
-use super::key_alias;
+use super::key_alias::{self, KeyNotes};
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::target::{Activations, DefaultTimeout, OptionsSource};
 use crate::actor::remoting::loopback::Loopback;
@@ -46,7 +46,7 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
         let target = Keyed {
             actor: actor.clone(),
             key: Bytes::copy_from_slice(key.as_ref()),
-            alias: None,
+            notes: KeyNotes::default(),
             checks_arguments: false,
         };
         KeyedCall {
@@ -82,8 +82,8 @@ impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, 
     }
 
     #[cfg(all(feature = "http", feature = "saga"))]
-    pub(crate) fn with_alias(mut self, alias: Option<String>) -> Self {
-        self.target.alias = alias;
+    pub(crate) fn with_notes(mut self, notes: KeyNotes) -> Self {
+        self.target.notes = notes;
         self
     }
 
@@ -130,7 +130,7 @@ impl<P: WireProtocol, T, E> fmt::Debug for KeyedCall<P, T, E> {
 struct Keyed<P> {
     actor: ActorRef<P>,
     key: Bytes,
-    alias: Option<String>,
+    notes: KeyNotes,
     checks_arguments: bool,
 }
 
@@ -164,7 +164,7 @@ impl<P: WireProtocol> Keyed<P> {
         let envelope = Envelope::Keyed {
             method: call.method,
             key: self.key.clone(),
-            body: key_alias::attach(&call.body, self.alias.as_deref()),
+            body: key_alias::attach(&call.body, &self.notes),
             checks_arguments: self.checks_arguments,
         };
         Ok(P::from_inbound(Box::new(

@@ -128,6 +128,7 @@ impl ActorSystemBuilder {
     /// should select the latest.
     pub fn defaults(mut self, defaults: Defaults) -> Self {
         self.settings.switches = defaults.switches();
+        self.settings.switches.announce();
         self
     }
 

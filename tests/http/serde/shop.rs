@@ -1,6 +1,7 @@
 //! A durable grain whose types were written for serde, on every way in and out of an API.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use akt::Defaults::{self, V1, V2};
 use akt::http::{Api, Json, Problem};
@@ -8,6 +9,7 @@ use akt::node::NodeBuilder;
 use akt::prelude::*;
 use akt_tests::support::{Wait, Warnings};
 use axum::Router;
+use axum::response::IntoResponse;
 use axum::routing::post;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -37,6 +39,19 @@ struct Id(u64);
 enum Refusal {
     #[message(status = 402)]
     NoFunds { missing: u64 },
+}
+
+#[message]
+#[derive(Deserialize)]
+struct Draft {
+    #[serde(default = "next_number")]
+    number: u64,
+    title: String,
+}
+
+fn next_number() -> u64 {
+    static NEXT: AtomicU64 = AtomicU64::new(0);
+    NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
 #[message(serde)]
@@ -121,6 +136,11 @@ impl Roster {
         (sku.map(|sku| sku.0).unwrap_or_default(), huge)
     }
 
+    #[handler(http)]
+    pub fn submit(&self, draft: Draft) -> String {
+        format!("{} {}", draft.number, draft.title)
+    }
+
     #[on(event)]
     fn apply(&mut self, user: User) {
         self.users.push(user);
@@ -192,6 +212,25 @@ fn refused_value_names_its_field_and_errors_keep_their_status() {
     let failed = server.post("/Roster/1/withdraw", json!({ "amounts": [1] }));
     let failed = problem(&failed, 402, "handler-error");
     assert_eq!(failed["error"], json!({ "code": "no_funds", "missing": 1 }));
+}
+
+#[test]
+fn retry_is_compared_by_its_json() {
+    let server = start(node(V2), |api| api);
+    let submit = |title: &str| {
+        let body = json!({ "draft": { "title": title } });
+        server.post_with("/Roster/1/submit", &["Idempotency-Key: 1"], body)
+    };
+    assert_eq!(reply(submit("a")), reply(submit("a")));
+    problem(&submit("b"), 409, "key-reused");
+}
+
+#[tokio::test]
+async fn response_outside_of_a_request_follows_the_defaults_of_the_process() {
+    let _node = node(V2).start().await.unwrap();
+    let body = Json(User::default()).into_response().into_body();
+    let body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
+    assert_eq!(body, r#"{"userId":0,"role":""}"#);
 }
 
 #[test]

@@ -14,6 +14,7 @@ use crate::persistence::digest::Digest;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key};
 use crate::persistence::format::{SAGA_KEY_PREFIX, rejected};
+use crate::persistence::key_alias;
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 pub(super) fn admit_keyed(
@@ -23,6 +24,7 @@ pub(super) fn admit_keyed(
     mut call: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
+    let request = key_alias::request_digest(&text, &call.body);
     let mut core = entity.core();
     let Some(key) = core.key(entity.methods, call.method, text) else {
         drop(core);
@@ -38,8 +40,10 @@ pub(super) fn admit_keyed(
         Ok(earlier) => earlier,
         Err(error) => return refuse_keyed(entity, call, error),
     };
-    let canonical = entity.methods.canonical(call.method, &call.body);
-    let arguments = canonical.map(|canonical| Digest::new(key.handler.fingerprint, &canonical));
+    let arguments = request.or_else(|| {
+        let canonical = entity.methods.canonical(call.method, &call.body)?;
+        Some(Digest::new(key.handler.fingerprint, &canonical))
+    });
     let has_stable_order = || entity.methods.has_stable_order(call.method, &call.body);
     if let (Some(earlier), Some(arguments)) = (&earlier, &arguments)
         && let Some(first) = &earlier.record.arguments

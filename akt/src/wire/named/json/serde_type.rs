@@ -140,7 +140,7 @@ impl JsonType {
                 let length = outline.length.and_then(|length| length.try_into().ok());
                 Self::List(boxed(item), length)
             }
-            ("map" | "ordered map", [_, item]) => Self::Map(boxed(item)),
+            ("map" | "ordered map" | "listed map", [_, item]) => Self::Map(boxed(item)),
             ("tuple", parts) => Self::Tuple(parts.iter().copied().map(Self::of).collect()),
             ("result", [ok, err]) => Self::AnyOf(vec![
                 Self::open(vec![Property::required("Ok", Self::of(*ok))]),
@@ -265,7 +265,10 @@ impl Describer<'_> {
 
     fn message(&self) -> JsonType {
         let serde = &self.outline.serde;
-        if !is_derived(&serde.options, self.direction) || self.has("", "", "remote") {
+        // serde writes these two as akt does. No `#[message]` has described them.
+        let is_range = serde.code.rust_name.is_empty()
+            && matches!(&*self.outline.name, "Range" | "RangeInclusive");
+        if !(is_range || is_derived(&serde.options, self.direction)) || self.has("", "", "remote") {
             return JsonType::Unknown;
         }
         let (has_proxy, proxy) = match self.direction {

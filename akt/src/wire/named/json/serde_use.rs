@@ -121,6 +121,16 @@ impl Shapes {
         self.serde_type(resolved, direction).is_some()
     }
 
+    /// Returns `true` if serde converts a message at any depth of `roots`.
+    pub(crate) fn runs_serde(&self, roots: Vec<&Shape>, direction: Direction) -> bool {
+        let mut is_found = false;
+        self.walk(roots, &mut |shape| {
+            is_found |= self.serde_type(shape, direction).is_some();
+            !is_found
+        });
+        is_found
+    }
+
     /// Finds the messages in `roots` whose serde declarations have no effect, although nobody chose that.
     pub(crate) fn ignored_serde(
         &self,
