@@ -221,6 +221,19 @@ fn foreign_types_work_at_any_depth() {
 }
 
 #[test]
+fn values_under_serde_keys_keep_the_fields_that_serde_skips() {
+    #[message]
+    #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]
+    struct Login(#[serde(skip)] String, u8);
+
+    #[message]
+    #[derive(Debug, PartialEq)]
+    struct Logins(#[message(via(Month = serde))] BTreeMap<Month, Login>);
+
+    round_trip(&Logins([(Month(1), Login("hash".to_owned(), 1))].into()));
+}
+
+#[test]
 fn foreign_types_read_the_values_of_standard_ones() {
     #[message(name = "Links")]
     struct Before {

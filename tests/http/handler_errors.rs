@@ -199,7 +199,7 @@ fn foreign_types_have_the_json_of_serde() {
         1..2,
         "a".into(),
     );
-    let extras = json!((sizes, counts, range, &*text));
+    let extras = json!((sizes, Vec::from_iter(counts), range, &*text));
     let echo = |arguments| server.post("/Shop/1/echo", arguments);
     let response = echo(json!({ "extras": extras, "levels": ["WARN"], "size": "small" }));
     assert_eq!(reply(response), json!([extras, ["WARN"], "small"]));

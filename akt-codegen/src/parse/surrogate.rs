@@ -92,8 +92,10 @@ pub(crate) fn is_serde_option(ty: &Type, via: &[Via]) -> bool {
     matches!(peeled(ty), Type::Path(path) if is_named(path, &["Option"]) && uses_serde(ty, via))
 }
 
-/// Returns `true` for a type with `via(… = serde)`, for an option of one, and for a map or set with such
-/// keys. akt's own JSON for those would differ from serde's.
+/// Returns `true` for a type with `via(… = serde)`, and for an option or a set of one. akt's own JSON for
+/// those would differ from serde's.
+///
+/// A map is never written by serde as a whole, because its values would lose the fields that serde skips.
 fn uses_serde(ty: &Type, via: &[Via]) -> bool {
     let Type::Path(path) = peeled(ty) else {
         return false;
@@ -101,12 +103,22 @@ fn uses_serde(ty: &Type, via: &[Via]) -> bool {
     let follows_first = match way_of(path, via) {
         Some(Way::Serde) => return true,
         Some(Way::Alias(target)) => return uses_serde(target, &without(path, via)),
-        Some(Way::Map) => true,
-        Some(Way::Text | Way::List | Way::Set) => false,
-        None => is_named(path, &["Option", "BTreeMap", "BTreeSet"]) || hashed_parts(path).is_some(),
+        Some(Way::Text | Way::List | Way::Set | Way::Map) => false,
+        None => {
+            let is_hash_set = hashed_parts(path).is_some_and(|parts| parts.len() == 1);
+            is_named(path, &["Option", "BTreeSet"]) || is_hash_set
+        }
     };
     let first = arguments(path).first().copied();
     follows_first && first.is_some_and(|first| uses_serde(first, via))
+}
+
+/// Returns `true` for a map of the standard library whose keys serde writes. Their archived form can be
+/// neither hashed nor compared, so the map is written as a list of entries.
+fn has_serde_keys(path: &TypePath, via: &[Via]) -> bool {
+    let is_hash_map = hashed_parts(path).is_some_and(|parts| parts.len() == 2);
+    let key = arguments(path).first().copied();
+    (is_hash_map || is_named(path, &["BTreeMap"])) && key.is_some_and(|key| uses_serde(key, via))
 }
 
 fn way_of<'a>(path: &TypePath, via: &'a [Via]) -> Option<&'a Way> {
@@ -149,6 +161,7 @@ impl<'a> Search<'a> {
             Type::Path(path) if path.qself.is_some() => self.adapter(aliased_reply(path)?),
             Type::Path(path) if uses_serde(ty, via) => self.declared(path, &Way::Serde),
             Type::Path(path) if let Some(way) = way_of(path, via) => self.declared(path, way),
+            Type::Path(path) if has_serde_keys(path, via) => self.declared(path, &Way::Map),
             Type::Path(path) if self.is_candidate(path) => {
                 let probe = quote!(#akt::is_foreign!(#path));
                 self.probes.push(probe.clone());
