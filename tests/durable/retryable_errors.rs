@@ -97,6 +97,17 @@ impl Till {
     }
 
     #[handler]
+    pub fn pay_elsewhere(&mut self, amount: u64, reply: Reply<(), TillError>, ctx: &Ctx<Self>) {
+        self.paid.push(amount);
+        ctx.extension::<Outage>()
+            .unwrap()
+            .0
+            .store(1, Ordering::SeqCst);
+        let other = ctx.grain::<Self>(8);
+        other.pay(amount).reply_to(reply).tell().unwrap();
+    }
+
+    #[handler]
     pub fn store_calls(&self, ctx: &mut Ctx<Self>) {
         ctx.send_durable_or(ctx.grain::<Self>(1).pay(1), |me| me.pay(100));
         ctx.reminder("pay").once(secs(1), |me| me.pay(2));
@@ -221,10 +232,19 @@ async fn only_a_retryable_error_is_retried() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn deferred_error_does_not_release_a_committed_key() {
+async fn error_after_the_commit_is_not_retryable() {
     let (node, _) = host(&MemoryStore::new(), V2).await;
     let till = node.grain::<Till>(1);
-    assert_eq!(till.pay_later(1).await, down());
+    let result = till.pay_later(1).await;
+    assert!(
+        matches!(result, Err(AskError::ReplyNotSent(_))),
+        "{result:?}"
+    );
+    let result = till.pay_elsewhere(3).await;
+    assert!(
+        matches!(result, Err(AskError::ReplyNotSent(_))),
+        "{result:?}"
+    );
     for _ in 0..2 {
         let result = till.pay_later(2).idempotency_key("k").await;
         assert!(
@@ -232,7 +252,7 @@ async fn deferred_error_does_not_release_a_committed_key() {
             "{result:?}"
         );
     }
-    assert_eq!(till.paid().await, Ok(vec![1, 2]));
+    assert_eq!(till.paid().await, Ok(vec![1, 3, 2]));
 }
 
 #[tokio::test(start_paused = true)]

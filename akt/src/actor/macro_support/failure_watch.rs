@@ -130,13 +130,25 @@ fn log(method: &str, failure: &Failure) {
 
 impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for FailureWatch<T, E> {
     fn complete(self: Box<Self>, outcome: Outcome<T, E>) {
-        let Some(failure) = (self.find)(&outcome) else {
-            return self.reply.complete(outcome);
+        let fault = match ((self.find)(&outcome), outcome) {
+            (Some(failure), _) => {
+                log(self.method, &failure);
+                AskFault::from(failure)
+            }
+            // The actor to which the handler has forwarded the ask has logged it.
+            (None, Err(AskError::Unavailable(why))) => AskFault::Unavailable(why),
+            (None, outcome) => return self.reply.complete(outcome),
         };
-        log(self.method, &failure);
         #[cfg(feature = "persistence")]
-        let _exempt = self.ticket.as_ref().and_then(report_error);
-        self.reply.complete(Err(AskFault::from(failure).widen()));
+        let exempt = self.ticket.as_ref().map(report_error);
+        // The step has ended, so nothing undoes its changes, and a retry would repeat them.
+        #[cfg(feature = "persistence")]
+        if let (Some(None), AskFault::Unavailable(why)) = (&exempt, &fault) {
+            return self
+                .reply
+                .complete(Err(AskError::ReplyNotSent(why.clone())));
+        }
+        self.reply.complete(Err(fault.widen()));
     }
 
     /// `Ctx::is_abandoned` must stay `false` for a tell.
