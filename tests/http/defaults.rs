@@ -6,12 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use akt::Defaults::{self, V1, V2};
 use akt::http::Api;
 use akt::prelude::*;
+use akt::saga::{Saga, SagaCtx};
+use akt_tests::nodes::until;
 use akt_tests::support::Wait;
 use axum::Router;
 use serde_json::json;
 
 use crate::http::client::problem;
-use crate::http::fixtures::{Account, Server, api, authenticate, host, runtime};
+use crate::http::fixtures::{Account, Server, api, authenticate, bare, host, runtime};
 use crate::http::socket::fixtures::Board;
 
 type Setting = fn(Api) -> Api;
@@ -51,6 +53,34 @@ fn missing_saga_is_not_found() {
         server.post("/Review/3/start", json!({ "pages": 1 }));
         assert_eq!(approve(3).status, 204);
         assert_eq!(server.get("/Review/3/result").status, 200);
+    }
+}
+
+#[message]
+struct Doomed;
+
+impl Saga for Doomed {
+    const NAME: &'static str = "Doomed";
+    type Output = ();
+    type Error = String;
+
+    async fn run(self, _: &mut SagaCtx) -> Result<(), String> {
+        panic!("db.internal is down");
+    }
+}
+
+#[test]
+fn status_hides_why_a_saga_is_suspended() {
+    for (defaults, shows_reason) in [(V1, true), (V2, false)] {
+        let runtime = runtime();
+        let node = bare().saga::<Doomed>().defaults(defaults);
+        let node = runtime.wait(node.start()).unwrap();
+        let api = Api::new(node.system()).saga::<Doomed>().public();
+        let server = Server::start(&runtime, node.system(), 0, api);
+        server.post("/Doomed/1/start", json!({}));
+        let status = || server.get("/Doomed/1/status").body;
+        until("the saga is suspended", || status().contains("Suspended"));
+        assert_eq!(status().contains("db.internal"), shows_reason);
     }
 }
 

@@ -40,6 +40,11 @@ enum ShopError {
 
 type ShopResult<T> = Result<T, ShopError>;
 
+#[message]
+enum OrderError {
+    Shop(ShopError),
+}
+
 fn outcome(case: &str) -> ShopResult<u8> {
     match case {
         "funds" => Err(ShopError::NoFunds),
@@ -172,6 +177,13 @@ fn causes_are_not_sent() {
     let warnings = Warnings::capture();
     drop(Problem::from_error(outcome("io").unwrap_err()));
     assert!(warnings.take().contains(SECRET));
+}
+
+#[test]
+fn failure_inside_another_error_is_not_sent() {
+    let status = |case| Problem::from_error(OrderError::Shop(outcome(case).unwrap_err())).status();
+    assert_eq!(status("down"), 500);
+    assert_eq!(status("funds"), 422);
 }
 
 #[test]

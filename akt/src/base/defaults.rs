@@ -52,6 +52,8 @@ pub(crate) struct Switches {
     pub(crate) serves_only_existing_sagas: bool,
     /// An HTTP route responds with an error if its handler returns an `Err` through an alias of `Result`.
     pub(crate) serves_aliased_results: bool,
+    /// The status route does not say why a saga is suspended, which can quote an internal error.
+    pub(crate) hides_suspension_reasons: bool,
     /// The middleware of an HTTP API also applies to calls over its WebSocket.
     pub(crate) applies_middleware_to_sockets: bool,
     /// Server-sent events end when their caller loses access, also in an API without a WebSocket.
@@ -87,6 +89,7 @@ impl Defaults {
 
             serves_only_existing_sagas: since_v2,
             serves_aliased_results: since_v2,
+            hides_suspension_reasons: since_v2,
             applies_middleware_to_sockets: since_v2,
             rechecks_event_streams: since_v2,
             follows_serde: since_v2,

@@ -180,7 +180,13 @@ async fn status<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
     let ask = invocation
         .context
         .enter(|| saga.status().timeout(timeout).into_future());
-    encode(&ask.await?).map(Answer::Value)
+    let mut status = ask.await?;
+    if let SagaStatus::Suspended(reason) = &mut status
+        && invocation.system.switches().hides_suspension_reasons
+    {
+        "it waits for an operator".clone_into(reason);
+    }
+    encode(&status).map(Answer::Value)
 }
 
 async fn signal<S: Saga, T: SagaSignal>(

@@ -22,6 +22,7 @@ pub(super) fn after_put(model: &Message) -> TokenStream {
     if model.codec.is_some() {
         statements.extend(lost_fields(model));
     }
+    statements.extend(super::failure::marked(model));
     statements
 }
 

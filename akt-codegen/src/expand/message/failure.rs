@@ -37,3 +37,14 @@ pub(super) fn items(model: &Message) -> Option<TokenStream> {
         }
     })
 }
+
+/// Generates the statement of `put` that keeps such a variant from HTTP clients, wherever it is in an error.
+pub(super) fn marked(model: &Message) -> Option<TokenStream> {
+    let akt = &model.akt;
+    items(model)?;
+    Some(quote! {
+        if <Self as #akt::Schema>::failure(self).is_some() {
+            __out.mark_cause();
+        }
+    })
+}

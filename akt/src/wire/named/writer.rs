@@ -91,7 +91,8 @@ impl<'a> NamedWriter<'a> {
     }
 
     /// Records that the output contains an internal cause.
-    pub(crate) fn mark_cause(&mut self) {
+    #[doc(hidden)]
+    pub fn mark_cause(&mut self) {
         self.out.has_cause = true;
     }
 
