@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 use akt::Defaults;
 use akt::grain::GrainKind;
 use akt::node::{NodeBuilder, NodeError};
+use akt_tests::support::Warnings;
 
 use crate::durable::cluster::identity;
 use crate::durable::fixtures::*;
@@ -157,7 +158,9 @@ async fn kind_that_has_started_once_is_never_refused() {
     for first_start in [accepted, before_v2] {
         let store = store_with_a_balance().await;
         assert_starts(first_start(v2(&store).grain::<Wallet<Queue>>())).await;
+        let warnings = Warnings::capture();
         assert_starts(v2(&store).grain::<Wallet<Queue>>()).await;
+        assert!(warnings.take().contains("this kind has no data"));
     }
 }
 
