@@ -221,6 +221,7 @@ mod taking {
     #[handlers(part = Taking)]
     impl<I: Iterator<Item: Send>, const N: usize> Shelf<I, N> {
         #[handler]
+        #[allow(clippy::type_complexity)]
         pub fn take(&mut self, keeps: Box<dyn Fn(&I::Item) -> bool + Send>) -> Queue<I::Item> {
             self.0.by_ref().filter(keeps).take(N).collect()
         }

@@ -45,6 +45,10 @@ struct Standard {
 }
 
 #[message(name = "Standard")]
+#[allow(
+    clippy::box_collection,
+    reason = "it has the schema of an `Arc<String>`"
+)]
 struct Plain {
     numbers: (u64, i64, NonZeroU64),
     texts: (String, String, String, String),
@@ -352,7 +356,7 @@ async fn grain_takes_returns_and_stores_them() -> TestResult {
         let added = soon(add(url("a")).idempotency_key(round.to_string())).await?;
         assert_eq!(added, (2 * round, Some(url("a"))));
 
-        let parse = |text: &str| soon(crawler.parse(text.into()).idempotency_key(text.to_owned()));
+        let parse = |text: &str| soon(crawler.parse(text.into()).idempotency_key(text));
         assert_eq!(parse("7").await?, 7);
         let error = parse("x").await.unwrap_err().into_handler()?;
         assert_eq!(error.to_string(), "invalid digit found in string");

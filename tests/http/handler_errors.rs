@@ -89,6 +89,7 @@ impl Shop {
         Ok(outcome(&case)?)
     }
 
+    #[allow(clippy::type_complexity)]
     #[handler(http, via(Size = serde, Level = text))]
     pub fn echo(
         &self,

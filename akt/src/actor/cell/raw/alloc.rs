@@ -96,6 +96,15 @@ pub(crate) fn create<A: Actor>(actor: A, cell_init: CellInit) -> NonNull<Head<A:
     memory.cast()
 }
 
+#[inline]
+fn first_gate(is_open: bool) -> AtomicState {
+    if is_open {
+        AtomicState::new_open()
+    } else {
+        AtomicState::new()
+    }
+}
+
 /// Writes the parts of a cell that do not depend on its type.
 ///
 /// # Safety
@@ -120,12 +129,8 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
         ..
     } = cell_init;
     let may_passivate = idle.is_some();
-    let engine = Engine::new(
-        vtable,
-        bound.as_deref(),
-        observation.is_needed(),
-        may_passivate,
-    );
+    let is_observed = observation.is_needed();
+    let engine = Engine::new(vtable, bound.as_deref(), is_observed, may_passivate);
     let dependencies = options.as_ref().map(|options| options.dependencies.clone());
     let is_plain = factory.is_none() && options.is_none() && spawner.is_none() && handoff.is_none();
     let extras = if is_plain && !may_passivate {
@@ -149,11 +154,7 @@ unsafe fn init(cell: NonNull<Base>, vtable: &'static CellVTable, cell_init: Cell
             vtable: NonNull::from(vtable).cast(),
             home,
         },
-        gate: if begins {
-            AtomicState::new_open()
-        } else {
-            AtomicState::new()
-        },
+        gate: first_gate(begins),
         refs: AtomicUsize::new(3),
         system: Stack::new(),
         bound,
