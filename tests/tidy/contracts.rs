@@ -5,8 +5,8 @@ use crate::workspace::{File, Violation, Workspace};
 const LOCK: &str = "contracts.txt";
 
 /// Checks that each message, grain, remote actor and remote protocol next to a lock file is listed
-/// in it. A lock file applies by prefix: `examples/grains.contracts.txt` covers
-/// `examples/grains.rs`.
+/// in it. A lock file applies by prefix: `examples/distributed/grains.contracts.txt` covers
+/// `examples/distributed/grains.rs`.
 fn locks_are_complete(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
     for lock in &workspace.files {
@@ -114,12 +114,12 @@ mod tests {
         let tree = planted([
             ("examples/shop.contracts.txt", ""),
             ("examples/shop.rs", code),
-            ("examples/bank.rs", code),
+            ("examples/durable/bank.rs", code),
             ("tests/bank.rs", code),
         ]);
         tree.breaks(
             examples_have_locks,
-            [("examples/bank.rs:5:", "call `Ledger`")],
+            [("examples/durable/bank.rs:5:", "call `Ledger`")],
         );
     }
 

@@ -53,12 +53,12 @@ fn commands_are_given(workspace: &Workspace) -> Vec<Violation> {
 
 /// Checks that the README contains the `hello` example, without its header and lint attributes.
 fn the_program_is_the_example(workspace: &Workspace) -> Vec<Violation> {
-    let hello = ["examples/hello.rs", "examples/hello/main.rs"]
+    let hello = ["examples/local/hello.rs", "examples/hello/main.rs"]
         .into_iter()
         .find_map(|path| workspace.get(path));
     let Some(hello) = hello else {
         return vec![Violation::of(
-            "examples/hello.rs",
+            "examples/local/hello.rs",
             "the program of the README is missing",
         )];
     };
@@ -253,12 +253,12 @@ mod tests {
     fn a_program_that_drifted_is_found() {
         let hello = "//! Hello.\n\nuse akt;\nfn main() {}\n";
         let kept = planted([
-            ("examples/hello.rs", hello),
+            ("examples/local/hello.rs", hello),
             ("README.md", "```rust\nuse akt;\nfn main() {}\n```\n"),
         ]);
         kept.breaks(the_program_is_the_example, []);
         let short = planted([
-            ("examples/hello.rs", hello),
+            ("examples/local/hello.rs", hello),
             ("README.md", "```rust\nuse akt;\n```\n"),
         ]);
         short.breaks(
@@ -268,7 +268,7 @@ mod tests {
         let none = planted([("README.md", "```rust\n```\n")]);
         none.breaks(
             the_program_is_the_example,
-            [("examples/hello.rs:", "is missing")],
+            [("examples/local/hello.rs:", "is missing")],
         );
     }
 

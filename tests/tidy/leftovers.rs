@@ -69,7 +69,7 @@ fn tests_do_not_sleep(workspace: &Workspace) -> Vec<Violation> {
     // Everything in this file runs on the simulator's clock.
     for file in workspace
         .rust()
-        .filter(|file| file.path != "tests/simulation/consistency.rs")
+        .filter(|file| file.path != "tests/distributed/simulation/consistency.rs")
     {
         let code = file.code();
         if !code.contains("sleep") {

@@ -4,7 +4,7 @@ description: Installs the pinned toolchain, and what the scripts in `.ci` cannot
 runs:
   using: composite
   steps:
-    # `.ci/tools.sh` installs Consul, kube-apiserver and MongoDB with it.
+    # `.ci/lib/tools.sh` installs Consul, kube-apiserver and MongoDB with it.
     - uses: mamba-org/setup-micromamba@v2
     - name: Allow user namespaces, which the tests of networks and disks use
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

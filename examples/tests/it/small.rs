@@ -59,21 +59,24 @@ mod examples {
 
     #[test]
     fn hello_prints_expected_output() {
-        assert_eq!(printed(env!("CARGO_BIN_EXE_hello")), promised("hello.rs"));
+        assert_eq!(
+            printed(env!("CARGO_BIN_EXE_hello")),
+            promised("local/hello.rs")
+        );
     }
 
     #[test]
     fn streams_prints_expected_output() {
         assert_eq!(
             printed(env!("CARGO_BIN_EXE_streams")),
-            promised("streams.rs")
+            promised("local/streams.rs")
         );
     }
 
     #[test]
     fn hello_is_thirty_lines() {
-        let text =
-            fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("hello.rs")).unwrap();
+        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("local/hello.rs"))
+            .unwrap();
         let program = text.lines().skip_while(|line| !line.starts_with("use "));
         assert!(program.count() <= 30);
     }
@@ -81,77 +84,83 @@ mod examples {
     #[test]
     fn patterns_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_patterns"));
-        assert_eq!(printed, promised("patterns.rs"));
+        assert_eq!(printed, promised("local/patterns.rs"));
     }
 
     #[test]
     fn chat_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_chat"));
-        assert_eq!(printed, promised("chat.rs"));
+        assert_eq!(printed, promised("distributed/chat.rs"));
     }
 
     #[test]
     fn shopping_cart_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_shopping_cart"));
-        assert_eq!(printed, promised("shopping_cart.rs"));
+        assert_eq!(printed, promised("distributed/shopping_cart.rs"));
     }
 
     #[test]
     fn singleton_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_singleton"));
-        assert_eq!(printed, promised("singleton.rs"));
+        assert_eq!(printed, promised("distributed/singleton.rs"));
     }
 
     #[test]
     fn datacenters_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_datacenters"));
-        assert_eq!(printed, promised("datacenters.rs"));
+        assert_eq!(printed, promised("distributed/datacenters.rs"));
     }
 
     #[test]
     fn transactions_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_transactions"));
-        assert_eq!(printed, promised("transactions.rs"));
+        assert_eq!(printed, promised("durable/transactions.rs"));
     }
 
     #[test]
     fn saga_prints_expected_output() {
-        assert_eq!(printed(env!("CARGO_BIN_EXE_saga")), promised("saga.rs"));
+        assert_eq!(
+            printed(env!("CARGO_BIN_EXE_saga")),
+            promised("durable/saga.rs")
+        );
     }
 
     #[test]
     fn checkout_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_checkout"));
-        assert_eq!(printed, promised("checkout.rs"));
+        assert_eq!(printed, promised("durable/checkout.rs"));
     }
 
     #[test]
     fn simulation_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_simulation"));
-        assert_eq!(printed, promised("simulation.rs"));
+        assert_eq!(printed, promised("distributed/simulation.rs"));
     }
 
     #[test]
     fn routers_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_routers"));
-        assert_eq!(printed, promised("routers.rs"));
+        assert_eq!(printed, promised("local/routers.rs"));
     }
 
     #[test]
     fn protocols_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_protocols"));
-        assert_eq!(printed, promised("protocols.rs"));
+        assert_eq!(printed, promised("local/protocols.rs"));
     }
 
     #[test]
     fn testing_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_testing"));
-        assert_eq!(printed, promised("testing.rs"));
+        assert_eq!(printed, promised("local/testing.rs"));
     }
 
     #[test]
     fn remote_prints_expected_output() {
-        assert_eq!(printed(env!("CARGO_BIN_EXE_remote")), promised("remote.rs"));
+        assert_eq!(
+            printed(env!("CARGO_BIN_EXE_remote")),
+            promised("distributed/remote.rs")
+        );
     }
 
     #[test]
@@ -169,55 +178,55 @@ mod examples {
     #[test]
     fn reliable_delivery_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_reliable_delivery"));
-        assert_eq!(printed, promised("reliable_delivery.rs"));
+        assert_eq!(printed, promised("local/reliable_delivery.rs"));
     }
 
     #[test]
     fn hierarchy_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_hierarchy"));
-        assert_eq!(printed, promised("hierarchy.rs"));
+        assert_eq!(printed, promised("local/hierarchy.rs"));
     }
 
     #[test]
     fn supervision_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_supervision"));
-        assert_eq!(printed, promised("supervision.rs"));
+        assert_eq!(printed, promised("local/supervision.rs"));
     }
 
     #[test]
     fn behaviors_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_behaviors"));
-        assert_eq!(printed, promised("behaviors.rs"));
+        assert_eq!(printed, promised("local/behaviors.rs"));
     }
 
     #[test]
     fn stash_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_stash"));
-        assert_eq!(printed, promised("stash.rs"));
+        assert_eq!(printed, promised("local/stash.rs"));
     }
 
     #[test]
     fn timers_and_cron_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_timers_and_cron"));
-        assert_eq!(printed, promised("timers_and_cron.rs"));
+        assert_eq!(printed, promised("local/timers_and_cron.rs"));
     }
 
     #[test]
     fn pipe_and_breaker_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_pipe_and_breaker"));
-        assert_eq!(printed, promised("pipe_and_breaker.rs"));
+        assert_eq!(printed, promised("local/pipe_and_breaker.rs"));
     }
 
     #[test]
     fn reentrancy_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_reentrancy"));
-        assert_eq!(printed, promised("reentrancy.rs"));
+        assert_eq!(printed, promised("local/reentrancy.rs"));
     }
 
     #[test]
     fn grains_prints_expected_output_except_varying_numbers() {
         let printed = printed(env!("CARGO_BIN_EXE_grains"));
-        let promised = promised("grains.rs");
+        let promised = promised("distributed/grains.rs");
         assert_eq!(without_numbers(&printed), without_numbers(&promised));
         for line in promised.lines().filter(|line| line.starts_with("seat")) {
             assert!(printed.contains(line), "{printed}");
