@@ -84,6 +84,8 @@ mod probe_actor;
 mod scenario;
 #[cfg(feature = "cluster")]
 pub mod sim;
+#[cfg(feature = "persistence")]
+mod state_scenario;
 mod stepping;
 #[cfg(feature = "stream")]
 mod stream;
@@ -98,6 +100,8 @@ pub use mock::{Arguments, Expected, Mock, MockCall};
 pub use probe::Probe;
 #[cfg(feature = "persistence")]
 pub use scenario::{Scenario, ScenarioOutcome};
+#[cfg(feature = "persistence")]
+pub use state_scenario::{StateOutcome, StateScenario};
 #[cfg(feature = "stream")]
 pub use stream::{SinkProbe, SourceProbe};
 

@@ -5,18 +5,69 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::actor::{Actor, AskError, Call, WireProtocol};
+use crate::base::defaults::Defaults;
 use crate::persistence::store::{EntityId, Write};
 use crate::persistence::{Durable, EventSourced, MemoryStore, Store, format};
 use crate::system::ActorSystem;
 
+/// The store and the settings with which a scenario runs its actor.
+pub(super) struct Stage<A> {
+    pub(super) factory: Box<dyn Fn() -> A + Send>,
+    pub(super) key: Arc<dyn Any + Send + Sync>,
+    pub(super) defaults: Defaults,
+    pub(super) store: MemoryStore,
+}
+
+impl<A: Actor> Stage<A> {
+    pub(super) fn new(factory: impl Fn() -> A + Send + 'static) -> Self {
+        Self {
+            factory: Box::new(factory),
+            key: Arc::new(()),
+            defaults: Defaults::default(),
+            store: MemoryStore::without_retention(),
+        }
+    }
+
+    pub(super) fn entity() -> EntityId {
+        EntityId::new(A::Protocol::name().text, "/user/scenario")
+    }
+
+    /// Returns an empty write, to which a scenario adds what is given.
+    pub(super) fn first_write() -> Write {
+        Write::new(Self::entity(), 1, 0)
+    }
+
+    /// Stores `given`, and starts the actor from it. The borrow is exclusive because the factory
+    /// need not be `Sync`.
+    pub(super) async fn start(&mut self, given: Write) -> (ActorSystem, A::Ref) {
+        let activated = self.store.activate(vec![Self::entity()]).await;
+        activated
+            .and(self.store.commit(vec![given]).await)
+            .expect("failed to store the given data");
+
+        let system = ActorSystem::builder("scenario")
+            .defaults(self.defaults)
+            .store(self.store.clone())
+            .start()
+            .expect("failed to start a system");
+        let spawning = system
+            .spawn((self.factory)())
+            .name("scenario")
+            .identity(Arc::clone(&self.key))
+            .into_future();
+        let actor = spawning.await.expect("failed to start the actor");
+        (system, actor)
+    }
+}
+
 /// Tests one call to an event-sourced actor or grain, given its earlier events.
 ///
 /// The actor runs in its own system on a [`MemoryStore`], so its events are serialized and
-/// replayed as in production. The manual's persistence chapter has an example.
+/// replayed as in production. The manual's persistence chapter has an example. For an actor that
+/// stores its state, use [`StateScenario`](super::StateScenario).
 #[must_use = "a scenario does nothing until `when` is awaited"]
 pub struct Scenario<A: EventSourced> {
-    factory: Box<dyn Fn() -> A + Send>,
-    key: Arc<dyn Any + Send + Sync>,
+    stage: Stage<A>,
     given: Vec<A::Event>,
 }
 
@@ -35,15 +86,20 @@ impl<A: Actor + Durable + EventSourced> Scenario<A> {
     /// Creates a scenario whose initial state comes from `factory`.
     pub fn new(factory: impl Fn() -> A + Send + 'static) -> Self {
         Self {
-            factory: Box::new(factory),
-            key: Arc::new(()),
+            stage: Stage::new(factory),
             given: Vec::new(),
         }
     }
 
     /// Sets the value of `ctx.key()`.
     pub fn key(mut self, key: impl Any + Send + Sync) -> Self {
-        self.key = Arc::new(key);
+        self.stage.key = Arc::new(key);
+        self
+    }
+
+    /// Selects the version of the defaults, which decides whether an `Err` commits.
+    pub fn defaults(mut self, defaults: Defaults) -> Self {
+        self.stage.defaults = defaults;
         self
     }
 
@@ -61,40 +117,26 @@ impl<A: Actor + Durable + EventSourced> Scenario<A> {
         self,
         call: impl FnOnce(&A::Ref) -> Call<'_, A::Protocol, T, E>,
     ) -> ScenarioOutcome<A, T, E> {
-        let store = MemoryStore::without_retention();
-        let id = EntityId::new(A::Protocol::name().text, "/user/scenario");
+        let mut stage = self.stage;
         let given: Result<_, _> = self
             .given
             .into_iter()
             .map(|event| format::encode(&event))
             .collect();
-        let mut write = Write::new(id.clone(), 1, 0);
+        let mut write = Stage::<A>::first_write();
         write.events = given.expect("failed to serialize a given event");
         let given = write.events.len() as u64;
         write.last_event = given;
-        let activated = store.activate(vec![id.clone()]).await;
-        activated
-            .and(store.commit(vec![write]).await)
-            .expect("failed to store the given events");
-
-        let system = ActorSystem::builder("scenario")
-            .store(store.clone())
-            .start()
-            .expect("failed to start a system");
-        let spawning = system
-            .spawn((self.factory)())
-            .name("scenario")
-            .identity(self.key)
-            .into_future();
-        let actor = spawning.await.expect("failed to start the actor");
+        let (system, actor) = stage.start(write).await;
         let reply = call(&actor).await;
-        let stored = store
-            .events(&id, 0, usize::MAX)
-            .await
-            .expect("failed to read the events");
+        let stored = stage
+            .store
+            .events(&Stage::<A>::entity(), 0, usize::MAX)
+            .await;
+        let stored = stored.expect("failed to read the events");
         system.shutdown().await;
 
-        let mut state = (self.factory)();
+        let mut state = (stage.factory)();
         let mut events = Vec::new();
         system.enter(|| {
             for event in stored {

@@ -1,6 +1,7 @@
 //! Event sourcing.
 
-use akt::testkit::Scenario;
+use akt::Defaults;
+use akt::testkit::{Scenario, StateScenario};
 
 use crate::durable::fixtures::Change::{Deposited, Withdrawn};
 use crate::durable::fixtures::*;
@@ -89,6 +90,31 @@ async fn scenario_reports_events_reply_and_state() {
         .await
         .then_events([])
         .then_reply(Err("a is short".into()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn state_scenario_reports_the_reply_and_the_stored_state() {
+    let empty = || StateScenario::new(List::default).key("a".to_owned());
+    let given = || {
+        empty().given(List {
+            items: vec![1],
+            ..List::default()
+        })
+    };
+    given()
+        .when(|list| list.push(2))
+        .await
+        .then_reply(Ok(2))
+        .then_state(|list| assert_eq!(list.items, [1, 2]));
+    empty().when(|list| list.items()).await.then_no_state();
+    for (defaults, items) in [(Defaults::V1, vec![1, 2]), (Defaults::V2, vec![1])] {
+        given()
+            .defaults(defaults)
+            .when(|list| list.push_and_err(2))
+            .await
+            .then_reply(Err("no".into()))
+            .then_state(|list| assert_eq!(list.items, items));
+    }
 }
 
 #[tokio::test(start_paused = true)]
