@@ -345,7 +345,8 @@ impl NodeBuilder {
                 grains.check_store().await?;
                 // Before any grain can write, so that retention keeps its events.
                 #[cfg(feature = "persistence")]
-                let projections = super::projection::register(self.projections, &cluster).await?;
+                let projections =
+                    crate::projection::Definition::register_all(self.projections, &cluster).await?;
                 let grains = grains.start()?;
                 let within = limits::GRAIN_HANDOFF_TIMEOUT;
                 time::within(within, grains.ready())

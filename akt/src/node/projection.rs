@@ -1,16 +1,13 @@
 //! The projections of a [`Node`].
 
-use crate::cluster::Cluster;
 use crate::node::{Node, NodeBuilder};
-use crate::projection::{
-    Definition, Projection, ProjectionError, ProjectionHandle, Projections, Registered,
-};
+use crate::projection::{Projection, ProjectionHandle, Projections};
 use crate::wire::GrainKey;
 
 impl NodeBuilder {
     /// Runs a projection. The nodes that run it divide its slices among them.
     pub fn projection<K: GrainKey, T: 'static>(mut self, projection: Projection<K, T>) -> Self {
-        self.projections.push(projection.into_definition());
+        self.projections.extend(projection.into_definitions());
         self
     }
 }
@@ -26,15 +23,4 @@ impl Node {
     pub fn projections(&self) -> Projections {
         Projections::of(self.cluster())
     }
-}
-
-pub(super) async fn register(
-    definitions: Vec<Definition>,
-    cluster: &Cluster,
-) -> Result<Vec<Registered>, ProjectionError> {
-    let mut all = Vec::new();
-    for definition in definitions {
-        all.push(definition.register(cluster).await?);
-    }
-    Ok(all)
 }

@@ -5,8 +5,12 @@ use std::time::Duration;
 
 use futures_util::{FutureExt, TryFutureExt};
 
-use super::handler::{Closures, Definition, Failure, Options, Started, Work};
-use super::{BoxError, Event, Feed, ProjectionError, ProjectionHandle, SkippedEvent, Transaction};
+use super::handler::{Closures, Definition, Failure, Handler, Options, Started, Work, intern};
+use super::parts::SEPARATOR;
+use super::{
+    BoxError, Event, Feed, ProjectionError, ProjectionHandle, Projections, SkippedEvent,
+    Transaction,
+};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{PROJECTION_BACKOFF_MAX, PROJECTION_BACKOFF_MIN, PROJECTION_TIMEOUT};
 use crate::cluster::Cluster;
@@ -50,6 +54,11 @@ pub enum OnError {
 #[must_use = "a projection does nothing until it is added to a node"]
 pub struct Projection<K, T> {
     pub(super) options: Options,
+    /// The options of each feed after the first.
+    parts: Vec<Options>,
+    /// The handler of each feed before the last.
+    earlier: Vec<Box<dyn Handler>>,
+    /// The handler of the last feed.
     closures: Closures<K, T>,
 }
 
@@ -120,6 +129,67 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
         projection
     }
 
+    /// Adds a feed whose handler is like that of [`sql`](Self::sql), so that one output can be built from
+    /// several kinds.
+    ///
+    /// The feed is a *part* of the projection, and its offsets are stored under the name `projection/part`.
+    /// All feeds share the setup, the options and the commands of the [`ProjectionHandle`]. Only
+    /// [`filter`](Self::filter) and [`dead_letter`](Self::dead_letter) apply to the feed that they follow.
+    /// The events of different feeds arrive in no particular order. Give each feed another kind, because two
+    /// feeds of one kind would give an event the same [idempotency key](Event::idempotency_key).
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: AccountWithEvents, Loan: AccountWithEvents>() -> Outcome {
+    /// use akt::projection::{Feed, Projection};
+    ///
+    /// let ledger = Projection::sql("ledger", Feed::events::<Account>(), |event, sql| {
+    ///     sql.execute("INSERT INTO ledger VALUES ('account', $1)", (event.value,));
+    ///     Ok(())
+    /// })
+    /// .and_sql("loans", Feed::events::<Loan>(), |event, sql| {
+    ///     sql.execute("INSERT INTO ledger VALUES ('loan', $1)", (event.value,));
+    ///     Ok(())
+    /// })
+    /// .setup_sql(["CREATE TABLE IF NOT EXISTS ledger (source TEXT, cents BIGINT)", "DELETE FROM ledger"]);
+    /// # Ok(()) }
+    /// ```
+    pub fn and_sql<L: GrainKey, U: 'static>(
+        self,
+        part: &'static str,
+        feed: Feed<L, U>,
+        handler: impl Fn(Event<L, U>, &mut Transaction) -> Result<(), BoxError> + Send + Sync + 'static,
+    ) -> Projection<L, U> {
+        self.with_part(Projection::sql(part, feed, handler))
+    }
+
+    /// Like [`and_sql`](Self::and_sql), with a handler like that of [`new`](Self::new).
+    pub fn and<L: GrainKey, U: 'static, F>(
+        self,
+        part: &'static str,
+        feed: Feed<L, U>,
+        handler: impl Fn(Event<L, U>, ActorSystem) -> F + Send + Sync + 'static,
+    ) -> Projection<L, U>
+    where
+        F: Future<Output = Result<(), BoxError>> + Send + 'static,
+    {
+        self.with_part(Projection::new(part, feed, handler))
+    }
+
+    fn with_part<L, U>(mut self, part: Projection<L, U>) -> Projection<L, U> {
+        // The root decides whether the whole output can be rebuilt after an import.
+        self.options.uses_sql |= part.options.uses_sql;
+        self.options.is_exactly_once &= part.options.is_exactly_once;
+        self.parts.push(part.options);
+        self.earlier.push(Box::new(self.closures));
+        Projection {
+            options: self.options,
+            parts: self.parts,
+            earlier: self.earlier,
+            closures: part.closures,
+        }
+    }
+
     pub(super) fn with(
         name: &'static str,
         feed: Feed<K, T>,
@@ -128,6 +198,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
         Self {
             options: Options {
                 name,
+                root: None,
                 kind: feed.kind,
                 reads_states: feed.reads_states,
                 durable: feed.durable,
@@ -143,6 +214,8 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
                 setup_sql: Vec::new(),
                 on_resume: None,
             },
+            parts: Vec::new(),
+            earlier: Vec::new(),
             closures: Closures {
                 feed,
                 handle: Box::new(handle),
@@ -246,16 +319,37 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     /// # Errors
     /// Fails if the name is invalid or taken, or if the store fails or lacks SQL that is needed.
     pub async fn start(self, cluster: &Cluster) -> Result<ProjectionHandle, ProjectionError> {
-        let registered = self.into_definition().register(cluster).await?;
-        registered.start()
+        let name = self.options.name;
+        for registered in Definition::register_all(self.into_definitions(), cluster).await? {
+            registered.start()?;
+        }
+        Ok(Projections::of(cluster).get(name))
     }
 
-    pub(crate) fn into_definition(self) -> Definition {
-        Definition {
-            options: self.options,
-            handler: Box::new(self.closures),
-        }
+    /// Returns the definition of each feed, beginning with the root.
+    pub(crate) fn into_definitions(mut self) -> Vec<Definition> {
+        self.earlier.push(Box::new(self.closures));
+        definitions(self.options, self.parts, self.earlier)
     }
+}
+
+fn definitions(
+    root: Options,
+    mut parts: Vec<Options>,
+    handlers: Vec<Box<dyn Handler>>,
+) -> Vec<Definition> {
+    for part in &mut parts {
+        part.name = intern(format!("{}{SEPARATOR}{}", root.name, part.name));
+        part.root = Some(root.name);
+        part.on_error = root.on_error;
+        part.backoff = root.backoff;
+        part.timeout = root.timeout;
+        part.starts_at_end = root.starts_at_end;
+        part.uses_sql = root.uses_sql;
+    }
+    let all = std::iter::once(root).chain(parts).zip(handlers);
+    all.map(|(options, handler)| Definition { options, handler })
+        .collect()
 }
 
 impl<K, T> fmt::Debug for Projection<K, T> {

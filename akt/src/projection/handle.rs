@@ -9,7 +9,9 @@ use super::build::{Build, Generation};
 use super::feed::system_time;
 use super::record::{Control, Mode, Record};
 use super::service::{Service, is_valid_name, purge};
-use super::{LastError, Parameters, ProjectionError, State, Status, Value, history, page, seek};
+use super::{
+    LastError, Parameters, ProjectionError, State, Status, Value, history, page, parts, seek,
+};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
@@ -32,6 +34,9 @@ pub struct Projections {
 /// The methods fail with [`ProjectionError::NotFound`] if it was never started, and with
 /// [`ProjectionError::Store`] if the store fails. Their effects are stored, so they apply to all
 /// nodes and survive restarts.
+///
+/// The handle of a projection with [several feeds](super::Projection::and_sql) covers all of them. That of
+/// `projection/part` covers one feed, except that a rebuild always applies to the whole projection.
 ///
 /// ```
 /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
@@ -76,7 +81,8 @@ impl Projections {
         }
     }
 
-    /// Returns the status of each projection, ordered by name.
+    /// Returns the status of each projection, ordered by name. Each [part](super::Projection::and_sql) has its
+    /// own entry.
     ///
     /// # Errors
     /// Fails if the store does.
@@ -142,7 +148,7 @@ impl Projections {
     }
 
     /// Returns the number of slices that each live runner owns, by name.
-    fn owners(&self, record: &Record) -> BTreeMap<String, usize> {
+    pub(super) fn owners(&self, record: &Record) -> BTreeMap<String, usize> {
         let runners = self.runners(record);
         let mut owners = BTreeMap::new();
         for id in record.control.owners.values() {
@@ -212,7 +218,11 @@ impl ProjectionHandle {
     /// See [`ProjectionHandle`].
     pub async fn status(&self) -> Result<Status, ProjectionError> {
         let store = self.all.store().await?;
-        Ok(self.all.status(&*store, self.load(&*store).await?).await?)
+        let mut status = self.all.status(&*store, self.load(&*store).await?).await?;
+        for part in Record::load_parts(&*store, &self.name).await? {
+            parts::add_status(&mut status, self.all.status(&*store, part).await?);
+        }
+        Ok(status)
     }
 
     /// Waits until the projection has handled all events that were committed before the call.
@@ -225,6 +235,16 @@ impl ProjectionHandle {
     /// # Errors
     /// Also fails if the projection halts first.
     pub async fn caught_up(&self) -> Result<(), ProjectionError> {
+        // The root is first, because a part still has the offsets of the previous build until the setup.
+        self.feed_caught_up().await?;
+        let store = self.all.store().await?;
+        for part in poll(|| async { Ok(Some(self.parts(&*store).await?)) }).await? {
+            part.feed_caught_up().await?;
+        }
+        Ok(())
+    }
+
+    async fn feed_caught_up(&self) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
         let read_heads = || async {
             let record = self.load(&*store).await?;
@@ -271,7 +291,10 @@ impl ProjectionHandle {
         poll(|| async {
             let record = self.load(&*store).await?;
             let is_resumed = record.control.mode == Mode::Running;
-            Ok((is_resumed || self.all.owners(&record).is_empty()).then_some(()))
+            let parts = Record::load_parts(&*store, &self.name).await?;
+            let mut feeds = parts.iter().chain([&record]);
+            let is_idle = feeds.all(|feed| self.all.owners(feed).is_empty());
+            Ok((is_resumed || is_idle).then_some(()))
         })
         .await
     }
@@ -329,28 +352,19 @@ impl ProjectionHandle {
     /// Repeat it then, because resuming may rebuild from the start.
     pub async fn rebuild_from(&self, time: SystemTime) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
-        let kind = self.load(&*store).await?.kind;
+        let root = self.root();
+        let kind = root.load(&*store).await?.kind;
         let offsets = seek::offsets_at(&*store, &kind, time).await;
         let offsets = offsets.map_err(StoreError::unwritten)?;
         self.warn_if_unversioned();
         // One write cannot both replace the data and set offsets, so the projection stays paused
         // in between. It starts over if another command intervenes.
         loop {
-            let record = self.load(&*store).await?;
-            let mut control = rebuilt(&record);
-            control.mode = Mode::Paused;
-            if let Some(build) = &mut control.build {
-                build.needs_backfill = false;
-            }
-            let data = control.encode()?;
-            let change = ProjectionChange::Update {
-                data,
-                rewinds: true,
-            };
-            if record.save(&*store, change, Vec::new()).await? == SaveOutcome::Committed
-                && self
-                    .start_at(&*store, control.generation(), &offsets)
-                    .await?
+            let record = root.load(&*store).await?;
+            let generation = Generation::replacing(record.version);
+            if rewind_paused(&*store, &record, generation).await?
+                && root.start_parts_at(&*store, generation, time).await?
+                && root.start_at(&*store, generation, &offsets).await?
             {
                 Service::of(self.all.cluster.system())
                     .signal
@@ -358,6 +372,35 @@ impl ProjectionHandle {
                 return Ok(());
             }
         }
+    }
+
+    /// Moves each part to `time` in the paused build of this root. Returns `false` if the build was
+    /// replaced or resumed first.
+    async fn start_parts_at(
+        &self,
+        store: &dyn Store,
+        generation: Generation,
+        time: SystemTime,
+    ) -> Result<bool, ProjectionError> {
+        for part in self.parts(store).await? {
+            let kind = part.load(store).await?.kind;
+            let offsets = seek::offsets_at(store, &kind, time).await;
+            let offsets = offsets.map_err(StoreError::unwritten)?;
+            loop {
+                // As in `parts::align`, the root must be read after the part.
+                let record = part.load(store).await?;
+                if !is_paused_before_setup(&self.load(store).await?.control, generation) {
+                    return Ok(false);
+                }
+                if rewind_paused(store, &record, generation).await? {
+                    break;
+                }
+            }
+            if !part.start_at(store, generation, &offsets).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Without versions, a rebuild cannot tell whether the members run the same code.
@@ -382,10 +425,7 @@ impl ProjectionHandle {
         loop {
             let record = self.load(store).await?;
             let mut control = record.control.clone();
-            if control.generation() != generation
-                || control.mode != Mode::Paused
-                || control.is_set_up
-            {
+            if !is_paused_before_setup(&control, generation) {
                 return Ok(false);
             }
             let skipped = page::unread(&record.offsets, offsets);
@@ -423,41 +463,81 @@ impl ProjectionHandle {
     /// Stores a command's effect, without waiting for the runners.
     pub(crate) async fn send(&self, command: Command) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
-        if matches!(command, Command::Rebuild | Command::ForceRebuild) {
-            self.warn_if_unversioned();
+        let store = &*store;
+        match command {
+            Command::Rebuild | Command::ForceRebuild => {
+                let root = self.root();
+                self.warn_if_unversioned();
+                if command == Command::Rebuild {
+                    root.check_history(store).await?;
+                }
+                root.apply(store, command).await?;
+                // The runners would do this too, but until then a part would report its old state.
+                parts::align_all(store, &root.name).await?;
+            }
+            Command::Skip => {
+                let mut has_skipped = false;
+                for feed in self.parts(store).await?.iter().chain([self]) {
+                    match feed.apply(store, command).await {
+                        Ok(()) => has_skipped = true,
+                        Err(ProjectionError::NothingToSkip(_)) => {}
+                        Err(error) => return Err(error),
+                    }
+                }
+                if !has_skipped {
+                    return Err(ProjectionError::NothingToSkip(self.name.clone()));
+                }
+            }
+            Command::Pause | Command::Resume | Command::Remove => {
+                // A member that runs a part also runs its root, so a refused removal changes nothing.
+                self.change(&self.load(store).await?, command)?;
+                for part in self.parts(store).await? {
+                    part.apply(store, command).await?;
+                }
+                self.apply(store, command).await?;
+            }
         }
-        if command == Command::Rebuild {
-            self.check_history(&*store).await?;
-        }
+        Ok(())
+    }
+
+    /// Applies a command to the one record that has this handle's name.
+    async fn apply(&self, store: &dyn Store, command: Command) -> Result<(), ProjectionError> {
         // A conflict means that the record has changed, so the command is applied to it anew.
         loop {
-            let record = self.load(&*store).await?;
+            let record = self.load(store).await?;
             let change = self.change(&record, command)?;
-            if record.save(&*store, change, Vec::new()).await? == SaveOutcome::Committed {
+            if record.save(store, change, Vec::new()).await? == SaveOutcome::Committed {
                 let service = Service::of(self.all.cluster.system());
                 service.signal.send_replace(());
                 if command == Command::Remove {
-                    purge(&*store, &record.kind).await?;
+                    purge(store, &record.kind).await?;
                 }
                 return Ok(());
             }
         }
     }
 
-    /// Refuses expired events too, because they may be purged before the offsets are rewound. If the
-    /// first deletion falls between this check and the rewind, the setup reports it.
+    /// If the first deletion falls between this check and the rewind, the setup reports it.
     async fn check_history(&self, store: &dyn Store) -> Result<(), ProjectionError> {
-        let Record {
-            name,
-            kind,
-            control,
-            ..
-        } = self.load(store).await?;
-        let reads_states = control.build.is_some_and(|build| build.reads_states);
-        if reads_states || history::of_kind(store, &kind).await? == History::Complete {
-            return Ok(());
+        let mut feeds = vec![self.load(store).await?];
+        feeds.extend(Record::load_parts(store, &self.name).await?);
+        for feed in feeds {
+            if !feed.has_history(store).await? {
+                let name = self.name.clone();
+                let kind = feed.kind;
+                return Err(ProjectionError::HistoryDeleted { name, kind });
+            }
         }
-        Err(ProjectionError::HistoryDeleted { name, kind })
+        Ok(())
+    }
+
+    fn root(&self) -> Self {
+        self.all.get(parts::root_name(&self.name))
+    }
+
+    async fn parts(&self, store: &dyn Store) -> Result<Vec<Self>, StoreError> {
+        let parts = Record::load_parts(store, &self.name).await?.into_iter();
+        Ok(parts.map(|part| self.all.get(part.name)).collect())
     }
 
     fn change(
@@ -503,15 +583,41 @@ impl ProjectionHandle {
 /// Returns the data of a new build. The owners stay, so that the setup waits until they have
 /// finished their batches.
 pub(super) fn rebuilt(record: &Record) -> Control {
+    rebuilt_as(record, Generation::replacing(record.version))
+}
+
+pub(super) fn rebuilt_as(record: &Record, generation: Generation) -> Control {
     let control = &record.control;
     let reads_states = control.build.is_some_and(|build| build.reads_states);
-    let build = Build::from_start(Generation::replacing(record.version), reads_states);
+    let build = Build::from_start(generation, reads_states);
     Control {
         build: Some(build),
         runners: control.runners.clone(),
         owners: control.owners.clone(),
         ..Control::default()
     }
+}
+
+/// Begins a paused build that needs no backfill. Returns `false` if the record has changed meanwhile.
+async fn rewind_paused(
+    store: &dyn Store,
+    record: &Record,
+    generation: Generation,
+) -> Result<bool, StoreError> {
+    let mut control = rebuilt_as(record, generation);
+    control.mode = Mode::Paused;
+    if let Some(build) = &mut control.build {
+        build.needs_backfill = false;
+    }
+    let change = ProjectionChange::Update {
+        data: control.encode()?,
+        rewinds: true,
+    };
+    Ok(record.save(store, change, Vec::new()).await? == SaveOutcome::Committed)
+}
+
+fn is_paused_before_setup(control: &Control, generation: Generation) -> bool {
+    control.generation() == generation && control.mode == Mode::Paused && !control.is_set_up
 }
 
 /// Repeats `check` until it returns a value or an error that is not transient.

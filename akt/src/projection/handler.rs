@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 
 use super::build::Generation;
 use super::{Event, Feed, OnError};
 use crate::base::backoff::Backoff;
+use crate::base::ordered::OrderedSet;
 use crate::base::{panic, time};
 use crate::persistence::store::{self, EntityId, Parameters, Statement};
 use crate::persistence::{DurableOptions, format};
@@ -165,7 +167,10 @@ impl<K: GrainKey, T> Handler for Closures<K, T> {
 }
 
 pub(super) struct Options {
+    /// The name of the record, which is `projection/part` for a part.
     pub(super) name: &'static str,
+    /// The projection that this is a [part](super::parts) of.
+    pub(super) root: Option<&'static str>,
     pub(super) kind: &'static str,
     pub(super) reads_states: bool,
     /// The kind's options, if the feed has state changes.
@@ -184,7 +189,19 @@ pub(super) struct Options {
     pub(super) on_resume: Option<Box<dyn Fn() + Send + Sync>>,
 }
 
-/// A projection without its types.
+/// Makes a text static. It must be derived from static names, which bounds the leaked memory.
+pub(super) fn intern(text: String) -> &'static str {
+    static INTERNED: Mutex<OrderedSet<&'static str>> = Mutex::new(OrderedSet::new());
+    let mut interned = INTERNED.lock();
+    let text: &'static str = match interned.get(text.as_str()) {
+        Some(&known) => known,
+        None => text.leak(),
+    };
+    interned.insert(text);
+    text
+}
+
+/// A projection, or one of its parts, without its types.
 pub(crate) struct Definition {
     pub(super) options: Options,
     pub(super) handler: Box<dyn Handler>,

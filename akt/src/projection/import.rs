@@ -3,6 +3,7 @@
 //! A build records the ID of the store that has its tables, and the target of an import has another
 //! ID. Releases before 0.1.3 record none, so for their builds the only sign is that no table exists.
 
+use std::iter::once;
 use std::time::SystemTime;
 
 use super::build::store_id;
@@ -10,11 +11,11 @@ use super::handle::rebuilt;
 use super::handler::Options;
 use super::record::{Mode, Record, StoredError};
 use super::service::load_or_create;
-use super::{ProjectionError, history, tables};
+use super::{ProjectionError, tables};
 use crate::actor::StoreError;
 use crate::persistence::Store;
 use crate::persistence::journal::unix_millis;
-use crate::persistence::store::{History, ProjectionChange, SaveOutcome};
+use crate::persistence::store::{ProjectionChange, SaveOutcome};
 
 /// Returns the projection's record, after rebuilding or halting it if its tables are lost.
 ///
@@ -27,7 +28,9 @@ pub(super) async fn load_checked(
     loop {
         let record = load_or_create(store, options).await?;
         let control = &record.control;
-        if !options.uses_sql || !control.is_set_up || control.mode != Mode::Running {
+        // The root checks the tables for all parts.
+        let owns_tables = options.uses_sql && options.root.is_none();
+        if !owns_tables || !control.is_set_up || control.mode != Mode::Running {
             return Ok(record);
         }
         if control.store_id() == Some(store_id(store))
@@ -48,9 +51,10 @@ async fn check(
 ) -> Result<bool, StoreError> {
     let mut control = record.control.clone();
     let mut problem = None;
-    if !is_lost(store, options, record).await? {
+    let parts = Record::load_parts(store, options.name).await?;
+    if !is_lost(store, options, record, &parts).await? {
         control.set_store_id(Some(store_id(store)));
-    } else if let Some(reason) = rebuild_risk(store, options).await? {
+    } else if let Some(reason) = rebuild_risk(store, options, record, &parts).await? {
         control.mode = Mode::Halted;
         // From here on, a resume accepts any tables that exist.
         control.set_store_id(None);
@@ -78,6 +82,7 @@ async fn is_lost(
     store: &dyn Store,
     options: &Options,
     record: &Record,
+    parts: &[Record],
 ) -> Result<bool, StoreError> {
     // An import writes a manifest only together with its tables.
     let manifest = tables::stored(store, options.name).await?;
@@ -99,24 +104,31 @@ async fn is_lost(
         return Ok(missing > 0 && missing == names.len());
     }
     // Tables with rows were copied by the operator. Empty ones may come from a migration tool.
-    let has_read = record.offsets.iter().any(|offset| *offset > 0);
+    let mut offsets = once(record).chain(parts).flat_map(|feed| feed.offsets);
+    let has_read = offsets.any(|offset| offset > 0);
     Ok(missing > 0 || (has_read && empty == names.len()))
 }
 
 /// Returns why a rebuild might not reproduce the tables, or might have other effects.
-async fn rebuild_risk(store: &dyn Store, options: &Options) -> Result<Option<String>, StoreError> {
+async fn rebuild_risk(
+    store: &dyn Store,
+    options: &Options,
+    record: &Record,
+    parts: &[Record],
+) -> Result<Option<String>, StoreError> {
     let reason = if !options.is_exactly_once {
         "its handler may have other effects"
     } else if !options.has_setup() {
         "it has no setup"
     } else if options.starts_at_end {
         "it would read the events that `start_at_end` ignored"
-    } else if options.reads_states
-        || history::of_kind(store, options.kind).await? == History::Complete
-    {
-        return Ok(None);
     } else {
-        return Ok(Some(format!("events of `{}` were deleted", options.kind)));
+        for feed in once(record).chain(parts) {
+            if !feed.has_history(store).await? {
+                return Ok(Some(format!("events of `{}` were deleted", feed.kind)));
+            }
+        }
+        return Ok(None);
     };
     Ok(Some(reason.to_owned()))
 }

@@ -10,6 +10,7 @@
 //! | choose the events or state changes to read; stream them | [`Feed`] |
 //! | maintain a table, exactly once | [`Projection::sql`], [`Projections::query`] |
 //! | run other code for each event, at least once | [`Projection::new`] |
+//! | read several kinds into one output | [`Projection::and_sql`], [`Projection::and`] |
 //! | send events to a broker | [`Projection::publish`], [`Publisher`] |
 //! | monitor, pause, resume or rebuild | [`ProjectionHandle`] |
 
@@ -24,6 +25,7 @@ mod heads;
 mod history;
 mod import;
 mod page;
+mod parts;
 mod publish;
 mod query;
 mod record;
@@ -47,7 +49,6 @@ pub(crate) use handler::Definition;
 pub use handler::{SkippedEvent, Transaction};
 pub use publish::{BrokerMessage, Payload, PublishError, Publisher};
 pub use query::{EventStream, Offset};
-pub(crate) use service::Registered;
 #[cfg(feature = "metrics")]
 pub(crate) use service::{Stats, stats};
 pub use status::{LastError, State, Status};

@@ -15,11 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::build::{Build, Generation, VersionPin};
+use super::history;
 use super::page::{SlicePosition, position};
+use super::parts::root_name;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{
-    Positions, ProjectionChange, ProjectionWrite, SLICES, SaveOutcome, Statement, StoredProjection,
+    History, Positions, ProjectionChange, ProjectionWrite, SLICES, SaveOutcome, Statement,
+    StoredProjection,
 };
 use crate::persistence::{Store, format};
 
@@ -137,15 +140,20 @@ impl Control {
         self.runners.iter().nth(index)
     }
 
+    /// Frees the slices of `node`, and those without a runner.
+    pub(super) fn release(&mut self, node: &str) {
+        let runners = &self.runners;
+        self.owners
+            .retain(|_, owner| owner != node && runners.contains(owner));
+    }
+
     /// Hands the slices of `node`, and those without a runner, to whichever runner should have them.
     ///
     /// A slice is never taken from another runner, which may be handling it. The owner of slice 0
     /// runs the setup, and gets that slice only after all others have been released. So no handler
     /// of a member is still writing to the output when the setup clears it.
     pub(super) fn reassign(&mut self, node: &str) {
-        let runners = &self.runners;
-        self.owners
-            .retain(|_, owner| owner != node && runners.contains(owner));
+        self.release(node);
         let slices = match self.mode {
             Mode::Running if self.is_set_up => SLICES,
             Mode::Running if self.owners.is_empty() => 1,
@@ -175,6 +183,14 @@ impl Record {
     ) -> Result<Vec<Self>, StoreError> {
         let stored = bounded(store.projections().load(name)).await;
         let stored = stored.map_err(StoreError::unwritten)?;
+        stored.into_iter().map(Self::decode).collect()
+    }
+
+    /// Loads the [parts](super::parts) of the projection `root`.
+    pub(super) async fn load_parts(store: &dyn Store, root: &str) -> Result<Vec<Self>, StoreError> {
+        let stored = bounded(store.projections().load(None)).await;
+        let mut stored = stored.map_err(StoreError::unwritten)?;
+        stored.retain(|record| record.name != root && root_name(&record.name) == root);
         stored.into_iter().map(Self::decode).collect()
     }
 
@@ -216,6 +232,13 @@ impl Record {
             statements,
         };
         bounded(store.projections().save_on_timeline(write, timeline)).await
+    }
+
+    /// Returns `true` if the store has every event that a rebuild needs. Expired events count as
+    /// deleted, because they may be purged before the offsets are rewound.
+    pub(super) async fn has_history(&self, store: &dyn Store) -> Result<bool, StoreError> {
+        let reads_states = self.control.build.is_some_and(|build| build.reads_states);
+        Ok(reads_states || history::of_kind(store, &self.kind).await? == History::Complete)
     }
 
     /// Returns the positions that the offsets have not reached.

@@ -14,10 +14,11 @@ use super::build::{self, Build, Generation};
 use super::handler::{Definition, Options};
 use super::heads::Heads;
 use super::page::{SlicePosition, position};
+use super::parts::SEPARATOR;
 use super::record::{Control, Record};
 use super::runner::Runner;
 use super::stall::Backlog;
-use super::{ProjectionError, ProjectionHandle, Projections, import, renamed};
+use super::{ProjectionError, import, renamed};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::join::join_all;
 use crate::base::limits::{
@@ -133,14 +134,27 @@ pub(crate) struct Registered {
 }
 
 impl Definition {
-    pub(crate) fn register(
+    /// Registers the definitions in order, so that a part finds its root.
+    pub(crate) async fn register_all(
+        definitions: Vec<Self>,
+        cluster: &Cluster,
+    ) -> Result<Vec<Registered>, ProjectionError> {
+        let mut all = Vec::new();
+        for definition in definitions {
+            all.push(definition.register(cluster).await?);
+        }
+        Ok(all)
+    }
+
+    fn register(
         self,
         cluster: &Cluster,
     ) -> BoxFuture<'static, Result<Registered, ProjectionError>> {
         let cluster = cluster.clone();
         Box::pin(async move {
             let name = self.options.name;
-            if !is_valid_name(name) {
+            let is_part = name.contains(SEPARATOR);
+            if !is_valid_name(name) || is_part != self.options.root.is_some() {
                 return Err(ProjectionError::InvalidName(name.to_owned()));
             }
             let system = cluster.system();
@@ -183,9 +197,11 @@ async fn require_sql(store: &dyn Store, name: &str) -> Result<(), StoreError> {
     }
 }
 
+/// Returns `true` for the name of a projection or of a part.
 pub(super) fn is_valid_name(name: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
-    (1..=PROJECTION_NAME_BYTES).contains(&name.len()) && name.bytes().all(is_allowed)
+    let is_valid = |segment: &str| !segment.is_empty() && segment.bytes().all(is_allowed);
+    name.len() <= PROJECTION_NAME_BYTES && name.splitn(2, SEPARATOR).all(is_valid)
 }
 
 /// Returns the projection's record, which has a build.
@@ -218,7 +234,13 @@ async fn create(store: &dyn Store, options: &Options) -> Result<(), StoreError> 
         control: Control::default(),
     };
     // The version is random, so no other projection has this one's idempotency keys.
-    let generation = Generation::replacing(record.version);
+    let mut generation = Generation::replacing(record.version);
+    // A new part joins the current build of its projection.
+    if let Some(root) = options.root
+        && let Some(root) = Record::load(store, Some(root)).await?.pop()
+    {
+        generation = root.control.generation();
+    }
     if options.starts_at_end {
         record.control.build = Some(Build::new(generation, options.reads_states));
         record.offsets = bounded(store.projections().heads(options.kind)).await?;
@@ -252,7 +274,7 @@ async fn add_build(
 }
 
 impl Registered {
-    pub(crate) fn start(self) -> Result<ProjectionHandle, ProjectionError> {
+    pub(crate) fn start(self) -> Result<(), ProjectionError> {
         let cluster = self.cluster.clone();
         let store = Arc::clone(&self.store);
         let Options { name, kind, .. } = self.definition.options;
@@ -291,7 +313,7 @@ impl Registered {
             progress,
         };
         running.insert(name, entry);
-        Ok(Projections::of(&cluster).get(name))
+        Ok(())
     }
 }
 

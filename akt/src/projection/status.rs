@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 pub struct Status {
     /// Its name.
     pub name: String,
-    /// The kind that it reads.
+    /// The kind that it reads, or that of its first feed.
     pub kind: String,
     /// Its current state.
     pub state: State,

@@ -1,9 +1,7 @@
 //! Finds a projection's tables, and records them for backups.
 
-use parking_lot::Mutex;
-
 use super::build::store_id;
-use super::handler::Options;
+use super::handler::{Options, intern};
 use super::record::Record;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::ordered::OrderedSet;
@@ -79,16 +77,8 @@ pub(super) async fn is_empty(store: &dyn Store, table: &str) -> Result<bool, Sto
 }
 
 fn select_one(table: &str) -> Statement {
-    // A statement's text is static. So are the names, which bounds this set.
-    static INTERNED: Mutex<OrderedSet<&'static str>> = Mutex::new(OrderedSet::new());
     let sql = format!("SELECT 1 FROM {} LIMIT 1", quote_table(table));
-    let mut interned = INTERNED.lock();
-    let sql: &'static str = match interned.get(sql.as_str()) {
-        Some(&known) => known,
-        None => sql.leak(),
-    };
-    interned.insert(sql);
-    Statement::new(sql, ())
+    Statement::new(intern(sql), ())
 }
 
 /// Returns the projection's manifest, which may be empty, or `None` if the store has no table for it.

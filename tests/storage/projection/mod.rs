@@ -16,5 +16,6 @@ mod queries;
 mod rebuilds;
 mod restores;
 mod retention;
+mod several_kinds;
 mod sql;
 mod versions;

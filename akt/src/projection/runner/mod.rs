@@ -30,7 +30,7 @@ use super::page::{self, Page, SlicePosition, position};
 use super::record::{Mode, Record, StoredError};
 use super::service::{Progress, Registered};
 use super::stall::Backlog;
-use super::{BoxError, history, tables};
+use super::{BoxError, Projections, history, parts, tables};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
     PROJECTION_BACKOFF_MIN, PROJECTION_BATCH, PROJECTION_ERROR_BYTES, PROJECTION_STORE_BACKOFF_MAX,
@@ -57,6 +57,8 @@ pub(super) struct Runner {
     timeline: Option<u64>,
     /// The projection may have been paused since this node's last batch.
     was_suspended: bool,
+    /// This runner is of a [part](parts) that may not write to the output now.
+    waits_for_root: bool,
     /// This runner has seen a build that was set up, so any further setup is for a rebuild.
     has_seen_build: bool,
     heads: Heads,
@@ -85,6 +87,7 @@ impl Runner {
         progress: Arc<Mutex<Progress>>,
     ) -> Self {
         Self {
+            waits_for_root: registered.definition.options.root.is_some(),
             definition: Arc::new(registered.definition),
             node: registered.cluster.local_node().to_string(),
             cluster: registered.cluster,
@@ -152,6 +155,7 @@ impl Runner {
         if !self.record.control.is_set_up
             && self.record.control.owns(&self.node, 0)
             && self.pin_deadline.is_none()
+            && self.are_parts_idle().await?
         {
             self.read_timeline().await?;
             return self.set_up().await;
@@ -173,6 +177,16 @@ impl Runner {
         }
         self.read_timeline().await?;
         self.process(pages).await
+    }
+
+    async fn are_parts_idle(&self) -> Result<bool, BoxError> {
+        let projections = Projections::of(&self.cluster);
+        Ok(Box::pin(parts::are_idle(
+            &*self.store,
+            &projections,
+            &self.record.name,
+        ))
+        .await?)
     }
 
     async fn notify_resumed(&mut self) -> Result<(), BoxError> {
@@ -245,7 +259,8 @@ impl Runner {
         let options = &definition.options;
         // A rebuild from a given time has made its own check.
         let is_incomplete = self.record.control.is_incomplete() || self.misses_events().await?;
-        if self.has_seen_build && options.is_exactly_once && !options.has_setup() {
+        let lacks_setup = options.root.is_none() && !options.has_setup();
+        if self.has_seen_build && options.is_exactly_once && lacks_setup {
             tracing::warn!(
                 projection = options.name,
                 "rebuilding a projection that has no setup, so its statements are applied to the \
@@ -319,7 +334,8 @@ impl Runner {
         progress.offsets = offsets.filter(is_assigned).collect();
         let failures = record.pending(&record.control.failures);
         progress.stats.failing_slices = failures.filter(is_assigned).count() as u64;
-        if record.control.mode == Mode::Running && record.control.is_set_up {
+        if record.control.mode == Mode::Running && record.control.is_set_up && !self.waits_for_root
+        {
             let heads = *self.heads.receiver.borrow();
             progress.backlog.update(&record.offsets, &heads);
         } else {

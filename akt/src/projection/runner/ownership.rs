@@ -13,7 +13,7 @@ use crate::persistence::journal::millis;
 use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement};
 use crate::projection::record::{Control, Mode, StoredError};
 use crate::projection::service::load_or_create;
-use crate::projection::{BoxError, import};
+use crate::projection::{BoxError, import, parts};
 
 impl Runner {
     pub(super) fn needs_import_check(&self) -> bool {
@@ -27,12 +27,18 @@ impl Runner {
     pub(super) async fn reload(&mut self) -> Result<(), BoxError> {
         self.signal.mark_unchanged();
         let options = &self.definition.options;
-        self.record = if self.needs_import_check() {
+        let mut record = if self.needs_import_check() {
             let now = self.cluster.system().wall_time();
             Box::pin(import::load_checked(&*self.store, options, now)).await?
         } else {
             load_or_create(&*self.store, options).await?
         };
+        if options.root.is_some() {
+            let root = Box::pin(parts::align(&*self.store, &mut record)).await?;
+            self.waits_for_root =
+                !root.is_some_and(|root| parts::is_root_ready(&*self.store, options, &root));
+        }
+        self.record = record;
         self.reload_at = time::now() + PROJECTION_POLL_INTERVAL;
         // A pause completes only after each owner has read it here. A node without slices can miss it.
         let control = &self.record.control;
@@ -52,7 +58,11 @@ impl Runner {
             self.update_runners(&mut control.runners, is_stopping);
             self.apply_version_pin(&mut control);
             self.add_failures(&mut control);
-            control.reassign(&self.node);
+            if self.waits_for_root {
+                control.release(&self.node);
+            } else {
+                control.reassign(&self.node);
+            }
             if control == self.record.control {
                 self.error = None;
                 return Ok(());
