@@ -152,6 +152,7 @@ impl Remote {
             method_map,
             timeouts: Told(found.timeouts).of(P::methods),
             path: crate::actor::ActorPath::new(found.path),
+            has_ended: Arc::default(),
             protocol: PhantomData,
         })))
     }

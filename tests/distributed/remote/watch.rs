@@ -118,3 +118,21 @@ async fn restarted_node_has_lost_its_actors() -> TestResult {
     assert_eq!(soon(actor.stopped()).await.reason, StopReason::NodeLost);
     Ok(())
 }
+
+#[tokio::test]
+async fn is_stopped_agrees_with_stopped_unless_the_node_is_lost() -> TestResult {
+    let here = node().await?;
+    let there = node().await?;
+    let stopped = remote(&here, &there, "stopped").await;
+    let running = remote(&here, &there, "running").await;
+    let clone = stopped.clone();
+    assert!(!stopped.is_stopped());
+    stopped.stop();
+    soon(stopped.stopped()).await;
+    assert!(stopped.is_stopped() && clone.is_stopped() && !running.is_stopped());
+
+    here.system.shutdown().await;
+    assert_eq!(soon(running.stopped()).await.reason, StopReason::NodeLost);
+    assert!(!running.is_stopped());
+    Ok(())
+}

@@ -223,7 +223,7 @@ impl<M> From<ActorRef<M>> for NarrowRef<M> {
 
 impl<M: Protocol> NarrowRef<M> {
     /// Returns the underlying reference, which can also stop the actor.
-    #[cfg(feature = "remote")]
+    #[cfg(any(feature = "remote", feature = "stream"))]
     pub(crate) fn as_actor_ref(&self) -> &ActorRef<M> {
         &self.actor
     }
@@ -258,7 +258,7 @@ impl<M: Protocol> NarrowRef<M> {
         self.actor.is_local()
     }
 
-    /// Returns `true` if the actor is local and has terminated. Always `false` for other actors.
+    /// Returns `true` if the actor is known to have terminated. See [`ActorRef::is_stopped`].
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         self.actor.is_stopped()
@@ -393,6 +393,10 @@ where
 
     fn stop(&self, how: StopKind) {
         self.actor.end(how);
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.actor.is_stopped()
     }
 
     fn dead_letter(&self, method: &'static str) {

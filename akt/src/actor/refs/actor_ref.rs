@@ -279,15 +279,16 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Returns `true` if the actor is local and has terminated. Always `false` for other actors.
+    /// Returns `true` if the actor or router is known to have terminated.
+    ///
+    /// For a remote actor, that is once [`stopped`](Self::stopped) or a watch on this reference or a
+    /// clone has reported it. A lost node does not count, because the actor may still run. Always
+    /// `false` for a grain or a cluster-wide name, whose reference reaches the next actor.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         match &self.target {
             Target::Local(cell) => cell.base().is_dead(),
-            // A reference with an address is a grain's, which outlives its activation.
-            Target::Port(port) => {
-                port.local().is_some_and(|actor| actor.is_stopped()) && port.address().is_none()
-            }
+            Target::Port(port) => port.is_stopped(),
         }
     }
 

@@ -77,6 +77,13 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         let _ = method;
     }
 
+    /// Returns `true` if the target is known to have terminated for good.
+    #[doc(hidden)]
+    fn is_stopped(&self) -> bool {
+        // A reference with an address is a grain's, which outlives its activation.
+        self.local().is_some_and(|actor| actor.is_stopped()) && self.address().is_none()
+    }
+
     /// Returns the local actor that receives all messages, if there is a fixed one.
     #[doc(hidden)]
     fn local(&self) -> Option<AnyRef> {

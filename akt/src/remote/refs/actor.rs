@@ -291,6 +291,7 @@ fn find<P: WireProtocol>(
         path,
         method_map,
         timeouts: told.of(P::methods),
+        has_ended: Arc::default(),
         protocol: PhantomData,
     })))
 }
@@ -328,6 +329,10 @@ impl<P: WireProtocol> RefTarget<P> for Gone<P> {
     }
 
     fn stop(&self, _: StopKind) {}
+
+    fn is_stopped(&self) -> bool {
+        true
+    }
 
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
         let terminated = Terminated::new(self.path(), self.uid, StopReason::AlreadyStopped, None);

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_core::future::BoxFuture;
 
@@ -11,7 +12,7 @@ use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::message::{take, with_message, without_message};
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::{Command, OptionsSource};
-use crate::actor::{ActorPath, RefTarget, StopKind, Terminated, Unsent, WireProtocol};
+use crate::actor::{ActorPath, RefTarget, StopKind, StopReason, Terminated, Unsent, WireProtocol};
 use crate::remote::call::outbound::{Target, send};
 use crate::remote::compat::method_map::MethodMap;
 use crate::remote::ops::Manage;
@@ -29,6 +30,8 @@ pub(crate) struct RemoteActor<P> {
     pub(crate) method_map: MethodMap,
     /// Default timeouts, for an actor known only through a protocol.
     pub(crate) timeouts: Timeouts,
+    /// Set once a watch has learned that the actor has terminated.
+    pub(crate) has_ended: Arc<AtomicBool>,
     pub(crate) protocol: PhantomData<fn(P)>,
 }
 
@@ -92,9 +95,19 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
         let ended = crate::remote::call::watch::watch(Arc::clone(&self.peer), self.node, self.uid);
         let path = self.path();
         let uid = self.identity();
+        let has_ended = Arc::clone(&self.has_ended);
         Some(Box::pin(async move {
-            Terminated::new(path, uid, ended.await, None)
+            let reason = ended.await;
+            // The node may only be unreachable, and then the reference works again later.
+            if reason != StopReason::NodeLost {
+                has_ended.store(true, Ordering::Relaxed);
+            }
+            Terminated::new(path, uid, reason, None)
         }))
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.has_ended.load(Ordering::Relaxed)
     }
 
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
