@@ -214,6 +214,14 @@ pub trait Protocol: Sized + 'static {
         None
     }
 
+    /// If `reference` is the generated reference of this protocol, returns the `ActorRef` or
+    /// `NarrowRef` inside it.
+    #[doc(hidden)]
+    fn inner_reference(reference: &dyn Any) -> Option<&dyn Any> {
+        let _ = reference;
+        None
+    }
+
     /// Wraps a runtime signal.
     fn from_signal(signal: Signal) -> Self;
 

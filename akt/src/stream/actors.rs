@@ -1,15 +1,18 @@
 //! Sources and operators that exchange messages with actors.
 
+use std::any::Any;
 use std::fmt::{Debug, Display};
+use std::task::Poll;
 
-use futures_util::{FutureExt, TryStreamExt, stream};
+use futures_util::future::{BoxFuture, pending};
+use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use tokio::sync::mpsc;
 
-use crate::actor::{ActorRef, Ask, Call, MailboxKind, Protocol, Recipient};
+use crate::actor::{ActorRef, Ask, AskError, Call, MailboxKind, NarrowRef, Protocol, Recipient};
 use crate::pattern::fn_actor::actor_async_fn;
 use crate::pattern::topic::Topic;
 use crate::stream::engine::task::spawned;
-use crate::stream::error::{Error, check_size};
+use crate::stream::error::{BoxError, Error, check_size};
 use crate::stream::source::{Elements, Source};
 use crate::system::ActorSystem;
 
@@ -22,7 +25,40 @@ impl<P: Protocol> Drop for OwnedActor<P> {
     }
 }
 
+/// Returns a future that yields `error` once the actor behind `reference` can get no more messages.
+///
+/// A stage accepts any value in place of a reference, such as a list of actors. The future never
+/// completes for such a value.
+pub(super) fn termination<P: Protocol + Send>(
+    reference: &dyn Any,
+    error: impl Into<BoxError>,
+) -> BoxFuture<'static, Error> {
+    let inner = P::inner_reference(reference).unwrap_or(reference);
+    let narrow = inner.downcast_ref().map(NarrowRef::<P>::as_actor_ref);
+    let actor = narrow.or(inner.downcast_ref::<ActorRef<P>>());
+    // Any other reference with an address outlives its actor.
+    let actor = actor.filter(|actor| actor.address().is_none() || actor.is_remote_actor());
+    let actor = actor.cloned();
+    let error = Error::new(error);
+    Box::pin(async move {
+        match actor.and_then(|actor| actor.ended(|_| ())) {
+            Some(ended) => ended.map(|_| error).await,
+            None => pending().await,
+        }
+    })
+}
+
 impl<T: Send + 'static> Source<T> {
+    /// Fails the source if `failure` completes while the source is idle.
+    pub(super) fn fail_when(mut self, mut failure: BoxFuture<'static, Error>) -> Self {
+        let links = self.links.clone();
+        let elements = stream::poll_fn(move |cx| match self.poll_next_unpin(cx) {
+            Poll::Pending => failure.poll_unpin(cx).map(|error| Some(Err(error))),
+            next => next,
+        });
+        Self::new(Box::pin(elements), links)
+    }
+
     /// Spawns an actor with a mailbox of `capacity`, and emits the messages that it receives.
     ///
     /// A graceful stop drains the mailbox. The actor stops when the source is dropped.
@@ -81,8 +117,9 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// Asks an actor about each element, with up to `concurrency` asks pending. Messages are sent
     /// and replies emitted in element order.
     ///
-    /// A failed ask fails the stream with its [`AskError`](crate::actor::AskError). To skip, retry
-    /// or time out asks, use [`map_async`](Self::map_async).
+    /// A failed ask fails the stream with its [`AskError`]. So does the actor's termination while the
+    /// source is idle, as in [`sink::actor`](super::sink::actor). To skip, retry or time out asks, use
+    /// [`map_async`](Self::map_async).
     pub fn ask<R, P, U, E>(
         self,
         concurrency: usize,
@@ -98,7 +135,10 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         fn always<T, R: Clone>(actor: R) -> impl FnMut(&T) -> R {
             move |_| actor.clone()
         }
-        self.ask_by(concurrency, always(actor), call)
+        let terminated = termination::<P>(&actor, AskError::<E>::Stopped);
+        self.boxed()
+            .fail_when(terminated)
+            .ask_by(concurrency, always(actor), call)
     }
 
     /// Like [`ask`](Self::ask), but `target` selects the actor or grain for each element.
@@ -133,9 +173,16 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
             })
             .await
         }
+        // The actor works on a sent ask without polls, so the ask needs no task.
+        async fn reply<U: Send + 'static, E: Send + 'static>(ask: Ask<U, E>) -> Result<U, Error>
+        where
+            AskError<E>: Into<BoxError>,
+        {
+            ask.await.map_err(Error::new)
+        }
         self.map(start(target, call))
             .transform(|asks| asks.and_then(sent))
-            .map_async(concurrency, std::convert::identity)
-            .fail_on_error()
+            .map(reply)
+            .in_order(concurrency)
     }
 }

@@ -13,10 +13,10 @@ pub type BoxError = Box<dyn StdError + Send + Sync>;
 
 /// The error that ends a stream. Cheap to clone.
 ///
-/// Ordered stages and fan-outs emit earlier elements first, including a partial batch. `fold` and `sliding`
-/// discard their unfinished result. In merges, zips, `group_by` and unordered stages, the error can overtake
-/// earlier elements, which are discarded. A panic also discards what the fused stages after it hold, up to
-/// the next queue, named stage, `recover` or restart.
+/// Stages emit earlier elements first, including a partial batch. `fold` and `sliding` discard their
+/// unfinished result. In merges, zips and `flat_map_merge`, the error can overtake earlier elements, which are
+/// discarded. A panic also discards what the fused stages after it hold, up to the next queue, named stage,
+/// concurrent stage, `recover` or restart.
 // One word, so that a small element and its `Result` pass between stages in registers.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error(transparent)]
@@ -38,6 +38,11 @@ pub enum ErrorKind {
     /// The actor system shut down before the stream was complete.
     #[error("the actor system shut down before the stream was complete")]
     Shutdown,
+    /// Another output of a fan-out was stopped, which ended the source that this stream shares with it.
+    #[error(
+        "another stream stopped the shared source; stop this stream too, or abort the other instead"
+    )]
+    Stopped,
     /// The named argument of an operator is zero or too large.
     #[error("{0} must be between 1 and {STREAM_SIZE_MAX}")]
     InvalidSize(&'static str),
@@ -126,6 +131,7 @@ impl Error {
             | ErrorKind::Panicked(_)
             | ErrorKind::Aborted
             | ErrorKind::Shutdown
+            | ErrorKind::Stopped
             | ErrorKind::InvalidSize(_)
             | ErrorKind::ZeroPeriod
             | ErrorKind::TooManySubstreams(_)

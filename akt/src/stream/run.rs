@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::pin::{Pin, pin};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
@@ -42,6 +42,7 @@ fn start<R: Send + 'static>(
 ) -> StreamHandle<R> {
     let control = StreamControl {
         stops,
+        truncation: truncation.clone(),
         abort: CancellationToken::new(),
     };
     let (sender, result) = oneshot::channel();
@@ -64,7 +65,9 @@ fn start<R: Send + 'static>(
         });
         let result = scoped(metrics, truncation.scope(controlled)).await;
         let result = result.and_then(|output| control.stops.check_complete().map(|()| output));
-        if let Err(Err(error)) = sender.send(result) {
+        if let Err(result) = sender.send(result)
+            && let Err(error) = control.checked(result)
+        {
             log_unobserved(&error);
         }
     };
@@ -77,6 +80,7 @@ fn log_unobserved(error: &Error) {
         ErrorKind::Aborted | ErrorKind::SinkClosed => {}
         // This is no warning, because it is also the normal end of an endless source.
         ErrorKind::Shutdown => tracing::info!("shutdown ended a detached stream before its source"),
+        ErrorKind::Stopped => tracing::info!("another stream stopped a detached stream's source"),
         _ => tracing::warn!(error = %Sanitized(&error), "detached stream failed"),
     }
 }
@@ -85,6 +89,7 @@ fn log_unobserved(error: &Error) {
 #[derive(Clone)]
 pub struct StreamControl {
     stops: StopSignals,
+    truncation: Truncation,
     abort: CancellationToken,
 }
 
@@ -92,9 +97,12 @@ impl StreamControl {
     /// Ends the stream's sources. Elements that they have emitted still reach the sink, which then
     /// completes normally.
     ///
-    /// This also ends other streams that share those sources through a fan-out. The inner sources
-    /// of a flat-map run to their end.
+    /// This also ends other streams that share those sources through a fan-out. Each of them fails
+    /// with [`ErrorKind::Stopped`] after its last element, unless you stop it too before you await it.
+    /// The inner sources of a flat-map run to their end.
     pub fn stop(&self) {
+        // This is first, because the stream can end as soon as its sources are signaled.
+        self.truncation.expect_stop();
         self.stops.stop(StopCause::Request);
     }
 
@@ -102,6 +110,12 @@ impl StreamControl {
     /// [`ErrorKind::Aborted`]. Other outputs of a fan-out continue.
     pub fn abort(&self) {
         self.abort.cancel();
+    }
+
+    /// Fails a result that another stream's stop has cut short. The check is made when the result is
+    /// taken, so that a program can stop several outputs of a fan-out one after another.
+    fn checked<R>(&self, result: Result<R, Error>) -> Result<R, Error> {
+        result.and_then(|output| self.truncation.check_shared_stop().map(|()| output))
     }
 
     /// Stops the stream on shutdown, and completes when it must be aborted.
@@ -162,15 +176,18 @@ impl<R> Future for StreamHandle<R> {
     type Output = Result<R, Error>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let result = self.result.poll_unpin(cx);
-        result.map(|result| result.unwrap_or_else(|_| Err(ErrorKind::Aborted.into())))
+        let result = ready!(self.result.poll_unpin(cx));
+        let result = result.unwrap_or_else(|_| Err(ErrorKind::Aborted.into()));
+        Poll::Ready(self.control.checked(result))
     }
 }
 
 impl<R> Drop for StreamHandle<R> {
     fn drop(&mut self) {
         self.result.close();
-        if let Ok(Err(error)) = self.result.try_recv() {
+        if let Ok(result) = self.result.try_recv()
+            && let Err(error) = self.control.checked(result)
+        {
             log_unobserved(&error);
         }
     }

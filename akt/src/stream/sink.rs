@@ -8,8 +8,10 @@ use tokio::io::AsyncWrite;
 use tokio::sync::mpsc;
 use tokio_util::codec::{Encoder, FramedWrite};
 
-use crate::actor::{Call, Protocol, StreamSender};
+use crate::actor::{Call, Protocol, SendFault, StreamSender};
 use crate::pattern::topic::Topic;
+use crate::stream::actors::termination;
+use crate::stream::engine::stop::Truncation;
 use crate::stream::error::{BoxError, Error, ErrorKind};
 use crate::stream::source::{Elements, Source};
 
@@ -159,7 +161,8 @@ pub fn channel<T: Send + 'static>(sender: mpsc::Sender<T>) -> impl Sink<T, Outpu
 /// Sends to a [`Streaming`](crate::actor::Streaming), waiting for credit. Fails with
 /// [`ErrorKind::SinkClosed`] if the reader is dropped or disconnected.
 ///
-/// The reader sees an error if the stream fails, is aborted or is cut short by shutdown.
+/// The reader sees an error if the stream fails, is aborted, or is cut short by shutdown or by the stop
+/// of another stream.
 pub fn streaming<T: Send + 'static>(sender: StreamSender<T>) -> impl Sink<T, Output = ()> {
     from_fn(|mut source| async move {
         while let Some(element) = next_unless(&mut source, sender.closed()).await? {
@@ -169,6 +172,9 @@ pub fn streaming<T: Send + 'static>(sender: StreamSender<T>) -> impl Sink<T, Out
                 .map_err(|_| ErrorKind::SinkClosed)?;
         }
         source.links.stops.check_complete()?;
+        if let Some(truncation) = Truncation::current() {
+            truncation.check_shared_stop()?;
+        }
         sender.finish();
         Ok(())
     })
@@ -186,7 +192,11 @@ async fn next_unless<T: Send + 'static>(
 }
 
 /// Sends each element to an actor, waiting for mailbox capacity but not for a reply. Fails with the
-/// [`SendFault`](crate::actor::SendFault) of a rejected message.
+/// [`SendFault`] of a rejected message.
+///
+/// If `actor` is the actor's reference, the stream also fails with `SendFault::Stopped` when the actor
+/// terminates while the source is idle. That does not apply to a grain or a cluster-wide name, whose
+/// reference reaches the next actor. For a router, pass its `reference()`.
 ///
 /// An unbounded mailbox gives no backpressure; use [`ask`](Source::ask) instead.
 pub fn actor<T, R, P, U, E>(
@@ -200,7 +210,8 @@ where
     U: Send + 'static,
     E: Send + 'static,
 {
-    from_fn(|mut source| async move {
+    from_fn(|source| async move {
+        let mut source = source.fail_when(termination::<P>(&actor, SendFault::Stopped));
         while let Some(element) = source.try_next().await? {
             let sent = call(&actor, element).send().await;
             sent.map_err(|error| Error::new(error.fault().clone()))?;

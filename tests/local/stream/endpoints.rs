@@ -156,3 +156,53 @@ fn an_ask_without_demand_does_not_hold_mailbox_capacity() {
         assert_eq!(queue.push(0).await.unwrap(), 100);
     });
 }
+
+#[test]
+fn a_quiet_stream_ends_with_its_actor() {
+    check(async |kit| {
+        let queue = kit.spawn(Queue::default()).await.unwrap();
+        let quiet = |elements| {
+            let rest = Source::from_stream(futures_util::stream::pending());
+            of(0..elements).concat(rest).boxed()
+        };
+        let tell = || sink::actor(queue.clone(), |queue, n| queue.push(n));
+        let tells = [0, 1].map(|elements| quiet(elements).run(kit.system(), tell()));
+        let asks = quiet(1).ask(1, queue.clone(), |queue, n| queue.push(n));
+        let asks = collect(kit.system(), asks);
+        kit.time().advance(3600 * SECOND).await;
+        assert!(!asks.is_finished() && !tells.iter().any(|handle| handle.is_finished()));
+
+        queue.stop();
+        for handle in tells {
+            let error = timeout(SECOND, handle).await.unwrap().unwrap_err();
+            assert_eq!(error.downcast_ref(), Some(&SendFault::Stopped));
+        }
+        let error = timeout(SECOND, asks).await.unwrap().unwrap_err();
+        assert_eq!(error.downcast_ref::<AskError>(), Some(&AskError::Stopped));
+    });
+}
+
+#[test]
+fn a_stream_outlives_restarts_passivations_and_other_targets() {
+    check(async |kit| {
+        let idle = akt::actor::Passivation::Idle(SECOND);
+        let spawn = || kit.system().spawn_with(Queue::default);
+        let sleeper = spawn().name("sleeper").passivate(idle).reactivate();
+        let sleeper = sleeper.await.unwrap();
+        let restarted = spawn().await.unwrap();
+        let pair = [spawn().await.unwrap(), spawn().await.unwrap()];
+        let slow = || of(0..2).throttle(1, 60 * SECOND).boxed();
+        let to_each = sink::actor(pair.clone(), |pair, n| pair[usize::from(n > 0)].push(n));
+        let mut handles = vec![slow().run(kit.system(), to_each)];
+        for queue in [&sleeper, &restarted] {
+            let tell = sink::actor(queue.clone(), |queue, n| queue.push(n));
+            handles.push(slow().run(kit.system(), tell));
+        }
+        kit.time().advance(10 * SECOND).await;
+        restarted.restart().unwrap();
+        pair[0].stop();
+        for handle in handles {
+            handle.await.unwrap();
+        }
+    });
+}

@@ -8,5 +8,7 @@ mod metrics;
 mod model;
 mod remote;
 mod running;
+mod shared_stop;
+mod started_work;
 mod support;
 mod timing;

@@ -79,6 +79,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     let option_items = options::option_items(block, handlers);
     let duplicate = duplicate(block, handlers);
     let argument = argument(block, handlers);
+    let inner_reference = inner_reference(block, handlers);
     let shown = shown(block, handlers);
     let refused = refused(block, handlers);
     let gating = gating(block, handlers);
@@ -131,7 +132,24 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
             #gating
             #failing
             #argument
+            #inner_reference
             #shown
+        }
+    }
+}
+
+/// Generates `Protocol::inner_reference`, through which a stream watches the actor that it calls.
+fn inner_reference(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
+    if handlers.is_empty() {
+        return TokenStream::new();
+    }
+    let reference = block.reference;
+    quote! {
+        #[inline]
+        fn inner_reference(
+            __reference: &dyn ::core::any::Any,
+        ) -> ::core::option::Option<&dyn ::core::any::Any> {
+            ::core::option::Option::Some(&**__reference.downcast_ref::<#reference>()?)
         }
     }
 }

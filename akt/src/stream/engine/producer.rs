@@ -8,7 +8,7 @@ use std::sync::{Arc, LazyLock};
 use futures_util::future::BoxFuture;
 
 use crate::stream::engine::queue::{Capacity, Sender, Unread, queues};
-use crate::stream::engine::stop::Truncation;
+use crate::stream::engine::stop::{StopCause, StopSignals, Truncation};
 use crate::stream::engine::task::{Task, catch_panic};
 use crate::stream::error::Error;
 use crate::stream::source::Source;
@@ -52,6 +52,7 @@ where
     let start = lazy_task(finishing(
         Box::pin(produce(source, senders.clone())),
         truncation,
+        links.stops.clone(),
         senders,
     ));
     let receivers = receivers.into_iter();
@@ -63,11 +64,18 @@ where
 fn finishing<U: Send + 'static>(
     produce: BoxFuture<'static, Result<(), Error>>,
     truncation: Truncation,
+    stops: StopSignals,
     outputs: Vec<Arc<Sender<U>>>,
 ) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        let outcome = truncation.scope(catch_panic(produce)).await;
+        let outcome = truncation.clone().scope(catch_panic(produce)).await;
+        let is_shared = outputs.len() > 1;
+        let is_cut_short = truncation.check_shared_stop().is_err()
+            || (is_shared && stops.has_ended_by(StopCause::Request));
         for output in outputs {
+            if is_cut_short {
+                output.cut_short();
+            }
             output.finish(&outcome);
         }
     })

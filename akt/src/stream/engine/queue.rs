@@ -18,7 +18,7 @@ use crate::base::limits::STREAM_BUFFER;
 use crate::base::time;
 use crate::dispatch::task::{self, Handle};
 use crate::stream::engine::operator::{Cooperative, Next};
-use crate::stream::engine::stop::UpstreamStops;
+use crate::stream::engine::stop::{Truncation, UpstreamStops};
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::metrics::Recorder;
 use crate::stream::source::{Links, Source};
@@ -53,6 +53,8 @@ struct State<T> {
     elements: VecDeque<T>,
     capacity: Capacity,
     outcome: Option<Result<(), Error>>,
+    /// The elements end early, because one of the streams that share their source has stopped it.
+    is_cut_short: bool,
     canceled: bool,
     receiver: Option<Waker>,
     sender: Option<Waker>,
@@ -81,6 +83,7 @@ pub(crate) fn queue<T>(capacity: Capacity, recorder: Recorder) -> (Sender<T>, Re
         elements: VecDeque::new(),
         capacity,
         outcome: None,
+        is_cut_short: false,
         canceled: false,
         receiver: None,
         sender: None,
@@ -204,6 +207,11 @@ impl<T> Sender<T> {
         state.is_full().then(|| state.elements.pop_front())?
     }
 
+    /// Marks the coming end as the result of a stop of a shared source.
+    pub(crate) fn cut_short(&self) {
+        self.0.lock().is_cut_short = true;
+    }
+
     /// Sets the outcome that follows the queued elements. Only the first call has an effect.
     pub(crate) fn finish(&self, outcome: &Result<(), Error>) {
         let mut state = self.0.lock();
@@ -252,9 +260,19 @@ impl<T: Send + 'static> Receiver<T> {
             return Poll::Ready(Some(Ok(element)));
         }
         match self.poll_shared(cx) {
-            Poll::Ready(None) => Poll::Ready(upstream.unreported_error().map(Err)),
+            Poll::Ready(None) => Poll::Ready(self.error_at_end(upstream).map(Err)),
             next => next,
         }
+    }
+
+    /// Returns an error for an early end, unless the reading task's [`Truncation`] records it.
+    #[cold]
+    fn error_at_end(&self, upstream: &UpstreamStops) -> Option<Error> {
+        let error = upstream.unreported_error();
+        if error.is_none() && self.state.lock().is_cut_short {
+            return Truncation::reach_shared_stop();
+        }
+        error
     }
 
     /// Drops the next element, if there is one, and counts it.

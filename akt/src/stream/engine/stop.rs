@@ -3,6 +3,9 @@
 //! A stream that shutdown cut short must fail. Its links list the sources that were known when it
 //! was built. A fan-out can also be read through a source that they omit, such as the inner source
 //! of a flat-map, so each task has a [`Truncation`] flag that the queues that it reads can set.
+//!
+//! So must a stream whose source another stream has stopped. A fan-out marks the end of its queues if a
+//! request has ended its source, and each task that reads up to such an end passes the mark on.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
@@ -72,7 +75,7 @@ impl StopSignal {
             state if state == StopCause::Shutdown as u8 => StopCause::Shutdown,
             _ => StopCause::Request,
         });
-        if inner.check_complete().is_err() {
+        if inner.check_complete().is_err() || inner.has_ended_by(StopCause::Request) {
             self.observed.store(true, Ordering::Relaxed);
         }
     }
@@ -90,10 +93,9 @@ impl StopSignals {
     pub(crate) fn stop(&self, cause: StopCause) {
         for signal in self.0.values() {
             // `AtomicWaker` orders this write before the source's next check.
-            let order = Ordering::Relaxed;
             if signal
                 .state
-                .compare_exchange(RUNNING, cause as u8, order, order)
+                .compare_exchange(RUNNING, cause as u8, Ordering::Release, Ordering::Relaxed)
                 .is_ok()
             {
                 signal.waker.wake();
@@ -103,15 +105,19 @@ impl StopSignals {
 
     /// Fails if shutdown ended a source early, so that a partial result is not taken as complete.
     pub(crate) fn check_complete(&self) -> Result<(), Error> {
-        let truncated = self.0.values().any(|signal| {
-            signal.observed.load(Ordering::Relaxed)
-                && signal.state.load(Ordering::Relaxed) == StopCause::Shutdown as u8
-        });
-        if truncated {
+        if self.has_ended_by(StopCause::Shutdown) {
             Err(ErrorKind::Shutdown.into())
         } else {
             Ok(())
         }
+    }
+
+    /// Returns `true` if `cause` has ended a source early.
+    pub(crate) fn has_ended_by(&self, cause: StopCause) -> bool {
+        self.0.values().any(|signal| {
+            signal.observed.load(Ordering::Relaxed)
+                && signal.state.load(Ordering::Acquire) == cause as u8
+        })
     }
 }
 
@@ -119,16 +125,64 @@ tokio::task_local! {
     static TRUNCATION: Truncation;
 }
 
-/// Records that a task has read from a source that shutdown ended early.
+/// Records that a task has read from a source that was ended early.
 #[derive(Clone)]
-pub(crate) struct Truncation(Arc<StopSignal>);
+pub(crate) struct Truncation {
+    /// Set if shutdown has ended the source.
+    signal: Arc<StopSignal>,
+    shared_stop: Arc<SharedStop>,
+}
+
+#[derive(Default)]
+struct SharedStop {
+    /// The task has read up to the end of a fan-out whose source was stopped.
+    is_reached: AtomicBool,
+    /// The task's own stream was asked to stop, so it expects such an end.
+    is_expected: AtomicBool,
+}
 
 impl Truncation {
     /// Creates a flag that [`StopSignals::check_complete`] on `links` includes.
     pub(crate) fn new(links: &mut Links) -> Self {
         let (signal, own) = StopSignal::new();
         links.stops.extend(own.stops);
-        Self(signal)
+        Self {
+            signal,
+            shared_stop: Arc::default(),
+        }
+    }
+
+    /// Returns the flag of the current task, or `None` outside of a stream's tasks.
+    pub(crate) fn current() -> Option<Self> {
+        TRUNCATION.try_with(Self::clone).ok()
+    }
+
+    /// Records that the task's own stream was asked to stop.
+    pub(crate) fn expect_stop(&self) {
+        self.shared_stop.is_expected.store(true, Ordering::Relaxed);
+    }
+
+    /// Records that the current task has read up to the end of a fan-out whose source was stopped.
+    /// Returns the error to end with if there is no such task.
+    pub(crate) fn reach_shared_stop() -> Option<Error> {
+        let Some(current) = Self::current() else {
+            return Some(ErrorKind::Stopped.into());
+        };
+        current
+            .shared_stop
+            .is_reached
+            .store(true, Ordering::Relaxed);
+        None
+    }
+
+    /// Fails if the stop of another stream has cut the task's input short.
+    pub(crate) fn check_shared_stop(&self) -> Result<(), Error> {
+        let stop = &self.shared_stop;
+        if stop.is_reached.load(Ordering::Relaxed) && !stop.is_expected.load(Ordering::Relaxed) {
+            Err(ErrorKind::Stopped.into())
+        } else {
+            Ok(())
+        }
     }
 
     /// Makes this the flag of the queues that `future` reads.
@@ -152,7 +206,7 @@ impl UpstreamStops {
 impl Drop for UpstreamStops {
     fn drop(&mut self) {
         if self.0.check_complete().is_err() {
-            let _ = TRUNCATION.try_with(|Truncation(signal)| {
+            let _ = TRUNCATION.try_with(|Truncation { signal, .. }| {
                 signal
                     .state
                     .store(StopCause::Shutdown as u8, Ordering::Relaxed);

@@ -8,12 +8,13 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, Either, ready};
 use tokio::sync::oneshot;
 use tracing::{Instrument, Span};
 
 use crate::base::panic::catch;
 use crate::dispatch::task::{self, JoinHandle};
+use crate::stream::engine::stop::Truncation;
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::metrics::Registry;
 
@@ -76,6 +77,14 @@ impl<T: Send + 'static> Task<T> {
     }
 }
 
+impl<T> Task<Result<T, Error>> {
+    async fn join(mut self) -> Result<T, Error> {
+        (&mut self.handle)
+            .await
+            .unwrap_or_else(|_| Err(ErrorKind::Aborted.into()))
+    }
+}
+
 impl<T> Drop for Task<T> {
     fn drop(&mut self) {
         // There is no scope if the source is polled directly, and then nothing waits.
@@ -90,10 +99,25 @@ impl<T> Drop for Task<T> {
 pub(crate) async fn spawned<T: Send + 'static>(
     future: impl Future<Output = Result<T, Error>> + Send + 'static,
 ) -> Result<T, Error> {
-    let mut task = Task::spawn(catch_panic(future).boxed());
-    (&mut task.handle)
-        .await
-        .unwrap_or_else(|_| Err(ErrorKind::Aborted.into()))
+    Task::spawn(catch_panic(future).boxed()).join().await
+}
+
+/// Starts `future` now, and moves it to its own task if it has to wait. It then progresses without
+/// demand, so a slow later stage cannot make it miss its deadlines.
+///
+/// If the source is polled directly, the future stays in place, because it may depend on the
+/// caller's task-locals, such as the context of a message.
+pub(crate) fn started<T: Send + 'static>(
+    future: impl Future<Output = T> + Send + 'static,
+) -> impl Future<Output = Result<T, Error>> + Send + 'static {
+    let mut future = catch_panic(future.map(Ok)).boxed();
+    let Some(truncation) = Truncation::current() else {
+        return Either::Left(future);
+    };
+    Either::Right(match (&mut future).now_or_never() {
+        Some(result) => Either::Left(ready(result)),
+        None => Either::Right(Task::spawn(truncation.scope(future).boxed()).join()),
+    })
 }
 
 /// Runs `job` on the blocking pool. Once it has started, a canceled stream waits for it.
@@ -109,8 +133,5 @@ pub(crate) async fn blocking<T: Send + 'static>(
             .1
             .in_scope(|| catch(parts.0).map_err(Error::from_panic))
     });
-    let mut task = Task { handle, scope };
-    (&mut task.handle)
-        .await
-        .unwrap_or_else(|_| Err(ErrorKind::Aborted.into()))
+    Task { handle, scope }.join().await
 }

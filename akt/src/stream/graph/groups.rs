@@ -1,12 +1,12 @@
 //! Substreams by key. One task routes the elements to a queue per key, and the flows read those.
 
 use std::collections::{HashMap, HashSet, VecDeque};
-use std::future::poll_fn;
+use std::future::{poll_fn, ready};
 use std::hash::Hash;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 
-use futures_util::{TryStreamExt, stream};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 
 use crate::base::limits::STREAM_ENDED_KEYS;
@@ -27,7 +27,8 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     ///
     /// A key beyond `max_keys` open substreams waits until those have read their queued elements.
     /// If none ends, the stream fails with [`ErrorKind::TooManySubstreams`]. A substream with a full
-    /// [queue](crate::base::limits::STREAM_BUFFER) holds up the others.
+    /// [queue](crate::base::limits::STREAM_BUFFER) holds up the others. An upstream failure reaches
+    /// each substream after its elements, and ends the stream once all of them have ended.
     ///
     /// If a flow ends early, it frees its place, and the remaining elements of its key are dropped
     /// and [counted](crate::stream::StageMetrics::dropped). The latest [`STREAM_ENDED_KEYS`] such
@@ -45,13 +46,13 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         R: Elements<U>,
     {
         let max_keys = self.checked("substream limit", max_keys);
-        let groups = self.groups(max_keys, max_keys.max(STREAM_ENDED_KEYS), key);
+        let failure = InputFailure::default();
+        let remembered = max_keys.max(STREAM_ENDED_KEYS);
+        let groups = self.groups(max_keys, remembered, key, failure.clone());
         let links = groups.links.clone();
-        groups
-            .flat_map_merge(max_keys, move |(key, queue)| {
-                flow(key, queue.into_source(links.clone(), || ()))
-            })
-            .boxed()
+        let substreams = groups
+            .map(move |(key, queue)| flow(key, queue.into_source(links.clone(), || ())).boxed());
+        failure.follow(substreams.boxed(), max_keys)
     }
 
     /// Like [`group_by`](Self::group_by), but once a flow has ended, the next element of its key
@@ -70,16 +71,17 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         R: Elements<U>,
     {
         let max_keys = self.checked("substream limit", max_keys);
-        let groups = self.groups(max_keys, 0, key);
+        let failure = InputFailure::default();
+        let groups = self.groups(max_keys, 0, key, failure.clone());
         let links = groups.links.clone();
         let flow = Arc::new(Mutex::new(flow));
-        groups
-            .flat_map_merge(max_keys, move |(key, queue)| {
-                let flow = Arc::clone(&flow);
-                successive(queue, links.clone())
-                    .flat_map_concat(move |substream| (*flow.lock())(key.clone(), substream))
-            })
-            .boxed()
+        let substreams = groups.map(move |(key, queue)| {
+            let flow = Arc::clone(&flow);
+            successive(queue, links.clone())
+                .flat_map_concat(move |substream| (*flow.lock())(key.clone(), substream))
+                .boxed()
+        });
+        failure.follow(substreams.boxed(), max_keys)
     }
 
     /// Returns a queue for each key, and drops the elements of the last `remembered` that ended.
@@ -88,6 +90,7 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         max_keys: usize,
         remembered: usize,
         mut key: impl FnMut(&T) -> K + Send + 'static,
+        failure: InputFailure,
     ) -> Source<(K, Receiver<T>)> {
         let keyed = self.map(move |element| (key(&element), element)).boxed();
         let groups = Groups {
@@ -101,8 +104,30 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
             remembered,
         };
         with_output(keyed, Capacity::Exact(1), |keyed, output| {
-            groups.route(keyed, output)
+            groups.route(keyed, output, failure)
         })
+    }
+}
+
+/// The failure of the input, which each substream gets after its elements.
+#[derive(Clone, Default)]
+struct InputFailure(Arc<OnceLock<Error>>);
+
+impl InputFailure {
+    /// Merges the substreams. If the input fails, each still finishes the work that it has begun, and
+    /// the error follows the last. A substream's own failure before that cancels the others.
+    fn follow<U: Send + 'static>(self, substreams: Source<Source<U>>, limit: usize) -> Source<U> {
+        let failure = self.clone();
+        let merged = substreams.flat_map_merge(limit, move |substream| {
+            let failure = failure.clone();
+            let is_kept =
+                move |item: &Result<U, Error>| ready(item.is_ok() || failure.0.get().is_none());
+            substream.transform(|items| StreamExt::take_while(items, is_kept))
+        });
+        let error = stream::iter(std::iter::once_with(move || self.0.get().cloned()).flatten());
+        merged
+            .transform(|items| items.chain(StreamExt::map(error, Err)))
+            .boxed()
     }
 }
 
@@ -124,6 +149,7 @@ impl<K: Clone + Eq + Hash + Send + 'static, T: Send + 'static> Groups<K, T> {
         mut self,
         mut source: Source<(K, T)>,
         output: Arc<Sender<(K, Receiver<T>)>>,
+        failure: InputFailure,
     ) -> Result<(), Error> {
         let recorder = source.links.recorder.clone();
         let outcome = catch_panic(async {
@@ -154,10 +180,14 @@ impl<K: Clone + Eq + Hash + Send + 'static, T: Send + 'static> Groups<K, T> {
             Ok(())
         })
         .await;
+        // This is set first, so that no substream's copy of the error cancels the others.
+        if let Err(error) = &outcome {
+            failure.0.get_or_init(|| error.clone());
+        }
         for (_, sender) in self.open.into_values() {
             sender.finish(&outcome);
         }
-        outcome
+        Ok(())
     }
 
     /// Removes the ended substreams. At the limit, waits until one ends or all are idle: this task
