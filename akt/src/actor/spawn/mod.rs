@@ -313,9 +313,12 @@ impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
         self
     }
 
-    /// Retries a failed initial start up to `times` times, with fresh state and the given backoff.
+    /// Retries a failed start up to `times` times, with fresh state and the given backoff.
     /// There are no retries by default. The spawn waits for the final attempt, and each gets the
     /// full [`start_timeout`](Self::start_timeout).
+    ///
+    /// Each restart and reactivation has the same retries, during which messages wait. Supervision
+    /// sees the failure of a restart only once they are used up.
     ///
     /// ```
     /// # use akt::prelude::*;

@@ -8,6 +8,8 @@
 //!                                     └─ stopped, killed, failed ┴──▶ Gone
 //! ```
 //!
+//! A failed start also leads back to `Dormant`, unless it is the spawn's.
+//!
 //! The activation slot survives passivation and holds the name, the factory and waiting messages.
 //! References point to the slot, which forwards to the current activation. Its lock ensures that a
 //! new activation starts only after the previous one's state is dropped, and that it receives the
@@ -50,9 +52,11 @@ use crate::actor::spawn::naming::reserve;
 use crate::actor::spawn::options::Options;
 use crate::actor::spawn::{Factory, First, Source, Spawn, Started, started};
 use crate::actor::traits::{Actor, Protocol, TypedRef};
+use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::id::next_uid;
 use crate::base::limits::REACTIVATION_WAITING;
 use crate::base::panic::{catch, contain, discard};
+use crate::base::text::Sanitized;
 use crate::dispatch::Home;
 
 /// The parts that an activation takes and returns on termination.
@@ -90,10 +94,12 @@ struct Inner<P> {
     stop: Option<StopKind>,
     /// Whether the backlog is being transferred to a new activation.
     handing: bool,
-    /// Set if that activation terminated meanwhile; `true` if it was passivated.
+    /// Set if that activation terminated meanwhile; `true` if it may have a successor.
     over: Option<bool>,
     /// Whether the slot is permanently closed and all notifications have been sent.
     settled: bool,
+    /// Whether the spawn has succeeded. From then on, a failed start does not close the slot.
+    is_spawned: bool,
     /// Why the slot has closed. A passivation does not change it.
     reason: StopReason,
 }
@@ -209,6 +215,10 @@ impl<A: Actor> ActivationSlot<A> {
         let (actor, started) = match begun {
             Ok(begun) => begun,
             Err(error) => {
+                if self.parts.lock().is_some() && self.inner.lock().is_spawned {
+                    self.skip_activation(home, &error);
+                    return Err(error);
+                }
                 if !matches!(error, SpawnError::Stopping) {
                     self.inner.lock().reason = StopReason::Failed;
                 }
@@ -236,6 +246,26 @@ impl<A: Actor> ActivationSlot<A> {
         }
         self.capacity.notify_waiters();
         Ok((started, false))
+    }
+
+    /// Fails the waiting messages after a panic of the factory, and lets the next one try again.
+    fn skip_activation(&self, home: &Arc<Home>, error: &SpawnError) {
+        self.log_failed_start(error);
+        let mut inner = self.inner.lock();
+        inner.handing = false;
+        let waits = mem::take(&mut inner.since);
+        let again = self.after(inner, home, true);
+        debug_assert!(!again, "no message is waiting");
+        self.reject(home, waits);
+        self.capacity.notify_waiters();
+    }
+
+    fn log_failed_start(&self, error: &dyn fmt::Display) {
+        tracing::warn!(
+            actor = %Sanitized(&self.path),
+            error = %Sanitized(&error),
+            "actor failed to start; the next message tries again"
+        );
     }
 
     /// Transfers the backlog for as long as the new activation accepts it. No other sender can
@@ -275,6 +305,7 @@ impl<A: Actor> ActivationSlot<A> {
             Ok(actor) => Ok((Built(actor, factory), options)),
             Err(payload) => {
                 discard(payload);
+                *self.parts.lock() = Some(Parts { factory, options });
                 Err(SpawnError::Ended("its factory panicked".into()))
             }
         }
@@ -296,6 +327,7 @@ impl<A: Actor> ActivationSlot<A> {
             activation_slot: Arc::clone(self),
             home: Arc::clone(home),
             leaves: false,
+            start_failure: None,
         }));
         spawn.mailbox(options.mailbox)
     }
@@ -357,17 +389,21 @@ impl<A: Actor> ActivationSlot<A> {
         drop(inner);
         let parts = self.parts.lock().take();
         contain(|| drop(parts));
-        let services = HomeServices::of(home);
-        for message in waits {
-            let reason = DeadLetterReason::LeftInMailbox;
-            let letter = DeadLetter::new(self.path.clone(), self.uid, message.method(), reason);
-            services.dead_letter(letter);
-            contain(|| unhandled(|| drop(message)));
-        }
+        self.reject(home, waits);
         // A released name implies that all notifications were sent; see `leave`.
-        services.release(&self.path, self.uid);
+        HomeServices::of(home).release(&self.path, self.uid);
         self.inner.lock().settled = true;
         self.capacity.notify_waiters();
+    }
+
+    /// Turns messages into dead letters, and fails their asks.
+    fn reject(&self, home: &Arc<Home>, messages: VecDeque<A::Protocol>) {
+        for message in messages {
+            let reason = DeadLetterReason::LeftInMailbox;
+            let letter = DeadLetter::new(self.path.clone(), self.uid, message.method(), reason);
+            HomeServices::of(home).dead_letter(letter);
+            contain(|| unhandled(|| drop(message)));
+        }
     }
 
     fn stop(&self, home: &Arc<Home>, how: StopKind) {
@@ -467,8 +503,9 @@ impl<A: Actor> Drop for Waking<A> {
 struct Successor<A: Actor> {
     activation_slot: Arc<ActivationSlot<A>>,
     home: Arc<Home>,
-    /// Whether the actor is being passivated and can be reactivated.
+    /// Whether the actor can be reactivated, because it is being passivated or has failed to start.
     leaves: bool,
+    start_failure: Option<String>,
 }
 
 impl<A: Actor> Handoff for Successor<A> {
@@ -477,14 +514,35 @@ impl<A: Actor> Handoff for Successor<A> {
     }
 
     fn ends(&mut self, reason: StopReason) -> bool {
-        self.leaves = reason == StopReason::Passivated;
+        let is_passivated = reason == StopReason::Passivated;
+        let mut inner = self.activation_slot.inner.lock();
+        // The spawner may have stopped waiting before it could record the start.
+        inner.is_spawned |= is_passivated;
+        let may_retry = reason == StopReason::Failed && inner.is_spawned && inner.stop.is_none();
+        let retried_failure = self.start_failure.take().filter(|_| may_retry);
+        self.leaves = is_passivated || retried_failure.is_some();
         if !self.leaves {
-            self.activation_slot.inner.lock().reason = reason;
+            inner.reason = reason;
         }
-        self.leaves
+        drop(inner);
+
+        if let Some(failure) = retried_failure {
+            self.activation_slot.log_failed_start(&failure);
+        }
+        // The messages of a failed start are not kept, or they would repeat it without a pause.
+        is_passivated
     }
 
-    fn not_started(&mut self, _: &str) {}
+    fn not_started(&mut self, why: &str) {
+        self.start_failure = Some(why.to_owned());
+    }
+
+    fn not_loaded(&mut self, error: &StoreError) {
+        // Any other error would recur, or means that the actor now runs elsewhere.
+        if error.kind() == StoreErrorKind::Unavailable {
+            self.not_started(&error.to_string());
+        }
+    }
 
     fn idle(&mut self) {}
 
@@ -579,6 +637,10 @@ impl<A: Actor> RefTarget<A::Protocol> for SlotTarget<A> {
         self.activation_slot.stop(&self.home, how);
     }
 
+    fn is_stopped(&self) -> bool {
+        self.activation_slot.inner.lock().settled
+    }
+
     fn watch_remote(&self) -> Option<BoxFuture<'static, Terminated>> {
         let slot = Arc::clone(&self.activation_slot);
         Some(Box::pin(async move {
@@ -628,6 +690,10 @@ impl<A: Actor> Spawn<'static, A, Factory<A>> {
     /// [`REACTIVATION_WAITING`] messages can wait, unless [configured](Reactivated::max_waiting)
     /// otherwise. Further messages are rejected as by a full mailbox, or wait for capacity if
     /// passed to [`send`](crate::actor::Call::send).
+    ///
+    /// If a later start fails for good, after any [`start_retries`](Self::start_retries), the waiting
+    /// messages become dead letters, and the next message tries again. The same holds for a durable
+    /// actor that stops during an outage of the store.
     ///
     /// The actor is not reactivated after a stop, a kill, a permanent failure or system shutdown.
     /// Its name is then released, and its references report that it has stopped.
@@ -727,6 +793,7 @@ impl<A: Actor> Reactivated<A> {
                 handing: false,
                 over: None,
                 settled: false,
+                is_spawned: false,
                 reason: StopReason::Stopped,
             }),
             capacity: Notify::new(),
@@ -747,6 +814,7 @@ impl<A: Actor> IntoFuture for Reactivated<A> {
             let (newcomer, receiver) = begun?;
             started(receiver).await?;
             let activation_slot = Arc::clone(&newcomer.0);
+            activation_slot.inner.lock().is_spawned = true;
             let home = Arc::clone(&newcomer.1);
             drop(newcomer);
             Ok(A::Ref::from_actor_ref(SlotTarget::reference(

@@ -73,6 +73,9 @@ impl Turn<'_> {
             self.first_start_failed(failure);
             return;
         }
+        if matches!(phase, Phase::New | Phase::Restarting) && self.retry_start(&failure) {
+            return;
+        }
         let mut verdict = self.verdict(&failure);
         if verdict == Verdict::Resume && phase != Phase::Running {
             // There is no state to resume with.
@@ -92,9 +95,9 @@ impl Turn<'_> {
         });
     }
 
-    /// Retries a failed first start, or stops the actor.
-    fn first_start_failed(&mut self, failure: ErasedFailure) {
-        self.lifecycle().mark_not_started();
+    /// Schedules another attempt after a failed start, or returns `false` if `start_retries` allows none.
+    /// The attempts do not count as restarts, so an outage cannot use up the restart limit.
+    fn retry_start(&mut self, failure: &ErasedFailure) -> bool {
         let (has_factory, tried) = self.extras_if_any().map_or((false, 0), |extras| {
             (extras.factory.is_some(), extras.start_retries)
         });
@@ -102,15 +105,32 @@ impl Turn<'_> {
             .options()
             .filter(|options| has_factory && tried < options.start_retries)
             .map(|options| options.start_backoff);
-        if let Some(backoff) = again {
-            self.extras().start_retries = tried + 1;
-            let pause = backoff.delay(tried, self.base().services().random());
-            log::warn(
-                &self.base().log_path(),
-                Some(&failure),
-                "actor failed to start; retrying",
-            );
-            self.restart_after(pause);
+        let Some(backoff) = again else {
+            return false;
+        };
+        self.extras().start_retries = tried + 1;
+        let pause = backoff.delay(tried, self.base().services().random());
+        log::warn(
+            &self.base().log_path(),
+            Some(failure),
+            "actor failed to start; retrying",
+        );
+        self.restart_after(pause);
+        true
+    }
+
+    /// Records a successful start, after which the next one has all its retries again.
+    pub(super) fn mark_started(&mut self) {
+        self.lifecycle().mark_started();
+        if let Some(extras) = self.extras_if_any() {
+            extras.start_retries = 0;
+        }
+    }
+
+    /// Retries a failed first start, or stops the actor.
+    fn first_start_failed(&mut self, failure: ErasedFailure) {
+        self.lifecycle().mark_not_started();
+        if self.retry_start(&failure) {
             return;
         }
         match &*failure {
@@ -178,7 +198,7 @@ impl Turn<'_> {
             Verdict::Stop => {
                 log::error(&path, Some(&failure), "actor failed; stopping");
                 self.order_siblings(Order::Stop);
-                if self.lifecycle().phase() == Phase::New {
+                if matches!(self.lifecycle().phase(), Phase::New | Phase::Restarting) {
                     self.notify_handoff(&failure);
                 }
                 self.stop_as_failed(&failure);
@@ -380,7 +400,7 @@ impl Turn<'_> {
                     self.base().count_restart();
                 }
                 if !self.vtable().has_startup {
-                    self.lifecycle().mark_started();
+                    self.mark_started();
                     self.publish_restart();
                 }
                 let phase = Phase::first(self.vtable());

@@ -133,7 +133,7 @@ impl Turn<'_> {
                     let lifecycle = self.lifecycle();
                     let is_first = lifecycle.is_first_start();
                     lifecycle.enter(phase);
-                    lifecycle.mark_started();
+                    self.mark_started();
                     if self.claim.ctx().stops_at_once() {
                         // Otherwise the handoff would reactivate the actor for its backlog forever.
                         self.notify_handoff("its start hook stopped it");
