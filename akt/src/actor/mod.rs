@@ -75,6 +75,7 @@ pub use event::Lifecycle;
 pub(crate) use mailbox::custom::Arguments as MessageArguments;
 pub use mailbox::custom::{Mailbox, MailboxEntry, MailboxFactory, MessageInfo, PushOutcome};
 pub use mailbox::kind::{MailboxKind, Overflow};
+pub(crate) use mailbox::preview::inspect as inspect_message;
 #[cfg(feature = "remote")]
 pub(crate) use mailbox::preview::is_previewing;
 pub use mailbox::priority::PriorityMailbox;

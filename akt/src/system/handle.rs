@@ -4,7 +4,7 @@ use std::any::{Any, TypeId};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::actor::cell::services::Services;
+use crate::actor::cell::services::{HomeServices, Services};
 use crate::actor::{
     Actor, ActorPath, AnyRef, Ctx, DeadLetter, Facet, Factory, Once, Spawn, SpawnOf, WireNameTaken,
     declare,
@@ -94,6 +94,10 @@ impl ActorSystem {
     /// [`RefTarget::home`](crate::actor::RefTarget::home).
     pub(crate) fn home(&self) -> Arc<dyn Any + Send + Sync> {
         Arc::clone(&self.home) as _
+    }
+
+    pub(crate) fn services(&self) -> &dyn Services {
+        HomeServices::of(&self.home)
     }
 
     /// 64 random bits.

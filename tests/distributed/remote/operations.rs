@@ -116,3 +116,28 @@ async fn pool_moves_the_jobs_of_a_lost_worker() -> TestResult {
     assert_eq!(workers[1].stats()?.processed, 20);
     Ok(())
 }
+
+#[tokio::test]
+async fn a_remote_call_reaches_the_routee_of_its_computed_key() -> TestResult {
+    let here = node().await?;
+    let there = node().await?;
+    let empty = || Account {
+        balance: 0,
+        log: Vec::new(),
+    };
+    let pool = Router::<Account>::pool(&there.system).name("pool").size(4);
+    let pool = pool
+        .consistent_hash()
+        .key_by(|message| message.argument::<u64>("number").copied())
+        .spawn_with(empty)
+        .await?;
+    let found = here.remote.lookup::<Account>(there.addr(), "pool").await?;
+    for number in (0..20_u64).chain(0..20) {
+        soon(found.note(number)).await?;
+    }
+    for number in 0..20_u64 {
+        let log = pool.keyed(&number).log().await?;
+        assert_eq!(log.iter().filter(|noted| **noted == number).count(), 2);
+    }
+    Ok(())
+}

@@ -221,3 +221,27 @@ fn more_virtual_nodes_spread_keys_more_evenly() {
         assert!(largest_shares[1] > largest_shares[2], "{largest_shares:?}");
     });
 }
+
+#[test]
+fn a_pool_that_is_found_by_name_routes_by_the_computed_key() {
+    in_virtual_time(|system| async move {
+        let shop = Shop::default();
+        let builder = pool(&system, 4).consistent_hash();
+        let builder = builder.key_by(|message| message.argument::<u64>("number").copied());
+        let workers = builder.spawn_with(shop.factory()).await.unwrap();
+        let found = system.find::<Worker>("workers").unwrap();
+        let owners = owners(&workers).await;
+        for key in 0..KEYS {
+            assert_eq!(found.work(key).await, Ok(owners[&key]));
+            // An explicit key takes precedence.
+            assert_eq!(workers.keyed(&0_u64).work(key).await, Ok(owners[&0]));
+        }
+        // A message without the argument is routed round-robin.
+        assert_ne!(found.count().await, found.count().await);
+
+        assert!(!found.is_stopped());
+        workers.stop();
+        found.stopped().await;
+        assert!(found.is_stopped());
+    });
+}

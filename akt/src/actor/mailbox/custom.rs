@@ -49,7 +49,7 @@ pub(crate) trait Arguments {
     fn get(&self, name: &str) -> Option<&dyn Any>;
 }
 
-/// A message that is offered to a [`Mailbox`].
+/// A message that is offered to a [`Mailbox`], or whose key a router computes.
 pub struct MessageInfo<'a> {
     pub(crate) method: &'a str,
     pub(crate) arguments: &'a dyn Arguments,

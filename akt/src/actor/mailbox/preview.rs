@@ -1,4 +1,4 @@
-//! Decodes a copy of a serialized call, so that a custom mailbox can read its arguments.
+//! Decodes a copy of a serialized call, so that a custom mailbox or a router can read its arguments.
 //!
 //! The call itself stays serialized until the actor's turn. Its deadline, caller and idempotency
 //! key are checked there, and it can still be forwarded to another node.
@@ -7,6 +7,7 @@ use std::cell::Cell;
 
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::services::Services;
+use crate::actor::mailbox::custom::MessageInfo;
 use crate::base::panic::{Contained, contain};
 
 thread_local! {
@@ -25,6 +26,27 @@ pub(super) enum Preview {
     Copy(Contained<Box<dyn AnyMessage>>),
     /// The call is invalid, has expired, or is one of the runtime's.
     Unavailable,
+}
+
+/// Passes a message that is on its way to a mailbox to `read`. Returns `None` if it cannot be decoded.
+pub(crate) fn inspect<R>(
+    message: &mut dyn AnyMessage,
+    services: &dyn Services,
+    read: impl FnOnce(&MessageInfo<'_>) -> R,
+) -> Option<R> {
+    let preview = preview(message, services);
+    let readable: &dyn AnyMessage = match &preview {
+        Preview::Unneeded => message,
+        Preview::Copy(copy) => &***copy,
+        Preview::Unavailable => return None,
+    };
+    Some(read(&MessageInfo {
+        method: readable.method(),
+        arguments: &readable,
+        priority: readable.options().priority,
+        sender: None,
+        backlog: 0,
+    }))
 }
 
 pub(super) fn preview(message: &mut dyn AnyMessage, services: &dyn Services) -> Preview {

@@ -1,14 +1,14 @@
 //! Builders for router pools and groups.
 
 use std::fmt;
-use std::hash::BuildHasher;
+use std::hash::{BuildHasher, Hash};
 use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, mpsc};
 
-use crate::actor::{Actor, ActorPath, Factory, Spawn, TypedRef};
+use crate::actor::{Actor, ActorPath, Factory, MessageInfo, Spawn, TypedRef};
 use crate::base::backoff::Backoff;
 use crate::base::id::next_uid;
 use crate::base::limits::{
@@ -70,7 +70,36 @@ macro_rules! strategies {
             self.routing(Routing::BoundedHash { factor })
         }
 
-        /// Sets the hash function for the keys given to [`Router::keyed`]. Defaults to XXH3.
+        /// Computes the key of each message that is not sent through [`Router::keyed`], for the
+        /// hashing strategies. This also covers a pool that was found by its name, on any node.
+        ///
+        /// `key` runs on the sender's thread, or on the thread that receives a remote call, so it must
+        /// not block. If it returns `None` or panics, the message is routed round-robin. It is not told
+        /// the message's sender or a backlog.
+        ///
+        /// ```
+        /// # use akt::pattern::router::Router;
+        /// # use akt::prelude::*;
+        /// # fn example<A: Actor>(system: &ActorSystem) {
+        /// let pool = Router::<A>::pool(system)
+        ///     .name("carts")
+        ///     .consistent_hash()
+        ///     .key_by(|message| message.argument::<u64>("customer").copied());
+        /// # }
+        /// ```
+        pub fn key_by<K: Hash>(
+            mut self,
+            key: impl Fn(&MessageInfo<'_>) -> Option<K> + Send + Sync + 'static,
+        ) -> Self {
+            self.hashing.key_of = Some(Box::new(
+                move |hashing: &Hashing, message: &MessageInfo<'_>| {
+                    key(message).map(|key| hashing.position(&key))
+                },
+            ));
+            self
+        }
+
+        /// Sets the hash function for the keys. Defaults to XXH3.
         ///
         /// Keys with the same hash have the same routee. The hashes need not be evenly distributed.
         pub fn hasher(mut self, hasher: impl BuildHasher + Send + Sync + 'static) -> Self {

@@ -77,7 +77,8 @@ impl<A: Actor> Delegate for PoolDelegate<A> {
             })));
             return Ok(());
         }
-        let message = A::Protocol::from_inbound(Box::new(call));
+        let (message, keyed) = target.by_key(A::Protocol::from_inbound(Box::new(call)));
+        let target = keyed.unwrap_or(target);
         let Err(Refused { unsent, full }) = target.one(&target.core.tables.load(), message) else {
             return Ok(());
         };

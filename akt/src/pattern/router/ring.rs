@@ -11,6 +11,7 @@ use std::hash::{BuildHasher, Hash, Hasher};
 
 use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
+use crate::actor::MessageInfo;
 use crate::base::limits::{ROUTER_LOAD_FLOOR, ROUTER_VIRTUAL_NODES};
 
 /// The hash of a key.
@@ -23,10 +24,14 @@ pub(super) fn hash_of<K: Hash + ?Sized>(key: &K) -> u64 {
 /// Hashes the key that its argument writes.
 type HashFunction = dyn Fn(&dyn Fn(&mut dyn Hasher)) -> u64 + Send + Sync;
 
+/// Returns the position of a message's key on the ring, if it has a key.
+type KeyFunction = dyn Fn(&Hashing, &MessageInfo<'_>) -> Option<u64> + Send + Sync;
+
 /// The settings of a router's ring.
 pub(super) struct Hashing {
     pub(super) virtual_nodes: u32,
     custom: Option<Box<HashFunction>>,
+    pub(super) key_of: Option<Box<KeyFunction>>,
 }
 
 impl Default for Hashing {
@@ -34,6 +39,7 @@ impl Default for Hashing {
         Self {
             virtual_nodes: ROUTER_VIRTUAL_NODES,
             custom: None,
+            key_of: None,
         }
     }
 }

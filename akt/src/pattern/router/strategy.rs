@@ -25,7 +25,8 @@ pub enum Routing {
     /// and nested routers are assumed to have the mean load of the others.
     LeastMailbox,
     /// Selects a routee by consistent hashing of the key given to
-    /// [`Router::keyed`](super::Router::keyed). Messages without a key are routed round-robin.
+    /// [`Router::keyed`](super::Router::keyed), or computed by [`key_by`](super::PoolBuilder::key_by).
+    /// Messages without a key are routed round-robin.
     ConsistentHash,
     /// Like [`ConsistentHash`](Self::ConsistentHash), but skips to the next routee on the ring if
     /// the owner's load exceeds `factor` times the mean.

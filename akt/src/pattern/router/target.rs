@@ -12,11 +12,13 @@ use futures_util::future::BoxFuture;
 use smallvec::SmallVec;
 use tokio::sync::{Semaphore, watch};
 
+use crate::actor::cell::message::{AnyMessage, take};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, NotRouted, Protocol, RefTarget, SendFault, StopKind, StopReason,
-    Terminated, Unsent, Waiting,
+    Terminated, Unsent, Waiting, WireProtocol, inspect_message,
 };
+use crate::base::panic::contain;
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::pattern::router::event::RouterEvent;
@@ -51,6 +53,8 @@ pub(super) struct Core<P> {
     /// How many routees without a name have been added.
     unnamed: AtomicU64,
     missing_key_warning: Once,
+    /// Lets the key function read a message. Only the router's creator knows that the protocol allows it.
+    erase: fn(&mut Option<P>) -> &mut dyn AnyMessage,
 }
 
 impl<P: Protocol> Core<P> {
@@ -61,7 +65,10 @@ impl<P: Protocol> Core<P> {
         identity: u64,
         (tables, held): (Tables<P>, usize),
         is_pool: bool,
-    ) -> Self {
+    ) -> Self
+    where
+        P: WireProtocol + Send,
+    {
         Self {
             path,
             identity,
@@ -77,6 +84,7 @@ impl<P: Protocol> Core<P> {
             supervisor: OnceLock::new(),
             unnamed: AtomicU64::new(0),
             missing_key_warning: Once::new(),
+            erase: |message| message,
             system: system.clone(),
         }
     }
@@ -226,6 +234,28 @@ pub(super) struct Target<P> {
 }
 
 impl<P: Protocol + Send> Target<P> {
+    /// Returns the message, and the target for its key if the router computes one.
+    pub(super) fn by_key(&self, message: P) -> (P, Option<Self>) {
+        let core = &self.core;
+        let hashing = &core.tables.hashing;
+        let Some(key_of) = &hashing.key_of else {
+            return (message, None);
+        };
+        if self.hash.is_some() || !core.tables.routing().hashes() {
+            return (message, None);
+        }
+        let mut message = Some(message);
+        let mut hash = None;
+        inspect_message((core.erase)(&mut message), core.system.services(), |info| {
+            contain(|| hash = key_of(hashing, info))
+        });
+        let target = hash.map(|hash| Self {
+            core: Arc::clone(core),
+            hash: Some(hash),
+        });
+        (take(&mut message), target)
+    }
+
     /// Sends a message to the selected routee, or to the next one that accepts it.
     pub(super) fn one(&self, table: &Table<P>, message: P) -> Result<(), Refused<P>> {
         let routees = &table.routees;
@@ -246,7 +276,7 @@ impl<P: Protocol + Send> Target<P> {
                     tracing::warn!(
                         router = %Sanitized(&self.core.path),
                         "a hashing router got a message without a key, and routes such messages \
-                         round-robin; send through `Router::keyed`"
+                         round-robin; set `key_by`, or send through `Router::keyed`"
                     );
                 });
                 turns.in_turn(count)
@@ -407,8 +437,9 @@ impl<P: Protocol + Send> Target<P> {
 
 impl<P: Protocol + Send> RefTarget<P> for Target<P> {
     fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        let (message, keyed) = self.by_key(message);
         TAKER.set(0);
-        let routed = self.route(message, None, None);
+        let routed = keyed.as_ref().unwrap_or(self).route(message, None, None);
         if self.core.tables.routing().copies() {
             // Nested routers may have set it.
             TAKER.set(0);
@@ -417,7 +448,8 @@ impl<P: Protocol + Send> RefTarget<P> for Target<P> {
     }
 
     fn deliver_waiting(&self, message: P) -> Waiting<'_, P> {
-        Box::pin(self.wait(message))
+        let (message, keyed) = self.by_key(message);
+        Box::pin(async move { keyed.as_ref().unwrap_or(self).wait(message).await })
     }
 
     fn path(&self) -> ActorPath {
@@ -434,6 +466,10 @@ impl<P: Protocol + Send> RefTarget<P> for Target<P> {
 
     fn stop(&self, how: StopKind) {
         self.core.end(how);
+    }
+
+    fn is_stopped(&self) -> bool {
+        *self.core.ended.borrow()
     }
 
     fn representative(&self) -> Option<AnyRef> {
