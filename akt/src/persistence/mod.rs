@@ -54,7 +54,7 @@ pub(crate) mod poll_timer;
 pub(crate) mod polling;
 pub(crate) mod record_kind;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
-mod rename;
+pub(crate) mod rename;
 mod renamed_actors;
 pub(crate) mod renamed_keys;
 pub(crate) mod restore;

@@ -553,3 +553,81 @@ pub struct Stored {
     pub(super) timeline: Vec<Entry>,
     pub(super) remains: Option<Remains>,
 }
+
+#[cfg(test)]
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+mod tests {
+    use super::*;
+    use crate::persistence::rename::saga_state::StoredJournal;
+    use crate::saga::SagaCtx;
+    use crate::saga::journal::Cause;
+
+    #[message]
+    struct Nothing;
+
+    impl Saga for Nothing {
+        const NAME: &'static str = "test.Nothing";
+        type Output = ();
+        type Error = ();
+
+        async fn run(self, _: &mut SagaCtx) -> Result<(), ()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn rename_finds_the_journal_in_exactly_the_states_that_have_one() {
+        for (separate_steps, stored) in [(0, StoredJournal::Whole), (3, StoredJournal::Partial)] {
+            let journal = Journal {
+                separate_steps,
+                ..Journal::default()
+            };
+            for state in [
+                State::NotStarted,
+                State::Active(journal.clone()),
+                State::Extended(journal.clone()),
+                State::Completed(Bytes::new()),
+                State::Compensated(Cause::Failed(Bytes::new())),
+                State::Abandoned,
+            ] {
+                // There is no `_`, so that a new state cannot be forgotten.
+                let expected = match state {
+                    State::Active(_) | State::Extended(_) => Some(stored),
+                    State::NotStarted
+                    | State::Completed(_)
+                    | State::Compensated(_)
+                    | State::Abandoned => None,
+                };
+                let host = Host::<Nothing> {
+                    state,
+                    ..Host::default()
+                };
+                let encoded = format::encode_state(&host).unwrap();
+                let found = StoredJournal::in_state(&encoded);
+                assert_eq!(found, expected, "{:?}", host.state);
+            }
+        }
+    }
+
+    #[message]
+    enum Refund {
+        Active(Amounts),
+    }
+
+    #[message]
+    struct Amounts {
+        compensated: u64,
+    }
+
+    #[message]
+    struct Order {
+        state: Refund,
+    }
+
+    #[test]
+    fn rename_finds_no_journal_in_a_grain_with_similar_names() {
+        let state = Refund::Active(Amounts { compensated: 1 });
+        let encoded = format::encode(&Order { state }).unwrap();
+        assert_eq!(StoredJournal::in_state(&encoded), None);
+    }
+}

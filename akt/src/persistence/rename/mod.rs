@@ -7,6 +7,7 @@
 //! to the new name before, and destroyed under the old name afterward.
 
 mod rows;
+pub(crate) mod saga_state;
 mod values;
 
 use futures_util::future::BoxFuture;

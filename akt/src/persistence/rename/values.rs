@@ -2,15 +2,15 @@
 
 use bytes::Bytes;
 
+use super::saga_state::StoredJournal;
 use super::{KindRename, Session, bytes, refused, text};
 use crate::actor::StoreError;
 #[cfg(feature = "encryption")]
 use crate::persistence::encryption::Place;
-use crate::persistence::format::{self, ENCRYPTION_KIND};
+use crate::persistence::format::ENCRYPTION_KIND;
 use crate::persistence::renamed_keys;
 use crate::persistence::store::{ENTRY_PREFIX, EntityId, Statement, Value};
 use crate::persistence::stored_call::{Callback, ReplyTo, Requester, StoredCall};
-use crate::wire::inspect::{Composite, scalar};
 use crate::wire::stable_id;
 
 /// How many values are read at once. A state can have several megabytes.
@@ -79,15 +79,6 @@ fn owner(row: &[Value]) -> EntityId {
 fn find(value: &[u8], text: &str) -> Option<usize> {
     let mut windows = value.windows(text.len());
     windows.position(|window| window == text.as_bytes())
-}
-
-/// Returns the journal in the state of a saga that has not ended.
-fn saga_journal(state: &[u8]) -> Option<Composite<'_>> {
-    let host = Composite::parse(format::payload(state).ok()?)?;
-    let state = Composite::parse(host.field("state")?)?;
-    let journal = Composite::parse(state.field("0")?)?;
-    let is_active = matches!(state.variant, Some("Active" | "Extended"));
-    (is_active && journal.field("compensated").is_some()).then_some(journal)
 }
 
 impl KindRename {
@@ -184,12 +175,12 @@ impl KindRename {
 
     /// A saga derives its idempotency keys from its name, and the IDs of its steps from their targets.
     fn check_saga(&self, entity: &EntityId, state: &[u8]) -> Result<(), StoreError> {
-        let Some(journal) = saga_journal(state) else {
-            return Ok(());
+        let may_name_kind = match StoredJournal::in_state(state) {
+            None => return Ok(()),
+            Some(StoredJournal::Whole) => find(state, &self.from).is_some(),
+            Some(StoredJournal::Partial) => true,
         };
-        let separate_steps = journal.field("separate_steps").and_then(scalar);
-        let is_partial = separate_steps.is_some_and(|count| count != "0");
-        if *entity.kind != *self.from && !is_partial && find(state, &self.from).is_none() {
+        if *entity.kind != *self.from && !may_name_kind {
             return Ok(());
         }
         // The ID follows its length.
