@@ -67,6 +67,7 @@ pub(crate) fn is_error(reply: &[u8]) -> bool {
 }
 
 /// The transaction that the running step belongs to.
+#[cfg_attr(test, derive(Hash))]
 pub(super) struct Joined {
     call: Box<PartCall>,
     /// The handler's result, or why the step cannot take part.
@@ -114,6 +115,7 @@ pub(crate) enum Found {
 }
 
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(super) struct Chain {
     /// Oldest first. All but the last have ended their steps.
     parts: VecDeque<Unresolved>,
@@ -125,6 +127,7 @@ pub(super) struct Chain {
     has_next: bool,
 }
 
+#[cfg_attr(test, derive(Hash))]
 struct Unresolved {
     step: StepNumber,
     /// The record name of its idempotency key.
@@ -140,6 +143,7 @@ struct Unresolved {
     merged_to: StepNumber,
 }
 
+#[cfg_attr(test, derive(Hash))]
 enum Progress {
     Running,
     /// The step may end.

@@ -15,6 +15,7 @@ use crate::persistence::store::{IndexChange, Record, RecordId, Snapshot, Write};
 const OVERHEAD: usize = 64;
 
 #[derive(Default, Clone)]
+#[cfg_attr(test, derive(Hash))]
 pub(crate) struct Changes {
     snapshot: Option<Snapshot>,
     events: Vec<Bytes>,

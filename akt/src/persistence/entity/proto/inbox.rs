@@ -22,14 +22,14 @@ use crate::persistence::store::{DuePage, PageLimit, Record};
 use crate::persistence::stored_call::StoredCall;
 
 /// Identifies the envelope of a due record.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Hash)]
 pub(crate) struct DueToken {
     pub(crate) activation: u64,
     pub(crate) token: u64,
 }
 
 /// What remains of an inbox that has no records and no wakeup.
-#[derive(Default, Clone, Copy)]
+#[derive(Default, Clone, Copy, Hash)]
 pub(super) struct InboxNumbers {
     /// A random number that tells an activation's envelopes from those of earlier ones.
     pub(super) activation: u64,
@@ -38,6 +38,7 @@ pub(super) struct InboxNumbers {
 }
 
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(super) struct Inbox {
     pub(super) numbers: InboxNumbers,
     /// The tokens of the envelopes that have no record yet.
@@ -60,13 +61,14 @@ pub(super) struct Inbox {
     full_page: Option<usize>,
 }
 
+#[cfg_attr(test, derive(Hash))]
 struct Queued {
     record: Record,
     kept: Kept,
 }
 
 /// Where the envelope of a record is.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Kept {
     /// It was dequeued, but its handler cannot run in the actor's current state.
     Deferred,

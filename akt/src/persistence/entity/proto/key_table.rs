@@ -76,6 +76,7 @@ impl From<IdleKeys> for Keys {
 
 /// What is known about the keys that are not in memory.
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 enum Rest {
     #[default]
     Nothing,
@@ -86,6 +87,7 @@ enum Rest {
     Loaded(VecDeque<Key>),
 }
 
+#[cfg_attr(test, derive(Hash))]
 pub(crate) enum Known {
     Wanted,
     Absent,
@@ -94,6 +96,7 @@ pub(crate) enum Known {
 }
 
 #[derive(Clone)]
+#[cfg_attr(test, derive(Hash))]
 pub(crate) struct Handled {
     pub(crate) record: KeyRecord,
     /// The step of a call whose reply is still to come.
@@ -113,7 +116,7 @@ impl Handled {
 }
 
 /// The numbers that an entity keeps in its summary.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Counter {
     /// The keyed calls that the entity has handled.
     pub(super) count: u64,
@@ -381,5 +384,27 @@ impl Keys {
         if self.known.is_empty() {
             self.known.shrink_to_fit();
         }
+    }
+}
+
+/// For the model check. It cannot be derived, because a hash map has no order.
+#[cfg(test)]
+impl std::hash::Hash for Keys {
+    fn hash<H: std::hash::Hasher>(&self, hasher: &mut H) {
+        // There is no `..`, so that a new field cannot be forgotten.
+        let Self {
+            counter,
+            known,
+            rest,
+            pinned,
+            pinned_alias,
+            wanted,
+            is_looking_up,
+            handlers,
+            may_have_retired,
+        } = self;
+        let known: std::collections::BTreeMap<_, _> = known.iter().collect();
+        (counter, known, rest, pinned, pinned_alias, wanted).hash(hasher);
+        (is_looking_up, handlers.len(), may_have_retired).hash(hasher);
     }
 }

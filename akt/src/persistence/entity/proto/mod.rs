@@ -5,6 +5,38 @@
 //! input, and [`Job`]s when its driver polls it.
 //!
 //! The current step is in one [`Phase`], and every step ends in [`Core::settle`].
+//!
+//! # Inputs and their order
+//!
+//! [`Core::loaded`] precedes the first step. From then on, the inputs come from three sources, which
+//! can interleave between any two inputs. Each source keeps its own order.
+//!
+//! **The actor** runs one step at a time:
+//!
+//! 1. It asks [`Core::poll_ready`] whether the step may run. A transaction can also ask
+//!    [`Core::poll_chain`]. After an abort, [`Core::begin_undo`] and [`Core::finish_undo`] come first.
+//! 2. It opens the message, if that is an envelope. A keyed call takes [`Core::pin_key`], a lookup if
+//!    the key is unknown, [`Core::admit_key`] and [`Core::add_key`]. A reminder or a durable send takes
+//!    [`Core::admit_due`], and a transaction takes [`Core::join`].
+//! 3. It calls [`Core::allow_discard`] if the handler's error may discard the step, and then
+//!    [`Core::begin_step`] and [`Core::set_baseline`].
+//! 4. The handler adds changes and outputs in any order, for example with [`Core::stage`],
+//!    [`Core::set_reminder`], [`Core::delete_state`] and [`Core::hold`].
+//! 5. The actor calls [`Core::close_step`], encodes the fields, and calls [`Core::end_step`]. If the
+//!    handler or the encoding fails, it calls [`Core::roll_back`] instead.
+//!
+//! **The driver** is started by an effect, and calls [`Core::poll`] until that returns `None`. It
+//! finishes each job before it polls again, and each [`Job`] names the input that takes its result.
+//!
+//! **A transaction's part** begins at [`Job::Transact`], or at `end_step` if it extends the [`chain`].
+//! If it writes, it calls [`Core::prepare_part`], and [`Core::note_queued`] once only the store can
+//! abort it. If it loses an acknowledgment, it calls [`Core::find_outcome`]. The parts end in the order
+//! of their steps, each with [`Core::resolve_part`].
+//!
+//! The other inputs can come at any time. They include a deferred reply ([`Core::hold`],
+//! [`Core::store_reply`]), a wakeup ([`Core::start_read`]) and a dropped envelope
+//! ([`Core::release_due`]). Every input must be followed by [`Core::take_effects`], which the entity's
+//! lock does when it is released.
 
 mod chain;
 mod changes;
@@ -57,6 +89,7 @@ use crate::persistence::journal::unavailable;
 use crate::persistence::store::EntityId;
 
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(crate) struct Core {
     phase: Phase,
     /// The current step. While that is being decided, this only collects its late reply.
@@ -77,6 +110,7 @@ pub(crate) struct Core {
 
 /// How far the current step has come. In any phase but the first, the actor handles no message.
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 enum Phase {
     /// Its handler runs, or is about to.
     #[default]
@@ -90,7 +124,7 @@ enum Phase {
 }
 
 /// Why a step cannot simply join the next write.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Hash)]
 enum Ending {
     /// Its handler returned an `Err` that discards it. It waits for the earlier steps, because
     /// the undo also drops the entries that collections have yet to see committed.
@@ -121,14 +155,14 @@ enum Outcome {
 }
 
 /// The numbers from which the next step continues.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Hash)]
 struct Counts {
     events: EventCounts,
     counter: Option<Counter>,
 }
 
 /// What must follow an input.
-#[derive(Default, Clone, Copy, PartialEq, Eq)]
+#[derive(Default, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Effects {
     /// A driver must call [`Core::poll`] until that returns `None`.
     pub(crate) start_driver: bool,

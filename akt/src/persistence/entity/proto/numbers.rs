@@ -1,7 +1,7 @@
 //! The numbers in an entity's row. The store's API has them as `u64`.
 
 /// Is raised by each load, which fences the earlier activations.
-#[derive(Default, Clone, Copy, PartialEq, Eq)]
+#[derive(Default, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) struct Epoch(u64);
 
 impl Epoch {
@@ -22,7 +22,7 @@ impl Epoch {
 }
 
 /// Counts the committed writes.
-#[derive(Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Sequence(u64);
 
 impl Sequence {
@@ -42,7 +42,7 @@ impl Sequence {
 }
 
 /// Counts the events from 1. The default precedes the first.
-#[derive(Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct EventNumber(u64);
 
 impl EventNumber {

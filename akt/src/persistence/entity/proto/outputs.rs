@@ -11,6 +11,7 @@ use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::undo::UndoFlag;
 
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(super) struct Outputs {
     /// Ordered by step.
     held: VecDeque<Held>,
@@ -18,6 +19,7 @@ pub(super) struct Outputs {
     is_releasing: bool,
 }
 
+#[cfg_attr(test, derive(Hash))]
 struct Held {
     step: StepNumber,
     output: Output,

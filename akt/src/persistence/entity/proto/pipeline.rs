@@ -18,6 +18,7 @@ use crate::actor::durable::StepNumber;
 use crate::persistence::store::{EntityId, IndexChange, Write};
 
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(super) struct Pipeline {
     /// The changes of the steps that have ended since the last write began.
     pub(super) pending: Changes,
@@ -34,7 +35,7 @@ pub(super) struct Pipeline {
 }
 
 /// A check that no other activation has used the entity since this one loaded it.
-#[derive(Default, Clone, Copy, PartialEq, Eq)]
+#[derive(Default, Clone, Copy, PartialEq, Eq, Hash)]
 enum Verification {
     #[default]
     Done,

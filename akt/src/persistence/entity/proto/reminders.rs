@@ -27,7 +27,7 @@ use crate::persistence::stored_call::{Repeat, StoredCall};
 pub(crate) const CLOCK_SKEW_MILLIS: u64 = 1000;
 
 /// The condition under which a new reminder takes over the due time of the one that it replaces.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Hash)]
 pub(crate) enum KeepsTick {
     /// Both repeat in the same way.
     SameTiming,

@@ -8,6 +8,7 @@ use crate::persistence::store::{Activation, EntityId, KeyId, RecordPage, Write};
 
 /// The condition of the activation's next write.
 #[derive(Default, Clone, Copy)]
+#[cfg_attr(test, derive(Hash))]
 pub(crate) struct Row {
     /// [`Epoch::NO_ROW`] if the store did not have the entity.
     loaded_epoch: Epoch,
@@ -70,7 +71,7 @@ impl Row {
 }
 
 /// The event numbers, including the changes that are not written yet.
-#[derive(Default, Clone, Copy)]
+#[derive(Default, Clone, Copy, Hash)]
 pub(crate) struct EventCounts {
     pub(crate) last: EventNumber,
     /// The event from which the distance to the next snapshot counts.

@@ -24,6 +24,7 @@ use crate::persistence::journal::unavailable;
 use crate::persistence::store::Record;
 
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(super) struct Step {
     pub(super) origin: StepOrigin,
     prospect: Prospect,
@@ -46,6 +47,7 @@ pub(super) struct Step {
 
 /// What a step handles.
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(super) enum StepOrigin {
     #[default]
     Plain,
@@ -63,6 +65,7 @@ pub(super) enum StepOrigin {
 
 /// How the step would end now.
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 enum Prospect {
     #[default]
     Commit,
@@ -75,6 +78,7 @@ enum Prospect {
 
 /// The fields before a step, in the forms that its end needs.
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(crate) struct Baseline {
     /// Set if the end must find out whether they have changed.
     pub(crate) encoded: Option<Bytes>,

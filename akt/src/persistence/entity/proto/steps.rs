@@ -5,6 +5,7 @@ use crate::actor::durable::output::Verdict;
 use crate::actor::{AskFault, StoreError};
 
 #[derive(Default)]
+#[cfg_attr(test, derive(Hash))]
 pub(super) struct Steps {
     ended: StepNumber,
     committed: StepNumber,
@@ -13,6 +14,7 @@ pub(super) struct Steps {
     failure: Option<FailedWrite>,
 }
 
+#[cfg_attr(test, derive(Hash))]
 struct FailedWrite {
     error: StoreError,
     last_step: StepNumber,

@@ -22,6 +22,7 @@ use crate::persistence::{FailedCall, expiry};
 use crate::wire::stable_id;
 
 /// The stored call that a step handles.
+#[cfg_attr(test, derive(Hash))]
 pub(crate) struct DueCall {
     record: Record,
     /// Why no handler took it.
@@ -30,7 +31,7 @@ pub(crate) struct DueCall {
 }
 
 /// What the running step has done with the reply to its stored call.
-#[derive(Default, Clone, Copy, PartialEq, Eq)]
+#[derive(Default, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum ReplyUse {
     #[default]
     Held,

@@ -1,28 +1,44 @@
 //! Explores the real [`Core`](super::Core) with Stateright, in a model of its actor, driver and store.
 //!
 //! A scenario is a list of calls. Either of two activations may handle each call, and their handlers,
-//! loads, commits and acknowledgments happen in every order. One acknowledgment may be lost, before or
-//! after its commit, and one activation may crash. [`World::violation`] has the rules.
+//! loads, commits and acknowledgments happen in every order, together with the scenario's [`Faults`].
+//! [`World::check_rules`] has the rules, and `.ci/mutations model:` shows that they can fail.
 
 mod world;
 
+use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::sync::{Arc, Mutex};
 
 use stateright::{Checker, Model, Property};
 
-use self::world::Call::{Claim, Discard, Due, Keyed, Panic, Read, Transaction, Write};
-use self::world::{Action, Call, World};
+use self::world::Call::{
+    Cancel, Claim, Delete, Discard, Due, Keyed, Panic, Read, Remind, Repeat, Tick, Transaction,
+    Write,
+};
+use self::world::{Action, Call, Faults, World};
 
-struct Scenario(Vec<Call>);
+struct Scenario {
+    calls: Vec<Call>,
+    faults: Faults,
+}
 
 /// A core holds closures and cannot be cloned, so a state is rebuilt from the actions that led to it.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct State {
     path: Vec<Action>,
+    /// The first successor continues from this, and so needs no replay.
+    world: Arc<Mutex<Option<World>>>,
     fingerprint: u64,
     enabled: Vec<Action>,
     violation: Option<&'static str>,
     is_finished: bool,
+}
+
+impl fmt::Debug for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} after {:?}", self.violation, self.path)
+    }
 }
 
 impl Hash for State {
@@ -37,19 +53,26 @@ impl PartialEq for State {
     }
 }
 
-impl Scenario {
-    fn replay(&self, path: Vec<Action>) -> State {
-        let mut world = World::new(&self.0);
-        for action in &path {
-            world.apply(*action);
-        }
-        State {
+impl State {
+    fn new(path: Vec<Action>, world: World) -> Self {
+        Self {
             path,
             fingerprint: world.fingerprint(),
             enabled: world.enabled(),
-            violation: world.violation(),
+            violation: world.check_rules().err(),
             is_finished: world.has_replied_to_all(),
+            world: Arc::new(Mutex::new(Some(world))),
         }
+    }
+}
+
+impl Scenario {
+    fn replay(&self, path: &[Action]) -> World {
+        let mut world = World::new(&self.calls, self.faults);
+        for action in path {
+            world.apply(*action);
+        }
+        world
     }
 }
 
@@ -58,7 +81,7 @@ impl Model for Scenario {
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
-        vec![self.replay(Vec::new())]
+        vec![State::new(Vec::new(), self.replay(&[]))]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
@@ -66,7 +89,10 @@ impl Model for Scenario {
     }
 
     fn next_state(&self, state: &State, action: Action) -> Option<State> {
-        Some(self.replay([&state.path[..], &[action]].concat()))
+        let kept = state.world.lock().unwrap().take();
+        let mut world = kept.unwrap_or_else(|| self.replay(&state.path));
+        world.apply(action);
+        Some(State::new([&state.path[..], &[action]].concat(), world))
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
@@ -79,35 +105,91 @@ impl Model for Scenario {
     }
 }
 
-fn check(calls: &[Call]) {
-    let checker = Scenario(calls.to_vec()).checker().spawn_bfs().join();
-    println!("{calls:?}: {} states", checker.unique_state_count());
+fn check(calls: &[Call], faults: Faults) {
+    let scenario = Scenario {
+        calls: calls.to_vec(),
+        faults,
+    };
+    let checker = scenario.checker().spawn_bfs().join();
+    let states = checker.unique_state_count();
+    println!("{calls:?}, {faults:?}: {states} states");
     if let Some(path) = checker.discovery("durable") {
-        panic!("{calls:?}: {:?}", path.last_state());
+        panic!("{calls:?}, {faults:?}: {:?}", path.last_state());
     }
     checker.assert_properties();
 }
 
 #[test]
 fn every_order_keeps_the_durability_rules() {
-    check(&[Write, Panic]);
-    check(&[Discard, Write]);
-    check(&[Keyed, Keyed]);
-    check(&[Claim, Keyed]);
-    check(&[Due, Due]);
-    check(&[Transaction, Read]);
+    check(&[Write, Panic], Faults::Store);
+    check(&[Discard, Write], Faults::Store);
+    check(&[Keyed, Keyed], Faults::Store);
+    check(&[Claim, Keyed], Faults::Store);
+    check(&[Due, Due], Faults::Store);
+    check(&[Transaction, Read], Faults::Store);
+}
+
+#[test]
+fn deletion_removes_exactly_what_precedes_it() {
+    check(&[Write, Delete], Faults::None);
+    check(&[Delete, Write], Faults::Store);
+}
+
+#[test]
+fn only_the_current_reminder_fires() {
+    for call in [Remind, Repeat, Cancel, Discard, Claim, Transaction] {
+        check(&[Tick, call], Faults::None);
+    }
+}
+
+#[test]
+fn step_that_outlasts_its_lease_has_no_effect() {
+    check(&[Write, Read], Faults::Lease);
+    check(&[Transaction, Write], Faults::Lease);
+}
+
+const ALL_CALLS: [Call; 13] = [
+    Write,
+    Read,
+    Keyed,
+    Discard,
+    Claim,
+    Panic,
+    Due,
+    Transaction,
+    Delete,
+    Tick,
+    Remind,
+    Repeat,
+    Cancel,
+];
+
+#[test]
+#[ignore = "slow; run by .ci/full"]
+fn all_pairs_keep_the_rules() {
+    for first in ALL_CALLS {
+        for second in ALL_CALLS {
+            check(&[first, second], Faults::Store);
+            check(&[first, second], Faults::Lease);
+        }
+    }
 }
 
 #[test]
 #[ignore = "slow; run by .ci/full"]
-fn all_pairs_and_calls_around_a_transaction_keep_the_rules() {
-    let calls = [Write, Read, Keyed, Discard, Claim, Panic, Due, Transaction];
-    for first in calls {
-        for second in calls {
-            check(&[first, second]);
-        }
+fn calls_around_a_transaction_keep_the_rules() {
+    for call in [Write, Read, Keyed, Discard, Claim, Panic, Due, Delete] {
+        check(&[call, Transaction, call], Faults::Store);
     }
-    for call in calls.into_iter().filter(|call| *call != Transaction) {
-        check(&[call, Transaction, call]);
+}
+
+#[test]
+#[ignore = "slow; run by .ci/full"]
+fn two_changes_of_a_due_reminder_keep_the_rules() {
+    let changes = [Remind, Repeat, Cancel, Discard, Transaction];
+    for first in changes {
+        for second in changes {
+            check(&[first, Tick, second], Faults::None);
+        }
     }
 }

@@ -1,17 +1,22 @@
 //! Two real cores, each with a fake actor and driver, on a fake store.
 //!
-//! The grain's state is the list of the calls that have changed it. A handler that changes it appends
-//! its number, emits that as an event, and puts a record. Every handler has one output.
+//! A handler that changes the grain emits its number as an event, and puts a record of that name. The
+//! grain's state is the list of these numbers since the last deletion. Every handler has one output.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::hash::{DefaultHasher, Hash, Hasher};
-use std::mem::discriminant;
+mod fingerprint;
+mod reminder;
+mod rules;
+mod store;
+
+use std::collections::VecDeque;
 use std::sync::{Arc, mpsc};
 
 use bytes::Bytes;
 
+use self::reminder::{NOW, Reminder};
+use self::store::Store;
 use crate::actor::durable::methods::Handler;
-use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::durable::output::Output;
 use crate::actor::durable::{Access, Status, StepNumber, Undone};
 use crate::actor::{AskFault, Caller, StoreError, StoreErrorKind};
 use crate::persistence::DurableOptions;
@@ -22,9 +27,8 @@ use crate::persistence::entity::transaction::join::PartCall;
 use crate::persistence::format::StateCopy;
 use crate::persistence::key_record::KeyRecord;
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{
-    Activation, DuePage, EntityId, IndexChange, Record, Snapshot, Write,
-};
+use crate::persistence::store::{Activation, EntityId, IndexChange, Record, Snapshot, Write};
+use crate::persistence::stored_call::StoredCall;
 use crate::wire::MethodId;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -39,6 +43,36 @@ pub(super) enum Call {
     /// A wakeup for the one durable send that the store begins with.
     Due,
     Transaction,
+    /// Deletes the state and the events.
+    Delete,
+    /// A wakeup for the reminder. If a scenario has this call or one of the next three, the grain
+    /// begins with a [reminder that is due](Reminder::INITIAL).
+    Tick,
+    /// Replaces the reminder with one that is due, and fires once.
+    Remind,
+    /// Sets the repeating reminder again, which must keep its due time.
+    Repeat,
+    Cancel,
+}
+
+impl Call {
+    /// The handlers that can be undone also cancel the reminder, if the scenario has one.
+    fn cancels_reminder(self) -> bool {
+        matches!(
+            self,
+            Self::Cancel | Self::Discard | Self::Claim | Self::Transaction
+        )
+    }
+}
+
+/// What can go wrong, besides a second activation, a refused claim and an aborted transaction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Faults {
+    None,
+    /// One acknowledgment is lost, before or after its commit, and one activation crashes.
+    Store,
+    /// The lease of one activation expires while a handler runs.
+    Lease,
 }
 
 /// An event of the activation with this index.
@@ -48,8 +82,11 @@ pub(super) struct Action(usize, Event);
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Event {
     Load,
-    /// The actor begins or ends a handler, undoes one, or finds that it must wait.
-    Run,
+    /// The actor takes a message. It begins its handler, undoes an earlier one, or finds that it must wait.
+    Take(Message),
+    Return,
+    /// The handler returns after the lease has expired.
+    Expire,
     Poll,
     /// The store creates the row, or judges the oldest write.
     Store,
@@ -62,52 +99,16 @@ enum Event {
     Crash,
 }
 
-#[derive(Default, Hash)]
-struct Store {
-    epoch: u64,
-    sequence: u64,
-    state: Vec<u8>,
-    events: Vec<u8>,
-    last_event: u64,
-    summary: Option<Bytes>,
-    records: BTreeMap<Bytes, Bytes>,
-}
-
-impl Store {
-    fn raise(&mut self) -> Activation {
-        self.epoch += 1;
-        Activation {
-            epoch: self.epoch,
-            sequence: self.sequence,
-            last_event: self.last_event,
-            ..Activation::default()
-        }
-    }
-
-    fn commit(&mut self, write: &Write) -> bool {
-        let has_calls = write.require.iter().all(|it| self.records.contains_key(it));
-        if write.epoch != self.epoch || write.sequence != self.sequence || !has_calls {
-            return false;
-        }
-        self.sequence += 1;
-        if let Some(snapshot) = &write.snapshot {
-            self.state = snapshot.state.as_ref().unwrap().to_vec();
-        }
-        self.events.extend(write.events.iter().flatten());
-        self.last_event = write.last_event;
-        self.summary.clone_from(&write.summary);
-        for name in &write.delete {
-            self.records.remove(name);
-        }
-        for record in &write.put {
-            self.records
-                .insert(record.name.clone(), record.data.clone());
-        }
-        true
-    }
+/// The mailbox can have these in either order.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Message {
+    Call,
+    /// The envelope of a durable send or of a reminder.
+    Due,
 }
 
 /// A write that has no acknowledgment.
+#[derive(Hash)]
 struct Flight {
     write: Write,
     step: StepNumber,
@@ -122,6 +123,8 @@ struct Sent {
     call: u8,
     by: usize,
     seen: Vec<u8>,
+    /// The lease expired while its handler ran, so its caller has been refused.
+    is_refused: bool,
     fate: Option<Fate>,
 }
 
@@ -143,11 +146,12 @@ enum Actor {
     Crashed,
 }
 
-#[derive(Default)]
+#[derive(Default, Hash)]
 struct Node {
     core: Core,
     actor: Actor,
-    fields: Vec<u8>,
+    /// The events that the fields reflect, including the deleted ones.
+    history: Vec<u8>,
     /// The envelopes in the mailbox.
     due: VecDeque<DueToken>,
     has_driver: bool,
@@ -156,8 +160,10 @@ struct Node {
     abandoned: Option<Write>,
 }
 
-pub(super) struct World<'a> {
-    calls: &'a [Call],
+pub(super) struct World {
+    calls: Vec<Call>,
+    faults: Faults,
+    has_reminder: bool,
     begun: u8,
     id: EntityId,
     key: Key,
@@ -168,35 +174,55 @@ pub(super) struct World<'a> {
     /// The index in `sent` of each output that is run.
     reports: mpsc::Sender<usize>,
     reported: mpsc::Receiver<usize>,
+    /// An acknowledgment or a lease has been lost.
     has_lost: bool,
 }
 
-/// The number of the durable send's handler on the first activation. The second has the next.
+/// A call's handler has the call's index as its number. That of the durable send has this one on the
+/// first activation, and the next on the second.
 const SEND: u8 = 100;
+
+/// The handler of a tick has this number, plus twice that of its setter, plus the activation's index.
+const TICK: u8 = 200;
 
 fn error(kind: StoreErrorKind) -> StoreError {
     StoreError::new(kind, "planned")
 }
 
-impl<'a> World<'a> {
-    pub(super) fn new(calls: &'a [Call]) -> Self {
-        let send = RecordKind::Send.name(&[b"send"]);
-        let mut store = Store::default();
-        store.records.insert(send.clone(), "call".into());
+/// A part ends early only if it leaves the reminders as they are.
+fn note_queued(core: &mut Core, step: StepNumber, write: &Write) {
+    core.note_queued(step, ReminderChanges::of(write).is_empty().then_some(0));
+}
+
+impl World {
+    pub(super) fn new(calls: &[Call], faults: Faults) -> Self {
+        let reminder_calls = [Call::Tick, Call::Remind, Call::Repeat, Call::Cancel];
         let (reports, reported) = mpsc::channel();
         let mut world = Self {
-            calls,
+            calls: calls.to_vec(),
+            faults,
+            has_reminder: calls.iter().any(|call| reminder_calls.contains(call)),
             begun: 0,
             id: EntityId::new("List", Vec::new()),
             key: Key::new(Arc::new(Handler::absent(MethodId(1))), "key".into()),
-            send,
-            store,
+            send: RecordKind::Send.name(&[b"send"]),
+            store: Store::default(),
             nodes: Default::default(),
             sent: Vec::new(),
             reports,
             reported,
             has_lost: false,
         };
+        if calls.contains(&Call::Due) {
+            let send = world.record(world.send.clone(), Record::IMMEDIATE);
+            world.store.put(send);
+        }
+        if world.has_reminder {
+            // An earlier activation has set it, and so has written the row.
+            world.store.put(Reminder::INITIAL.record(&world.id));
+            world.store.epoch = 1;
+            world.store.sequence = 1;
+        }
         world.load(0);
         world
     }
@@ -208,13 +234,16 @@ impl<'a> World<'a> {
             let mut allow = |event, is_enabled: bool| {
                 actions.extend(is_enabled.then_some(Action(index, event)))
             };
-            let has_message = usize::from(self.begun) < self.calls.len() || !node.due.is_empty();
-            let is_handling = matches!(node.actor, Actor::Handling(_));
+            let has_call = usize::from(self.begun) < self.calls.len();
+            let is_ready = node.actor == Actor::Ready;
             allow(Event::Load, node.actor == Actor::Unloaded);
-            allow(
-                Event::Run,
-                is_handling || (node.actor == Actor::Ready && has_message),
-            );
+            allow(Event::Take(Message::Call), is_ready && has_call);
+            allow(Event::Take(Message::Due), is_ready && !node.due.is_empty());
+            if let Actor::Handling(call) = node.actor {
+                let may_expire = self.faults == Faults::Lease && !self.has_lost;
+                allow(Event::Return, true);
+                allow(Event::Expire, may_expire && call != Call::Panic);
+            }
             allow(Event::Arrive, node.abandoned.is_some());
             let Some(flight) = node.flights.front() else {
                 allow(Event::Poll, node.has_driver);
@@ -229,12 +258,11 @@ impl<'a> World<'a> {
             allow(Event::Store, !is_judged);
             allow(Event::Acknowledge, is_judged);
             allow(Event::Refuse, !is_judged && flight.kind != Call::Write);
-            allow(
-                Event::LoseAcknowledgment,
-                !self.has_lost && flight.write.epoch > 0,
-            );
-            // At any other time, a crash is the same as never running again.
-            allow(Event::Crash, !has_crashed && flight.write.epoch > 0);
+            if self.faults == Faults::Store && flight.write.epoch > 0 {
+                allow(Event::LoseAcknowledgment, !self.has_lost);
+                // At any other time, a crash is the same as never running again.
+                allow(Event::Crash, !has_crashed);
+            }
         }
         actions
     }
@@ -243,7 +271,14 @@ impl<'a> World<'a> {
         let node = &mut self.nodes[index];
         match event {
             Event::Load => self.load(index),
-            Event::Run => self.run(index),
+            Event::Take(message) => self.take(index, message),
+            Event::Return => self.end_handler(index, None),
+            Event::Expire => {
+                let own = self.sent.iter_mut().rfind(|sent| sent.by == index);
+                own.unwrap().is_refused = true;
+                self.has_lost = true;
+                self.end_handler(index, Some(AskFault::NoReply));
+            }
             Event::Poll => self.poll(index),
             Event::Store => {
                 let flight = &mut node.flights[0];
@@ -251,7 +286,7 @@ impl<'a> World<'a> {
                     flight.is_committed = Some(self.store.commit(&flight.write));
                 } else if node.core.take_epoch(&self.store.raise()) {
                     flight.write.epoch = self.store.epoch;
-                    node.core.note_queued(flight.step, Some(0));
+                    note_queued(&mut node.core, flight.step, &flight.write);
                 } else {
                     flight.is_committed = Some(false);
                 }
@@ -298,26 +333,25 @@ impl<'a> World<'a> {
         let node = &mut self.nodes[index];
         node.core
             .loaded(&row, None, EventNumber::default(), keys, 1);
-        node.fields.clone_from(&self.store.state);
+        node.history.clone_from(&self.store.events);
         node.actor = Actor::Ready;
     }
 
-    fn run(&mut self, index: usize) {
+    fn take(&mut self, index: usize, message: Message) {
         let node = &mut self.nodes[index];
-        if let Actor::Handling(call) = node.actor {
-            return self.end_handler(index, call);
-        }
         let is_transaction =
-            node.due.is_empty() && self.calls[usize::from(self.begun)] == Call::Transaction;
+            message == Message::Call && self.calls[usize::from(self.begun)] == Call::Transaction;
         match node.core.poll_ready(0) {
-            Status::Ready => self.begin_handler(index),
+            Status::Ready if message == Message::Due => self.begin_due(index),
+            Status::Ready => self.begin_call(index),
             Status::InTransaction if is_transaction && node.core.poll_chain(None, 0) => {
-                self.begin_handler(index)
+                self.begin_call(index);
             }
             Status::InTransaction | Status::Busy | Status::Queued => node.actor = Actor::Waiting,
             Status::Aborted => {
-                // The state only grows, so the size of a copy identifies it.
-                node.fields.truncate(node.core.begin_undo().unwrap().size());
+                // The history only grows, so the size of a copy identifies it.
+                node.history
+                    .truncate(node.core.begin_undo().unwrap().size());
                 node.core.finish_undo(Undone::InPlace);
             }
             Status::RolledBack | Status::Failed(_) => node.actor = Actor::Stopped,
@@ -335,7 +369,8 @@ impl<'a> World<'a> {
                     if lookup.needs_count {
                         core.keys_counted(stored.is_some().into());
                     }
-                    let call = stored.map(|data| Handled::stored(KeyRecord::decode(data).unwrap()));
+                    let call =
+                        stored.map(|it| Handled::stored(KeyRecord::decode(&it.data).unwrap()));
                     core.end_lookup(
                         lookup.keys,
                         vec![call.map_or(Known::Absent, Known::Handled)],
@@ -353,7 +388,7 @@ impl<'a> World<'a> {
                 }
                 core.add_key(&cx, self.key.clone(), None, Some("reply".into()));
             }
-            Call::Due => {
+            Call::Due | Call::Tick => {
                 core.request_read();
                 return Call::Read;
             }
@@ -373,28 +408,43 @@ impl<'a> World<'a> {
                 let reply = crate::persistence::format::encode(&Ok::<u8, u8>(0)).unwrap();
                 core.reply_in_transaction(core.current(), Ok(reply.slice(1..)));
             }
-            Call::Write | Call::Read | Call::Panic => {}
+            _ => {}
         }
         call
     }
 
-    fn begin_handler(&mut self, index: usize) {
-        let mut number = SEND + u8::from(index > 0);
-        let call = if let Some(due) = self.nodes[index].due.pop_front() {
-            self.nodes[index].core.admit_due(due).unwrap();
-            Call::Write
-        } else {
-            number = self.begun;
-            self.begun += 1;
-            self.open(index, self.calls[usize::from(number)])
+    fn begin_call(&mut self, index: usize) {
+        let number = self.begun;
+        self.begun += 1;
+        let call = self.open(index, self.calls[usize::from(number)]);
+        self.begin_handler(index, call, number);
+    }
+
+    fn begin_due(&mut self, index: usize) {
+        let node = &mut self.nodes[index];
+        // The envelope of a canceled reminder has no record.
+        let Some(record) = node.core.admit_due(node.due.pop_front().unwrap()) else {
+            return;
         };
-        let record = self.record(vec![number].into());
+        let mut number = SEND;
+        if record.name == Reminder::NAME {
+            number = TICK + 2 * Reminder::of(&record).setter;
+            let mut call = StoredCall::decode(&record.data).unwrap();
+            if let Some(next) = next_tick(&record, &mut call, NOW).unwrap() {
+                node.core.stage(Ok(next), Changes::put);
+            }
+        }
+        self.begin_handler(index, Call::Write, number + u8::from(index > 0));
+    }
+
+    fn begin_handler(&mut self, index: usize, call: Call, number: u8) {
+        let record = self.record(vec![number].into(), None);
         let node = &mut self.nodes[index];
         node.actor = Actor::Handling(call);
         if call != Call::Read {
             let beginning = node.core.begin_step(Access::Write, call == Call::Claim);
             let copy = StateCopy {
-                encoded: node.fields.clone().into(),
+                encoded: node.history.clone().into(),
                 has_coded_value: false,
             };
             let undo = beginning
@@ -404,10 +454,24 @@ impl<'a> World<'a> {
                 undo,
                 ..Baseline::default()
             });
-            node.fields.push(number);
+            node.history.push(number);
             node.core
                 .stage(Ok(vec![number].into()), Changes::push_event);
             node.core.stage(Ok(record), Changes::put);
+        }
+        let mut set = |reminder: Reminder| {
+            let record = Ok(reminder.record(&self.id));
+            node.core.set_reminder(record, reminder.repeats, NOW);
+        };
+        match call {
+            Call::Remind => set(Reminder::once(number)),
+            Call::Repeat => set(Reminder::repeating(number)),
+            Call::Delete => node.core.delete_state(),
+            _ if self.has_reminder && call.cancels_reminder() => {
+                node.core
+                    .cancel_reminder(Bytes::from_static(Reminder::NAME));
+            }
+            _ => {}
         }
         let position = self.sent.len();
         let reports = self.reports.clone();
@@ -417,23 +481,32 @@ impl<'a> World<'a> {
         self.sent.push(Sent {
             call: number,
             by: index,
-            seen: node.fields.clone(),
+            seen: node.history.clone(),
+            is_refused: false,
             fate: None,
         });
     }
 
-    fn record(&self, name: Bytes) -> Record {
+    fn record(&self, name: Bytes, due: Option<u64>) -> Record {
         Record {
             entity: self.id.clone(),
             name,
             data: "call".into(),
-            due: Record::IMMEDIATE,
+            due,
         }
     }
 
-    fn end_handler(&mut self, index: usize, call: Call) {
+    /// Returns how many events of `history` have been deleted.
+    fn deleted_events(calls: &[Call], history: &[u8]) -> usize {
+        let is_deletion = |number: &u8| calls.get(usize::from(*number)) == Some(&Call::Delete);
+        history.iter().rposition(is_deletion).map_or(0, |at| at + 1)
+    }
+
+    fn end_handler(&mut self, index: usize, lost_lease: Option<AskFault>) {
         let node = &mut self.nodes[index];
-        node.actor = Actor::Ready;
+        let Actor::Handling(call) = std::mem::replace(&mut node.actor, Actor::Ready) else {
+            unreachable!("only a running handler returns");
+        };
         if call == Call::Panic {
             return node.core.roll_back(Some(AskFault::Panicked), None);
         }
@@ -449,10 +522,18 @@ impl<'a> World<'a> {
         assert_eq!(draft.is_none(), call == Call::Discard);
         let mut encoded = Encoded::default();
         if let Some(draft) = draft.filter(|_| call != Call::Read) {
-            let state = Some(node.fields.clone().into());
+            let deleted = Self::deleted_events(&self.calls, &node.history);
+            let mut state = Some(Bytes::copy_from_slice(&node.history[deleted..]));
+            let mut event = draft.counts.last.plus(draft.events.len());
+            if let Some(emitted) = draft.deleted_after {
+                state = None;
+                event = draft.counts.last.plus(emitted);
+                encoded.changes.delete_events_to(event);
+            }
+            let event = event.get();
             encoded
                 .changes
-                .set_snapshot(Some(Snapshot { state, event: 0 }));
+                .set_snapshot(Some(Snapshot { state, event }));
             encoded.undo = draft.baseline.undo;
         }
         if call == Call::Claim {
@@ -460,7 +541,7 @@ impl<'a> World<'a> {
                 .changes
                 .change_index("name", IndexChange::Claim("value".into()));
         }
-        if let Some(part) = node.core.end_step(encoded, None) {
+        if let Some(part) = node.core.end_step(encoded, lost_lease) {
             self.vote(index, part.step);
         }
     }
@@ -470,7 +551,7 @@ impl<'a> World<'a> {
         let mut write = *node.core.prepare_part(&self.id, true).write;
         node.core.mark_part(step, &mut write, self.begun.into());
         if write.epoch > 0 {
-            node.core.note_queued(step, Some(0));
+            note_queued(&mut node.core, step, &write);
         }
         node.flights.push_back(Flight {
             write,
@@ -481,9 +562,10 @@ impl<'a> World<'a> {
     }
 
     fn poll(&mut self, index: usize) {
-        let send = self.record(self.send.clone());
         let node = &mut self.nodes[index];
-        let mut submit = |submission: Submission, kind| {
+        let mut submit = |mut submission: Submission, kind| {
+            let stored = self.store.records.get(Reminder::NAME).cloned();
+            submission.keep_ticks(stored.as_slice());
             let step = submission.last_step;
             node.flights.push_back(Flight {
                 write: *submission.write,
@@ -498,9 +580,7 @@ impl<'a> World<'a> {
             Some(Job::Claim(submission)) => submit(submission, Call::Claim),
             Some(Job::Transact(part)) => self.vote(index, part.step),
             Some(Job::ReadDue) => {
-                let mut page = DuePage::default();
-                page.records
-                    .extend(self.store.records.get(&self.send).map(|_| send));
+                let page = self.store.due_by(NOW);
                 node.due.extend(node.core.queue_due(Some(page), 8, false));
             }
             Some(Job::CheckAbsent) if self.store.epoch == 0 => {}
@@ -570,123 +650,5 @@ impl<'a> World<'a> {
 
     pub(super) fn has_replied_to_all(&self) -> bool {
         usize::from(self.begun) == self.calls.len() && self.sent.iter().all(|it| it.fate.is_some())
-    }
-
-    pub(super) fn violation(&self) -> Option<&'static str> {
-        let Store {
-            state,
-            events,
-            records,
-            last_event,
-            ..
-        } = &self.store;
-        let count = |kinds: &[Call]| {
-            let calls = events
-                .iter()
-                .filter_map(|it| self.calls.get(usize::from(*it)));
-            calls.filter(|call| kinds.contains(call)).count()
-        };
-        // The store only appends events, so each later load sees all that it has ever had.
-        if state != events || *last_event != events.len() as u64 {
-            return Some("the history has forked");
-        }
-        if count(&[Call::Discard, Call::Panic]) > 0 {
-            return Some("a failed handler is committed");
-        }
-        if count(&[Call::Keyed, Call::Claim]) != usize::from(records.contains_key(&self.key.name)) {
-            return Some("a keyed call is not committed once, with its key");
-        }
-        if events.iter().filter(|it| **it >= SEND).count()
-            != usize::from(!records.contains_key(&self.send))
-        {
-            return Some("a durable send does not take effect exactly once");
-        }
-        for sent in &self.sent {
-            let commits = events.iter().filter(|it| **it == sent.call).count();
-            let is_keyed = matches!(
-                self.calls.get(usize::from(sent.call)),
-                Some(Call::Keyed | Call::Claim)
-            );
-            let is_stored = events.starts_with(&sent.seen)
-                && (!is_keyed || records.contains_key(&self.key.name));
-            let node = &self.nodes[sent.by];
-            let is_still = !node.has_driver && node.flights.is_empty();
-            return Some(match sent.fate {
-                _ if commits != usize::from(records.contains_key(&[sent.call][..])) => {
-                    "a step is not committed once, as a whole"
-                }
-                Some(Fate::Released) if !is_stored => "an output precedes its commit",
-                Some(Fate::NotWritten) if commits > 0 => {
-                    "a call that failed for certain is committed"
-                }
-                None if is_still && !matches!(node.actor, Actor::Handling(_) | Actor::Crashed) => {
-                    "an output is never released"
-                }
-                _ if is_still && node.actor == Actor::Waiting => "the actor is never woken",
-                _ => continue,
-            });
-        }
-        None
-    }
-
-    /// Two worlds with the same fingerprint count as one state.
-    pub(super) fn fingerprint(&self) -> u64 {
-        let hasher = &mut DefaultHasher::new();
-        (self.begun, self.has_lost, &self.store, &self.sent).hash(hasher);
-        for node in &self.nodes {
-            (
-                node.actor,
-                &node.fields,
-                node.due.len(),
-                node.has_driver,
-                node.flights.len(),
-            )
-                .hash(hasher);
-            for flight in &node.flights {
-                (flight.step, flight.kind, flight.is_committed).hash(hasher);
-            }
-            let core = &node.core;
-            let next = core.next_write(&self.id, core.pipeline.pending.clone());
-            let flights = node.flights.iter().map(|flight| &flight.write);
-            for write in flights.chain(&node.abandoned).chain([&*next.write]) {
-                (
-                    write.epoch,
-                    write.sequence,
-                    write.last_event,
-                    &write.summary,
-                )
-                    .hash(hasher);
-                (&write.events, write.put.len(), &write.delete).hash(hasher);
-            }
-            let pipeline = &core.pipeline;
-            (
-                pipeline.pending.bytes(),
-                pipeline.is_awaited,
-                pipeline.is_verifying(),
-                pipeline.has_written,
-            )
-                .hash(hasher);
-            (
-                discriminant(&core.phase),
-                core.current(),
-                core.chain.is_idle(),
-            )
-                .hash(hasher);
-            (core.undo.as_deref().map(Undo::size), core.inbox.is_woken).hash(hasher);
-            core.keys.get(&self.key).map(discriminant).hash(hasher);
-            core.failure()
-                .map(StoreError::may_have_written)
-                .hash(hasher);
-            let mut step = StepNumber::NONE;
-            while step < core.current() {
-                step = step.next();
-                core.steps
-                    .verdict(step)
-                    .as_ref()
-                    .map(Verdict::is_ok)
-                    .hash(hasher);
-            }
-        }
-        hasher.finish()
     }
 }
