@@ -32,6 +32,9 @@
 //! other's claims on one grain in the same layout, because it names one owner and only the owner
 //! claims. Stateless workers are exempt: each host runs its own.
 //!
+//! A simulation checks this under random joins and drains, and `.ci/mutations handoff:` shows that it
+//! fails if `admit` or a claim omits a condition.
+//!
 //! # Limits
 //!
 //! The argument holds only between nodes that count each other as participants:
@@ -56,6 +59,8 @@ mod resolve;
 mod round;
 mod server;
 mod strict;
+#[cfg(all(test, feature = "full"))]
+mod tests;
 
 pub(super) use coordinator::{Coordinator, Grouping, Hosting, View, ViewEpoch};
 pub(super) use drain::drain;

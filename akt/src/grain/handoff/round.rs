@@ -100,6 +100,11 @@ async fn run_epoch(service: &Service, view: &View) {
         if is_clean {
             // Other nodes stop claiming once every node reports this. It stays true for the epoch,
             // because `admit` activates only the grains that this node owns.
+            let was_clean = coordinator.progress.borrow().clean_epoch == view.epoch;
+            debug_assert!(
+                was_clean || runs_only_own_grains(service, view),
+                "a clean node runs no grain that another may activate without a claim"
+            );
             coordinator
                 .progress
                 .send_modify(|progress| progress.clean_epoch = view.epoch);
@@ -111,6 +116,16 @@ async fn run_epoch(service: &Service, view: &View) {
             let _ = time::within(delays.advance(), wanted).await;
         }
     }
+}
+
+/// Returns `false` if `view` is current, but places one of this node's running grains elsewhere.
+fn runs_only_own_grains(service: &Service, view: &View) -> bool {
+    let coordinator = service.coordinator();
+    let is_own = |entry: &Entry| entry.owner_in(&view.layout) == Some(coordinator.me);
+    let mut entries = service.entries();
+    // The epoch is compared last, because a newer view can admit other grains during the scan.
+    entries.all(|entry| is_own(&entry) || !entry.is_running())
+        || coordinator.view().epoch != view.epoch
 }
 
 /// The grains that this node hands off in one epoch.
