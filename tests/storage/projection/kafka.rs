@@ -99,7 +99,7 @@ impl Broker {
         let mut java = tokio::process::Command::new("java");
         java.args(["-XX:TieredStopAtLevel=1", "-cp"])
             .arg(env::var("AKT_TEST_KAFKA").unwrap())
-            .args(["projection/KafkaAdmin.java", &self.plain])
+            .args(["storage/projection/KafkaAdmin.java", &self.plain])
             .args(command.split(' '));
         let output = java.output().await.unwrap();
         let errors = String::from_utf8_lossy(&output.stderr);
