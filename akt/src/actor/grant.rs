@@ -117,21 +117,32 @@ pub(crate) fn current() -> Option<Arc<Grant>> {
     }
 }
 
-/// Makes the sends of `work` check the current grant and carry its epoch.
-pub(crate) fn inherit<T: 'static>(mut work: BoxFuture<'static, T>) -> BoxFuture<'static, T> {
-    struct Restore(Option<Arc<Grant>>);
-    impl Drop for Restore {
-        fn drop(&mut self) {
-            INHERITED.set(self.0.take());
+/// Makes this thread's sends check a grant and carry its epoch, until it is dropped.
+pub(crate) struct Inherited {
+    before: Option<Arc<Grant>>,
+    _fenced: Fenced,
+}
+
+impl Inherited {
+    pub(crate) fn enter(grant: Arc<Grant>) -> Self {
+        Self {
+            before: INHERITED.replace(Some(grant)),
+            _fenced: Fenced::enter(),
         }
     }
+}
 
+impl Drop for Inherited {
+    fn drop(&mut self) {
+        INHERITED.set(self.before.take());
+    }
+}
+
+/// Makes the sends of `work` check the current grant and carry its epoch.
+pub(crate) fn inherit<T: 'static>(mut work: BoxFuture<'static, T>) -> BoxFuture<'static, T> {
     let Some(grant) = current() else { return work };
     Box::pin(std::future::poll_fn(move |cx| {
-        let _entered = (
-            Fenced::enter(),
-            Restore(INHERITED.replace(Some(Arc::clone(&grant)))),
-        );
+        let _inherited = Inherited::enter(Arc::clone(&grant));
         work.as_mut().poll(cx)
     }))
 }

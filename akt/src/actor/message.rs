@@ -51,6 +51,9 @@ pub enum Signal {
     /// The timer with this ID fired. The runtime handles this signal itself.
     #[doc(hidden)]
     Timer(u64),
+    /// The attached stream with this ID may have an item. The runtime handles this signal itself.
+    #[doc(hidden)]
+    Stream(u64),
 }
 
 /// A notification that a watched actor has terminated.

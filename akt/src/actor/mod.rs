@@ -58,6 +58,7 @@ pub use call::deferred_send::DeferredSend;
 pub use call::expiry::ExpiringCall;
 pub use call::message_context::MessageContext;
 pub use cell::services::RootFailurePolicy;
+pub use context::attach::AttachedStream;
 pub use context::behavior::{Forward, IntoMessage, StackFull, StashFull};
 pub(crate) use context::pipe::has_pipe_timed_out;
 pub use context::pipe::{Pipe, PipeError, Request, TooManyRequests, WaitId};

@@ -45,6 +45,9 @@ pub(crate) struct Switches {
     /// Idempotency keys have a maximum age.
     pub(crate) expires_keys: bool,
 
+    /// The schedules and event subscriptions of a start hook end with the actor's instance.
+    pub(crate) ends_setup_with_instance: bool,
+
     /// Sagas derive their idempotency keys with SHA-256.
     pub(crate) uses_sha256_saga_keys: bool,
 
@@ -84,6 +87,8 @@ impl Defaults {
             discards_on_error: since_v2,
             checks_key_arguments: since_v2,
             expires_keys: since_v2,
+
+            ends_setup_with_instance: since_v2,
 
             uses_sha256_saga_keys: since_v2,
 

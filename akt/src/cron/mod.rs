@@ -1,7 +1,7 @@
 //! Cron schedules with time zone support. Requires the `cron` feature.
 //!
-//! This module computes tick times from an expression and a time zone. The system's scheduler runs
-//! the schedule.
+//! This module computes tick times from an expression and a time zone. The system's scheduler, or
+//! an actor's timer, runs the schedule.
 
 mod quartz;
 
@@ -12,7 +12,8 @@ use croner::parser::{CronParser, Seconds, Year};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 
-use crate::actor::{Call, TypedRef};
+use crate::actor::{Actor, Call, TimerSetup, TypedRef};
+use crate::system::SystemExt;
 use crate::system::scheduler::{
     MissedTickPolicy, Options, Plan, ScheduleError, ScheduleKind, Scheduler, Scheduling, Timetable,
 };
@@ -276,6 +277,54 @@ impl Scheduling<Clock> {
     pub fn catch_up(mut self, catch_up: MissedTickPolicy) -> Self {
         self.options.catch_up = catch_up;
         self
+    }
+}
+
+impl<A: Actor> TimerSetup<'_, A> {
+    /// Delivers a message built by `call` whenever `cron` matches.
+    ///
+    /// The timer follows the system clock as [`Scheduler::cron`] does, and
+    /// [`starting_after`](Self::starting_after) skips the ticks before its delay. If no matching time is left,
+    /// this logs a warning, and only cancels the timer with the same key.
+    ///
+    /// ```
+    /// use akt::cron::Cron;
+    /// use akt::prelude::*;
+    ///
+    /// #[actor]
+    /// struct Office;
+    ///
+    /// #[handlers]
+    /// impl Office {
+    ///     #[on(start)]
+    ///     fn start(&mut self, ctx: &mut Ctx<Self>) -> Result<(), StartError> {
+    ///         let nightly = Cron::parse("0 30 2 * * *", "Europe/Berlin")?;
+    ///         ctx.timer("report").cron(&nightly, |me| me.report());
+    ///         Ok(())
+    ///     }
+    ///
+    ///     #[handler]
+    ///     fn report(&self) {}
+    /// }
+    /// ```
+    pub fn cron<F, T, E>(self, cron: &Cron, call: F)
+    where
+        F: for<'r> FnMut(&'r A::Ref) -> Call<'r, A::Protocol, T, E> + Send + 'static,
+    {
+        let plan = Plan::Calendar {
+            after: self.first.unwrap_or_default(),
+            table: Box::new(cron.clone()),
+        };
+        let scheduler = self.ctx.system().scheduler();
+        if let Some(calendar) = scheduler.calendar(plan, self.catch_up, format!("{cron:?}")) {
+            return self.follow(calendar, call);
+        }
+        tracing::warn!(
+            actor.path = ?self.ctx.path(),
+            expression = cron.expression,
+            "a cron timer would never fire; choose a date that exists and has not passed"
+        );
+        self.ctx.cancel_timer(&self.key);
     }
 }
 

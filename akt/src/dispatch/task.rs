@@ -75,6 +75,17 @@ impl TaskHandle {
         self.0.as_ref().is_none_or(AbortHandle::is_finished)
     }
 
+    /// Returns a second handle. Dropping either aborts the task.
+    pub(crate) fn share(&self) -> Self {
+        Self(self.0.clone())
+    }
+
+    pub(crate) fn abort(&self) {
+        if let Some(task) = &self.0 {
+            task.abort();
+        }
+    }
+
     /// Lets the task keep running without the handle.
     pub(crate) fn detach(mut self) {
         self.0 = None;
@@ -83,9 +94,7 @@ impl TaskHandle {
 
 impl Drop for TaskHandle {
     fn drop(&mut self) {
-        if let Some(task) = &self.0 {
-            task.abort();
-        }
+        self.abort();
     }
 }
 

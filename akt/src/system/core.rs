@@ -320,6 +320,10 @@ impl Services for Core {
         self.top_failure
     }
 
+    fn ends_setup_with_instance(&self) -> bool {
+        self.switches.ends_setup_with_instance
+    }
+
     fn spawn_task(&self, task: Pin<Box<dyn Future<Output = ()> + Send>>) -> TaskHandle {
         TaskHandle::new(&task::spawn_on(&self.runtime, task))
     }

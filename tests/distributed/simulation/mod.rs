@@ -30,6 +30,7 @@ mod register;
 mod relocation;
 mod seeds;
 mod slices;
+mod start_hooks;
 mod stores;
 mod subscribers;
 mod transactions;

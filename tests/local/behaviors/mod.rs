@@ -1,5 +1,6 @@
 //! States, stash, timers, pipes and requests.
 
+mod attached;
 mod attributes;
 mod deferred;
 mod exclusive;

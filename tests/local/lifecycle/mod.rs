@@ -8,6 +8,7 @@ mod phases;
 mod policy;
 mod reactivation;
 mod reactivation_inside;
+mod setup;
 mod start_outages;
 mod starting;
 mod stopping;

@@ -34,13 +34,13 @@ impl Turn<'_> {
         }
     }
 
-    /// Handles a termination or timer signal.
+    /// Handles the signal of a termination, a timer or a stream.
     fn handle_signal(&mut self, message: &mut dyn AnyMessage, origin: Origin) {
         let Some(signal) = message.signal() else {
             return;
         };
         let timer = match signal {
-            Signal::Timer(number) => Some(*number),
+            Signal::Timer(number) | Signal::Stream(number) => Some(*number),
             Signal::Terminated(_) => None,
         };
         if self.vtable().has_options && self.must_defer_signal(timer, origin) {

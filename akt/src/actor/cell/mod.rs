@@ -4,7 +4,8 @@
 //!
 //! - `lifecycle` starts, restarts and stops the actor.
 //! - `deliver` takes a message to its handler.
-//! - `pending` defers messages, and holds requests and timers.
+//! - `pending` defers messages, and holds requests, timers and attached streams.
+//! - `setup` owns what the start hooks set up outside the cell.
 //! - `backlog` keeps the deferred messages in order.
 //! - `deadlock` detects wait cycles.
 //! - `hosted` adds what durable actors and grains need.
@@ -36,6 +37,7 @@ pub(crate) mod pending;
 mod permits;
 mod raw;
 pub(crate) mod services;
+pub(crate) mod setup;
 mod shared_extras;
 mod system_queue;
 mod turn;

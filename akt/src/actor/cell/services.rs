@@ -426,6 +426,11 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Returns the policy for failures escalated by top-level actors.
     fn top_failure(&self) -> RootFailurePolicy;
 
+    /// Returns the switch of this name.
+    fn ends_setup_with_instance(&self) -> bool {
+        false
+    }
+
     /// Starts a task on the system's runtime.
     fn spawn_task(&self, task: Pin<Box<dyn Future<Output = ()> + Send>>) -> TaskHandle;
 

@@ -12,6 +12,7 @@
 //! mismatch before any dereference. The other fields do not depend on the cell and are safe to
 //! swap.
 
+pub(super) mod attach;
 pub(super) mod behavior;
 pub(super) mod pipe;
 pub(super) mod timer;
@@ -30,7 +31,7 @@ use futures_util::future::BoxFuture;
 
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::pending::in_flight::Later;
-use crate::actor::cell::{Base, current};
+use crate::actor::cell::{Base, current, setup};
 use crate::actor::durable::ticket::after_commit;
 use crate::actor::error::SpawnError;
 use crate::actor::macro_support::error_counter::ErrorCounter;
@@ -406,6 +407,9 @@ impl<A> Ctx<A> {
             });
         };
         let task = self.spawn_owned(task);
+        // A rebuild after an abort keeps these tasks, so that of a start hook replaces the earlier one.
+        drop(setup::take_retired(|_: &TaskHandle| true));
+        setup::own(|| task.share());
         let tasks = &mut self.extras().tasks;
         if tasks.len() == tasks.capacity() {
             tasks.retain(|task| !task.is_over());

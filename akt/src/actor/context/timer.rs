@@ -7,6 +7,9 @@ use std::time::Duration;
 use crate::actor::call::ask::Call;
 use crate::actor::call::message_context::{MessageContext, Scope, carry, is_set};
 use crate::actor::call::trace::periodic_context;
+#[cfg(feature = "cron")]
+use crate::actor::cell::pending::timers::Calendar;
+use crate::actor::cell::pending::timers::{Key, Trigger};
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::{Action, Parts, Timer};
 use crate::actor::context::Ctx;
@@ -14,7 +17,7 @@ use crate::actor::context::behavior::IntoMessage;
 use crate::actor::traits::Actor;
 use crate::base::catch_up::MissedTickPolicy;
 use crate::base::limits::SCHEDULE_INTERVAL_MIN;
-use crate::base::time;
+use crate::base::time::{self, Instant};
 
 impl<A: Actor> Ctx<A> {
     /// Returns a builder for the timer `key`. Scheduling it replaces any timer with the same key.
@@ -64,40 +67,52 @@ impl<A: Actor> Ctx<A> {
 
     /// Cancels the timer `key`. Returns `false` if there is none.
     pub fn cancel_timer(&mut self, key: &str) -> bool {
-        let was_set = self.has_timer(key);
-        if let Some(timer) = self.work().timers.remove(key) {
-            self.base().services().cancel_timer_event(timer.timer_id);
-        }
-        was_set
+        self.remove_timer(&Key::Timer(key.into()))
     }
 
     /// Cancels all timers of this actor.
     pub fn cancel_timers(&mut self) {
         for timer in self.work().timers.take_all() {
-            self.base().services().cancel_timer_event(timer.timer_id);
+            timer.cancel_event(self.base().services());
         }
     }
 
     /// Returns `true` if the timer `key` is set.
     #[must_use]
     pub fn has_timer(&mut self, key: &str) -> bool {
-        self.work().timers.contains(key)
+        self.work().timers.contains(&Key::Timer(key.into()))
     }
 
     /// Returns the number of active timers.
     #[must_use]
     pub fn timers(&mut self) -> usize {
-        self.work().timers.len()
+        self.work().timers.count_timers()
+    }
+
+    /// Adds a timer or a stream, and cancels the one that it replaces.
+    pub(super) fn insert_timer(&mut self, number: u64, key: Key<'static>, timer: Timer) {
+        if let Some(before) = self.work().timers.insert(number, key, timer) {
+            before.cancel_event(self.base().services());
+        }
+    }
+
+    /// Cancels a timer or a stream. Returns `false` if there is none.
+    pub(super) fn remove_timer(&mut self, key: &Key<'_>) -> bool {
+        let was_set = self.work().timers.contains(key);
+        if let Some(timer) = self.work().timers.remove(key) {
+            timer.cancel_event(self.base().services());
+        }
+        was_set
     }
 }
 
 /// A timer to be set; made by [`Ctx::timer`].
 #[must_use = "a timer does nothing until it is scheduled"]
 pub struct TimerSetup<'a, A: Actor> {
-    ctx: &'a mut Ctx<A>,
-    key: Cow<'static, str>,
-    first: Option<Duration>,
-    catch_up: MissedTickPolicy,
+    pub(crate) ctx: &'a mut Ctx<A>,
+    pub(crate) key: Cow<'static, str>,
+    pub(crate) first: Option<Duration>,
+    pub(crate) catch_up: MissedTickPolicy,
 }
 
 impl<A: Actor> TimerSetup<'_, A> {
@@ -137,7 +152,25 @@ impl<A: Actor> TimerSetup<'_, A> {
     ///
     /// The rate is fixed and does not drift with handler time. [`catch_up`](Self::catch_up)
     /// controls missed ticks.
-    pub fn every<F, T, E>(self, interval: Duration, mut call: F)
+    pub fn every<F, T, E>(self, interval: Duration, call: F)
+    where
+        F: for<'r> FnMut(&'r A::Ref) -> Call<'r, A::Protocol, T, E> + Send + 'static,
+    {
+        let action = self.make_each_time(call);
+        self.repeat(interval, action);
+    }
+
+    /// Delivers a message built by `call` at each tick of `calendar`.
+    #[cfg(feature = "cron")]
+    pub(crate) fn follow<F, T, E>(self, calendar: Box<dyn Calendar>, call: F)
+    where
+        F: for<'r> FnMut(&'r A::Ref) -> Call<'r, A::Protocol, T, E> + Send + 'static,
+    {
+        let action = self.make_each_time(call);
+        self.set(calendar.alarm(), Trigger::Calendar(calendar), action);
+    }
+
+    fn make_each_time<F, T, E>(&self, mut call: F) -> Action
     where
         F: for<'r> FnMut(&'r A::Ref) -> Call<'r, A::Protocol, T, E> + Send + 'static,
     {
@@ -147,7 +180,7 @@ impl<A: Actor> TimerSetup<'_, A> {
             let _scope = Scope::enter(context.clone());
             Box::new(Some(carry(call(&me).into_message()))) as _
         };
-        self.repeat(interval, Action::Make(Box::new(make)));
+        Action::Make(Box::new(make))
     }
 
     /// Calls `run` in the actor after `delay`.
@@ -161,7 +194,7 @@ impl<A: Actor> TimerSetup<'_, A> {
                 run(actor, ctx);
             }
         };
-        self.set(delay, None, Action::Run(Box::new(run)));
+        self.set_once(delay, Action::Run(Box::new(run)));
     }
 
     /// Calls `run` in the actor every `interval`, on the same schedule as [`every`](Self::every).
@@ -183,35 +216,35 @@ impl<A: Actor> TimerSetup<'_, A> {
         let scope = is_set().then(|| Scope::enter(MessageContext::for_timer()));
         let message = Box::new(Some(carry(message)));
         drop(scope);
-        self.set(delay, None, Action::Message(message));
+        self.set_once(delay, Action::Message(message));
+    }
+
+    fn set_once(self, delay: Duration, action: Action) {
+        self.set(time::later(time::now(), delay), Trigger::Once, action);
     }
 
     fn repeat(self, interval: Duration, action: Action) {
         let interval = interval.max(SCHEDULE_INTERVAL_MIN);
-        let first = self.first.unwrap_or(interval);
-        self.set(first, Some(interval), action);
+        let due = time::later(time::now(), self.first.unwrap_or(interval));
+        self.set(due, Trigger::Every { due, interval }, action);
     }
 
-    fn set(self, delay: Duration, interval: Option<Duration>, action: Action) {
+    fn set(self, due: Instant, trigger: Trigger, action: Action) {
         let Self {
             ctx, key, catch_up, ..
         } = self;
-        let due = time::later(time::now(), delay);
         let number = ctx.next_id();
         let actor = ctx.to_any_ref();
         let services = ctx.base().services();
         let timer_id = services.set_timer_event(due, TimerEvent::Timer { actor, number });
         let timer = Timer {
             action,
-            due,
-            interval,
+            trigger,
             catch_up,
-            timer_id,
+            timer_id: Some(timer_id),
             waiting: 0,
         };
-        if let Some(before) = ctx.work().timers.insert(number, key, timer) {
-            ctx.base().services().cancel_timer_event(before.timer_id);
-        }
+        ctx.insert_timer(number, Key::Timer(key), timer);
     }
 }
 

@@ -378,7 +378,7 @@ fn place(
 fn passes(message: &dyn AnyMessage) -> bool {
     match message.signal() {
         Some(Signal::Terminated(_)) => false,
-        Some(Signal::Timer(_)) => true,
+        Some(Signal::Timer(_) | Signal::Stream(_)) => true,
         None => {
             let options = message.options();
             options.reentrant || options.states != u64::MAX || message.is_special()
@@ -392,6 +392,8 @@ fn place_of(signal: &Signal, me: u64) -> (u64, u8) {
     match signal {
         Signal::Terminated(terminated) => (terminated.uid, 0),
         Signal::Timer(_) => (me, u8::MAX),
+        // A stream can always be ready, so a higher priority would starve messages.
+        Signal::Stream(_) => (me, 0),
     }
 }
 

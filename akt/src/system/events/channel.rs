@@ -7,6 +7,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use parking_lot::Mutex;
 
 use crate::actor::cell::current::without_letters;
+use crate::actor::cell::setup::{self, Owned};
 use crate::actor::{Recipient, SendFault};
 use crate::base::panic::{catch, contain, discard};
 use crate::base::sync::wide::{AtomicU64, AtomicUsize, Ordering};
@@ -155,7 +156,7 @@ impl<E: Send + Sync + 'static> Channel<E> {
     pub(super) fn subscribe(self: &Arc<Self>, options: Subscribe<E>) -> Subscription<E> {
         let inbox = Arc::new(Inbox::new(options.capacity, options.overflow));
         let id = self
-            .add(options.filter, Sink::Reader(Arc::clone(&inbox)))
+            .add(options.filter, Sink::Reader(Arc::clone(&inbox)), None)
             .id;
         Subscription {
             inbox,
@@ -165,8 +166,14 @@ impl<E: Send + Sync + 'static> Channel<E> {
         }
     }
 
-    /// Adds a subscription, or closes it when the stream is closed.
-    fn add(&self, filter: Option<Filter<E>>, sink: Sink<E>) -> Arc<Entry<E>> {
+    /// Adds a subscription, or closes it when the stream is closed. The one that it `replaces` is removed in
+    /// the same step, so each event reaches exactly one of them.
+    fn add(
+        &self,
+        filter: Option<Filter<E>>,
+        sink: Sink<E>,
+        replaces: Option<u64>,
+    ) -> Arc<Entry<E>> {
         let entry = Arc::new(Entry {
             id: self.next.fetch_add(1, Ordering::Relaxed),
             filter,
@@ -175,7 +182,8 @@ impl<E: Send + Sync + 'static> Channel<E> {
         });
         let added = self.replace(|entries| {
             let added = Arc::clone(&entry);
-            Some(entries.iter().cloned().chain([added]).collect())
+            let others = entries.iter().filter(|other| Some(other.id) != replaces);
+            Some(others.cloned().chain([added]).collect())
         });
         if !added {
             entry.close();
@@ -239,6 +247,10 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
     ) -> ActorSubscription {
         let missed = Arc::new(AtomicU64::new(0));
         let ended = recipient.ended();
+        let subscriber = recipient.key();
+        let earlier = setup::take_retired(|earlier: &OwnedSubscription<E>| {
+            earlier.subscriber == subscriber && earlier.channel.as_ptr() == Arc::as_ptr(self)
+        });
         let deliver = move |event: &E| {
             let event = event.clone();
             match without_letters(|| recipient.offer(event)) {
@@ -255,8 +267,14 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
             deliver: Box::new(deliver),
             missed: Arc::clone(&missed),
         };
-        let entry = self.add(filter, sink);
+        let entry = self.add(filter, sink, earlier.map(|earlier| earlier.id));
         let id = entry.id;
+        setup::own(|| OwnedSubscription {
+            channel: Arc::downgrade(self),
+            id,
+            entry: Arc::downgrade(&entry),
+            subscriber,
+        });
         let channel = Arc::downgrade(self);
         let remove = move || {
             if let Some(channel) = Weak::upgrade(&channel) {
@@ -275,11 +293,36 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
     }
 }
 
+/// A subscription that a start hook has made.
+struct OwnedSubscription<E> {
+    channel: Weak<Channel<E>>,
+    id: u64,
+    entry: Weak<Entry<E>>,
+    /// The key of the recipient.
+    subscriber: (bool, u64),
+}
+
+impl<E: Send + Sync + 'static> Owned for OwnedSubscription<E> {
+    fn end(&mut self) {
+        if let Some(channel) = self.channel.upgrade() {
+            channel.remove(self.id);
+        }
+    }
+
+    /// Keeps delivering, so that the next instance gets the events that precede its own subscription.
+    fn retire(&mut self) {}
+
+    fn is_live(&self) -> bool {
+        self.entry.strong_count() > 0
+    }
+}
+
 /// A subscription that delivers events to an actor's mailbox. Created by
 /// [`EventStream::subscribe_actor`](crate::system::EventStream::subscribe_actor).
 ///
 /// It lasts until the actor terminates, the system shuts down, or [`cancel`](Self::cancel) is
-/// called. Dropping this handle does not unsubscribe.
+/// called. One that a start hook has made also ends with that instance. Dropping this handle does not
+/// unsubscribe.
 pub struct ActorSubscription {
     remove: Mutex<Option<Box<dyn FnOnce() + Send>>>,
     missed: Arc<AtomicU64>,

@@ -5,9 +5,11 @@ use std::future::{IntoFuture, Ready, ready};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::owned::{OwnedSchedule, Successor, Timing};
 use super::schedule::{Callee, Entry, Job, Parts, Schedule, ScheduleKind};
 use crate::actor::ActorPath;
 use crate::actor::cell::services::Services;
+use crate::actor::cell::setup;
 use crate::base::catch_up::MissedTickPolicy;
 use crate::base::limits::SCHEDULE_INTERVAL_MIN;
 use crate::base::rng::Rng;
@@ -89,17 +91,26 @@ impl<W> Scheduling<W> {
         let (plan, kind) = (self.read)(self.when, &self.options)?;
         let core = self.core;
         let options = self.options;
+        let timing = Timing::new(&plan, &options);
         let at = core.schedules.moment();
         let jitter = options.jitter;
         let jitter = (!jitter.is_zero()).then(|| (jitter, Rng::seeded(core.random())));
         let course = Course::begin(plan, options.catch_up, jitter, at);
-        let Some(course) = course else {
+        let Some(mut course) = course else {
             let text = match kind {
                 ScheduleKind::Cron { expression, .. } => expression,
                 kind @ (ScheduleKind::Once | ScheduleKind::Every { .. }) => format!("{kind:?}"),
             };
             return Err(ScheduleError::Never(text));
         };
+        let successor = Successor {
+            name: options.name.as_deref(),
+            target: &|| self.what.callee.path(),
+            kind: &kind,
+            timing,
+        };
+        // This comes first, because it frees the name.
+        successor.take_over(&mut course);
         let id = core.schedules.reserve(options.name.as_deref())?;
         let parts = Parts {
             id,
@@ -117,6 +128,7 @@ impl<W> Scheduling<W> {
             entry.end();
             return Err(ScheduleError::Stopping);
         }
+        setup::own(|| OwnedSchedule::new(&entry, timing));
         Ok(Schedule { entry })
     }
 }

@@ -8,11 +8,15 @@
 //!
 //! A schedule belongs to the system, not to an actor, and keeps running when its handle is dropped.
 //! It ends when it is canceled, its target stops, or shutdown begins stopping actors. Schedules are
-//! not persisted, so pending messages are lost when the process exits.
+//! not persisted, so pending messages are lost when the process exits. A schedule that a start hook
+//! sets also ends with that instance of the actor, as `owned` describes.
 
 mod after;
 mod builder;
+#[cfg(feature = "cron")]
+mod calendar;
 mod error;
+mod owned;
 mod registry;
 mod schedule;
 mod timing;
@@ -97,6 +101,13 @@ pub(crate) use timing::{Plan, Timetable};
 /// is full or the actor is unreachable, the message becomes a dead letter, the tick counts as
 /// missed, and the schedule continues.
 ///
+/// # In a start hook
+/// A schedule that a start hook sets belongs to that instance of the actor, whatever its target. When the hook
+/// runs again, after a restart or an abort, its schedule replaces the earlier one with the same name, or else
+/// with the same target and kind. If the timing is unchanged, it keeps the time of the next tick. Under
+/// [`Defaults::V2`](crate::Defaults::V2), the schedule also ends if the hook does not set it again, and when the
+/// actor stops or is passivated. To set a schedule that outlives the actor, use a handler.
+///
 /// # Runtime
 /// The system's tokio runtime must have timers enabled, as it does with `#[akt::main]` and
 /// `#[tokio::main]`.
@@ -147,7 +158,7 @@ impl Scheduler {
     /// instead. [`MissedTickPolicy`] controls how missed ticks are handled.
     ///
     /// If the actor is local and has stopped, the schedule ends on its next tick or lookup. A
-    /// restart does not end it.
+    /// restart of that actor does not end it, unless its [start hook](Self#in-a-start-hook) has set it.
     ///
     /// `make` runs on the system's timer task and must not block. If it panics, the tick counts as
     /// missed.

@@ -8,7 +8,7 @@ use dashmap::mapref::entry::Entry as Place;
 use super::schedule::Entry;
 use crate::base::ordered::CompactSort;
 use crate::base::sync::wide::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use crate::base::time::{self, WallClock};
+use crate::base::time::WallClock;
 use crate::system::scheduler::ScheduleError;
 use crate::system::scheduler::timing::Moment;
 
@@ -55,10 +55,7 @@ impl Schedules {
 
     /// Reads the monotonic and wall clocks.
     pub(super) fn moment(&self) -> Moment {
-        Moment {
-            now: time::now(),
-            wall: self.wall.now(),
-        }
+        Moment::read(&self.wall)
     }
 
     /// Reserves capacity and the name for a new schedule, and returns its ID.

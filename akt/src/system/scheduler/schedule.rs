@@ -44,7 +44,7 @@ pub(super) struct Watched {
 }
 
 impl Callee {
-    fn path(&self) -> ActorPath {
+    pub(super) fn path(&self) -> ActorPath {
         match self {
             Self::Local(actor) => actor.path(),
             Self::Elsewhere(path) => path.clone(),
@@ -302,7 +302,29 @@ impl Entry {
         contain(|| drop(job));
     }
 
-    fn kind(&self) -> &ScheduleKind {
+    /// Gives the timing state of this schedule, which has ended, to the one that replaces it.
+    pub(super) fn hand_over(&self, course: &mut Course) {
+        let mut state = self.state.lock();
+        debug_assert!(state.ended, "both schedules would send the next tick");
+        // The next tick of a paused schedule may be long overdue.
+        if !state.paused {
+            std::mem::swap(&mut state.course, course);
+        }
+    }
+
+    pub(super) fn is_ended(&self) -> bool {
+        self.state.lock().ended
+    }
+
+    pub(super) fn name(&self) -> Option<&str> {
+        self.name.as_deref()
+    }
+
+    pub(super) fn target(&self) -> ActorPath {
+        self.callee.path()
+    }
+
+    pub(super) fn kind(&self) -> &ScheduleKind {
         self.repeating.as_deref().unwrap_or(&ScheduleKind::Once)
     }
 
@@ -340,13 +362,13 @@ impl Schedule {
     /// Returns the schedule's name, if any.
     #[must_use]
     pub fn name(&self) -> Option<&str> {
-        self.entry.name.as_deref()
+        self.entry.name()
     }
 
     /// Returns the path of the target actor.
     #[must_use]
     pub fn target(&self) -> ActorPath {
-        self.entry.callee.path()
+        self.entry.target()
     }
 
     /// Pauses the schedule until [`resume`](Self::resume) is called. Returns `false` if it is
@@ -430,10 +452,10 @@ impl Schedule {
     }
 
     /// Returns `true` if the schedule has ended: it was canceled, it sent its only message, its
-    /// target stopped, or the system shut down.
+    /// target stopped, the instance whose start hook set it ended, or the system shut down.
     #[must_use]
     pub fn is_ended(&self) -> bool {
-        self.entry.state.lock().ended
+        self.entry.is_ended()
     }
 }
 

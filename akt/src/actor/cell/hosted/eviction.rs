@@ -15,7 +15,7 @@ use crate::actor::refs::target::StopKind;
 /// Which idle activations may be evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EvictionScope {
-    /// Those without timers, subscriptions, watches, watchers or a behavior state.
+    /// Those without timers, attached streams, subscriptions, watches, watchers or a behavior state.
     Lossless,
     All,
     /// Those that have reached their idle timeout, even with children, stashed calls or a kept reply.
@@ -131,10 +131,11 @@ impl Turn<'_> {
         self.extras_if_any()
             .is_some_and(|extras| extras.watchers.has_waiting())
             || self.engine().state != 0
+            || self.has_live_setup()
             || self.idle().is_some_and(|idle| idle.has_schedule)
             || self
                 .work_if_any()
-                .is_some_and(|work| work.timers.len() > 0 || !work.states.is_empty())
+                .is_some_and(|work| !work.timers.is_empty() || !work.states.is_empty())
             || self
                 .claim
                 .parts()

@@ -384,6 +384,7 @@ impl Turn<'_> {
         if !self.budget.try_spend() {
             return Some(Exit::Again);
         }
+        self.retire_setup();
         if self.intercept_rebuild() {
             return None;
         }

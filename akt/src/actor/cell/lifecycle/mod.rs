@@ -76,9 +76,12 @@ impl Turn<'_> {
             return Some(Ok(()));
         }
         let vtable = self.vtable();
-        let outcome = self
-            .claim
-            .run_hook(|parts, slot| hosted::start_hook_or_recovery(vtable, activity, parts, slot));
+        let outcome = self.with_setup(|turn| {
+            let claim = &mut turn.claim;
+            claim.run_hook(|parts, slot| {
+                hosted::start_hook_or_recovery(vtable, activity, parts, slot)
+            })
+        });
         if outcome.is_some() {
             self.after_user_code();
             return outcome;
@@ -134,6 +137,9 @@ impl Turn<'_> {
                     let is_first = lifecycle.is_first_start();
                     lifecycle.enter(phase);
                     self.mark_started();
+                    if phase == Phase::Running {
+                        self.complete_setup();
+                    }
                     if self.claim.ctx().stops_at_once() {
                         // Otherwise the handoff would reactivate the actor for its backlog forever.
                         self.notify_handoff("its start hook stopped it");
@@ -158,6 +164,7 @@ impl Turn<'_> {
         match outcome {
             Ok(()) => {
                 self.lifecycle().enter(Phase::Running);
+                self.complete_setup();
                 self.free_unused_extras();
             }
             Err(error) => self.failed(Failure::Start(error.shared()).into()),

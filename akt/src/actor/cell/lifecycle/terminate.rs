@@ -34,6 +34,8 @@ impl Turn<'_> {
         let reason = self.lifecycle().stop_reason();
         // Before the handoff, which can start the grain's next activation and clear its mark.
         self.report_canceled_timer(reason);
+        // Also before the handoff, because the next activation needs the names of the schedules.
+        self.end_setup();
         let mut handoff = self
             .extras_if_any()
             .and_then(|extras| extras.handoff.take());

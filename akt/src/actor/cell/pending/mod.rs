@@ -1,4 +1,4 @@
-//! Pending work outside the mailbox: deferred messages, replies and timers.
+//! Pending work outside the mailbox: deferred messages, replies, timers and attached streams.
 //!
 //! The [backlog](super::backlog) holds the deferred messages and their order. This module decides
 //! whether a message must wait, and why.
@@ -9,7 +9,8 @@
 
 pub(super) mod exclusive;
 pub(crate) mod in_flight;
-pub(super) mod timers;
+pub(crate) mod streams;
+pub(crate) mod timers;
 
 use std::any::{Any, TypeId};
 use std::collections::VecDeque;
@@ -20,6 +21,7 @@ use super::message::AnyMessage;
 use crate::actor::cell::backlog::{Backlog, Deferred, Origin, Position, Reason};
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::pending::timers::Timers;
+use crate::actor::cell::setup::Setup;
 use crate::actor::cell::turn::Turn;
 use crate::actor::context::Ctx;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
@@ -71,6 +73,7 @@ pub(crate) struct Work {
     /// The number of exclusive requests in flight.
     pub(crate) exclusive: u32,
     pub(crate) timers: Timers,
+    pub(super) setup: Option<Box<Setup>>,
     #[cfg(feature = "persistence")]
     pub(super) start: Option<Box<super::hosted::durable::StartWork>>,
 }
@@ -478,8 +481,8 @@ impl Turn<'_> {
         true
     }
 
-    /// Cancels the old state's requests and timers on restart. Deferred messages go to the new
-    /// state.
+    /// Cancels the old state's requests and timers on restart. Deferred messages and the retired
+    /// setup go to the new state.
     pub(super) fn clear_work(&mut self) {
         self.engine().state = 0;
         self.base().set_state(0);
@@ -490,9 +493,10 @@ impl Turn<'_> {
         };
         let backlog = work.take_backlog();
         self.cancel_timers(&mut work);
-        if backlog.waiting() > 0 {
+        if backlog.waiting() > 0 || work.setup.is_some() {
             let fresh = Work {
                 backlog,
+                setup: work.setup.take(),
                 ..Work::default()
             };
             self.extras().work = Some(Box::new(fresh));

@@ -4,12 +4,15 @@
 //! timer has since been canceled or replaced. An interval is rearmed only when its signal is
 //! handled, so at most one is queued however slow the actor is. Deferred ticks also carry the ID,
 //! and the missed-tick policy limits their number.
+//!
+//! The [attached streams](super::streams) are in the same table.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::panic::resume_unwind;
 use std::time::Duration;
 
+use super::streams::Attachment;
 use crate::actor::cell::Parts;
 use crate::actor::cell::backlog::Origin;
 use crate::actor::cell::message::AnyMessage;
@@ -33,30 +36,116 @@ pub(crate) enum Action {
     Make(Box<dyn FnMut() -> Box<dyn AnyMessage> + Send>),
     /// Runs a callback.
     Run(Callback),
+    /// The action was taken out, or the timer is a stream.
+    Nothing,
 }
 
-/// A timer that is set.
+/// What a repeating timer does when it fires.
+pub(crate) struct Ticks {
+    /// The number of ticks to deliver now.
+    pub(crate) times: u32,
+    /// When it fires again, or `None` if no tick remains.
+    pub(crate) next: Option<Instant>,
+}
+
+/// The times of day at which a timer ticks. It can also fire in between, to read the clock.
+pub(crate) trait Calendar: Send {
+    /// Returns when the timer must fire.
+    #[cfg_attr(not(feature = "cron"), allow(dead_code))]
+    fn alarm(&self) -> Instant;
+
+    /// Moves past the ticks that are due.
+    fn advance(&mut self) -> Ticks;
+
+    /// Returns a text that is equal for calendars with the same ticks.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    fn description(&self) -> &str;
+}
+
+/// When a timer fires.
+pub(crate) enum Trigger {
+    Once,
+    Every {
+        due: Instant,
+        interval: Duration,
+    },
+    #[cfg_attr(not(feature = "cron"), allow(dead_code))]
+    Calendar(Box<dyn Calendar>),
+    /// Whenever an attached stream may have an item.
+    Stream(Box<Attachment>),
+}
+
+impl Trigger {
+    fn is_once(&self) -> bool {
+        matches!(self, Self::Once)
+    }
+
+    /// Returns `true` if both repeat in the same way, or not at all.
+    #[cfg(feature = "persistence")]
+    fn repeats_like(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Once, Self::Once) => true,
+            (Self::Every { interval: one, .. }, Self::Every { interval: two, .. }) => one == two,
+            (Self::Calendar(one), Self::Calendar(two)) => one.description() == two.description(),
+            _ => false,
+        }
+    }
+}
+
+/// A timer that is set, or a stream that is attached.
 pub(crate) struct Timer {
     pub(crate) action: Action,
-    pub(crate) due: Instant,
-    /// The period of a repeating timer.
-    pub(crate) interval: Option<Duration>,
+    pub(crate) trigger: Trigger,
     pub(crate) catch_up: MissedTickPolicy,
-    pub(crate) timer_id: TimerId,
+    /// A stream has none.
+    pub(crate) timer_id: Option<TimerId>,
     /// The number of its ticks that are deferred.
     pub(crate) waiting: u32,
 }
 
-/// A timer's key.
-type Key = Cow<'static, str>;
+impl Timer {
+    pub(crate) fn of_stream(stream: Box<Attachment>) -> Self {
+        Self {
+            action: Action::Nothing,
+            trigger: Trigger::Stream(stream),
+            catch_up: MissedTickPolicy::Skip,
+            timer_id: None,
+            waiting: 0,
+        }
+    }
+
+    pub(crate) fn cancel_event(&self, services: &dyn Services) {
+        if let Some(timer_id) = self.timer_id {
+            services.cancel_timer_event(timer_id);
+        }
+    }
+}
+
+/// The key of a timer or of a stream. All streams are ordered after all timers.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Key<'a> {
+    Timer(Cow<'a, str>),
+    Stream(Cow<'a, str>),
+}
+
+impl Key<'_> {
+    const FIRST_STREAM: Key<'static> = Key::Stream(Cow::Borrowed(""));
+
+    fn is_stream(&self) -> bool {
+        matches!(self, Self::Stream(_))
+    }
+}
+
+/// A timer and its key.
+type Entry = (Key<'static>, Timer);
 
 /// The timers of one actor.
 #[derive(Default)]
 pub(crate) struct Timers {
-    by_key: BTreeMap<Key, u64>,
-    by_number: Numbered<(Key, Timer)>,
+    by_key: BTreeMap<Key<'static>, u64>,
+    by_number: Numbered<Entry>,
     /// During a transaction, the timers that its handler has canceled or replaced. They stay armed.
-    displaced: Option<Box<Numbered<(Key, Timer)>>>,
+    displaced: Option<Box<Numbered<Entry>>>,
 }
 
 #[cfg(feature = "persistence")]
@@ -67,6 +156,22 @@ impl Timers {
 
     pub(in crate::actor::cell) fn numbers_after(&self, number: u64) -> Vec<u64> {
         self.by_number.numbers_after(number)
+    }
+
+    pub(in crate::actor::cell) fn streams_after(&self, number: u64) -> Vec<u64> {
+        let mut numbers = self.numbers_after(number);
+        numbers.retain(|number| self.is_stream(*number));
+        numbers
+    }
+
+    /// Removes the stream `number`, if it is one. The caller must cancel it.
+    pub(in crate::actor::cell) fn take_stream(&mut self, number: u64) -> Option<Timer> {
+        let (key, _) = self.by_number.get(number)?;
+        if !key.is_stream() {
+            return None;
+        }
+        self.by_key.remove(key);
+        self.displace(number)
     }
 
     /// Merges the timers that start hooks have set again after `last_id` into the earlier ones, which
@@ -87,14 +192,15 @@ impl Timers {
         for (number, (key, mut timer)) in repeated {
             let earlier = self.by_key.get(&key).copied();
             // The earlier one may have filled a transient field. An interval ends only if it is canceled.
-            if earlier.is_none() && timer.interval.is_none() {
+            // A stream replaces any earlier one, because the new instance may hold its other half.
+            if key.is_stream() || (earlier.is_none() && timer.trigger.is_once()) {
                 unused.extend(self.insert(number, key, timer));
                 continue;
             }
             // The earlier action may refer to a child that has been replaced.
             if let Some(earlier) = earlier.filter(|earlier| is_from_hook(*earlier))
                 && let Some((_, kept)) = self.by_number.get_mut(earlier)
-                && kept.interval == timer.interval
+                && kept.trigger.repeats_like(&timer.trigger)
             {
                 std::mem::swap(&mut kept.action, &mut timer.action);
             }
@@ -141,23 +247,48 @@ impl Timers {
 }
 
 impl Timers {
-    pub(crate) fn len(&self) -> usize {
-        self.by_number.len()
+    /// Returns `true` if there is neither a timer nor a stream.
+    #[cfg(feature = "cluster")]
+    pub(in crate::actor::cell) fn is_empty(&self) -> bool {
+        self.by_number.is_empty()
     }
 
-    pub(crate) fn contains(&self, key: &str) -> bool {
-        self.by_key.contains_key(key)
+    /// Returns the number of timers, without the streams.
+    pub(crate) fn count_timers(&self) -> usize {
+        self.by_key.len() - self.by_key.range(Key::FIRST_STREAM..).count()
+    }
+
+    fn number_of(&self, key: &Key<'_>) -> Option<u64> {
+        let by_key: &BTreeMap<Key<'_>, u64> = &self.by_key;
+        by_key.get(key).copied()
+    }
+
+    pub(crate) fn contains(&self, key: &Key<'_>) -> bool {
+        self.number_of(key).is_some()
+    }
+
+    pub(crate) fn stream_mut(&mut self, number: u64) -> Option<&mut Attachment> {
+        match &mut self.by_number.get_mut(number)?.1.trigger {
+            Trigger::Stream(stream) => Some(stream),
+            _ => None,
+        }
+    }
+
+    fn is_stream(&self, number: u64) -> bool {
+        let entry = self.by_number.get(number);
+        entry.is_some_and(|(key, _)| key.is_stream())
     }
 
     /// Returns the key of a timer that does not repeat.
-    pub(in crate::actor::cell) fn any_one_shot(&self) -> Option<Key> {
-        let mut timers = self.by_number.values();
-        let (key, _) = timers.find(|(_, timer)| timer.interval.is_none())?;
-        Some(key.clone())
+    pub(in crate::actor::cell) fn any_one_shot(&self) -> Option<Cow<'static, str>> {
+        self.by_number.values().find_map(|(key, timer)| match key {
+            Key::Timer(key) if timer.trigger.is_once() => Some(key.clone()),
+            _ => None,
+        })
     }
 
     /// Inserts a timer and returns the one it replaces.
-    pub(crate) fn insert(&mut self, number: u64, key: Key, timer: Timer) -> Option<Timer> {
+    pub(crate) fn insert(&mut self, number: u64, key: Key<'static>, timer: Timer) -> Option<Timer> {
         let before = self.by_key.insert(key.clone(), number);
         self.by_number.insert(number, (key, timer));
         self.displace(before?)
@@ -173,8 +304,10 @@ impl Timers {
         None
     }
 
-    pub(crate) fn remove(&mut self, key: &str) -> Option<Timer> {
-        let number = self.by_key.remove(key)?;
+    pub(crate) fn remove(&mut self, key: &Key<'_>) -> Option<Timer> {
+        let number = self.number_of(key)?;
+        let (key, _) = self.by_number.get(number)?;
+        self.by_key.remove(key);
         self.displace(number)
     }
 
@@ -185,15 +318,20 @@ impl Timers {
             return;
         };
         timer.waiting = timer.waiting.saturating_sub(1);
-        if timer.interval.is_none()
+        if let Trigger::Stream(stream) = &timer.trigger {
+            stream.request_poll();
+        }
+        if timer.trigger.is_once()
             && let Some((key, _)) = self.by_number.remove(number)
         {
             self.by_key.remove(&key);
         }
     }
 
+    /// Removes all timers, but no stream.
     pub(crate) fn take_all(&mut self) -> Vec<Timer> {
-        let numbers = std::mem::take(&mut self.by_key).into_values();
+        let streams = self.by_key.split_off(&Key::FIRST_STREAM);
+        let numbers = std::mem::replace(&mut self.by_key, streams).into_values();
         numbers.filter_map(|number| self.displace(number)).collect()
     }
 
@@ -204,7 +342,7 @@ impl Timers {
             .iter()
             .flat_map(|displaced| displaced.values());
         for (_, timer) in self.by_number.values().chain(displaced) {
-            services.cancel_timer_event(timer.timer_id);
+            timer.cancel_event(services);
         }
     }
 }
@@ -235,7 +373,7 @@ fn most(catch_up: MissedTickPolicy) -> u32 {
 }
 
 impl Turn<'_> {
-    /// Handles a timer signal.
+    /// Handles the signal of a timer or a stream.
     pub(in crate::actor::cell) fn timer_fired(&mut self, number: u64) {
         let Some((key, mut timer)) = self
             .work_if_any()
@@ -243,38 +381,64 @@ impl Turn<'_> {
         else {
             return;
         };
-        let Some(interval) = timer.interval else {
-            let message = match timer.action {
-                Action::Message(message) => message,
-                Action::Make(mut make) => make(),
-                Action::Run(mut run) => {
-                    if let Some(work) = self.work_if_any() {
-                        work.timers.by_key.remove(&key);
-                    }
-                    return self.run_callback(&mut run);
+        let ticks = match &mut timer.trigger {
+            Trigger::Once => return self.fire_once(number, key, timer),
+            Trigger::Stream(_) => return self.poll_stream(number, key, timer),
+            Trigger::Calendar(calendar) => calendar.advance(),
+            Trigger::Every { due, interval } => {
+                let (next_due, times) = next(*due, *interval, time::now(), timer.catch_up);
+                *due = next_due;
+                Ticks {
+                    times,
+                    next: Some(next_due),
                 }
-            };
-            // It can be canceled until its message is handled.
-            timer.action = Action::Run(Box::new(|_| ()));
-            timer.waiting = 1;
-            self.keep_timer(number, key, timer);
-            self.queue_tick(message, number);
-            return;
+            }
         };
-        let now = time::now();
-        let (due, times) = next(timer.due, interval, now, timer.catch_up);
+        let Some(next_due) = ticks.next else {
+            timer.trigger = Trigger::Once;
+            if ticks.times == 0 {
+                timer.action = Action::Nothing;
+            }
+            return self.fire_once(number, key, timer);
+        };
+
         let actor = self.claim.to_any_ref();
-        timer.due = due;
-        timer.timer_id = self
-            .base()
-            .services()
-            .set_timer_event(due, TimerEvent::Timer { actor, number });
+        let event = TimerEvent::Timer { actor, number };
+        timer.timer_id = Some(self.base().services().set_timer_event(next_due, event));
+        self.fire_repeating(number, key, timer, ticks.times);
+    }
+
+    fn fire_once(&mut self, number: u64, key: Key<'static>, mut timer: Timer) {
+        let message = match std::mem::replace(&mut timer.action, Action::Nothing) {
+            Action::Message(message) => message,
+            Action::Make(mut make) => make(),
+            Action::Run(mut run) => {
+                self.forget_key(&key);
+                return self.run_callback(&mut run);
+            }
+            // A stream can be woken after its end, while the message for that is deferred.
+            Action::Nothing if timer.waiting > 0 => return self.keep_timer(number, key, timer),
+            Action::Nothing => return self.forget_key(&key),
+        };
+        // It can be canceled until its message is handled.
+        timer.waiting = 1;
+        self.keep_timer(number, key, timer);
+        self.queue_tick(message, number);
+    }
+
+    fn forget_key(&mut self, key: &Key<'static>) {
+        if let Some(work) = self.work_if_any() {
+            work.timers.by_key.remove(key);
+        }
+    }
+
+    fn fire_repeating(&mut self, number: u64, key: Key<'static>, mut timer: Timer, times: u32) {
         let most = most(timer.catch_up).saturating_sub(timer.waiting);
         // Taken out while it runs, since it may cancel itself, or set another one with its key.
-        let mut action = std::mem::replace(&mut timer.action, Action::Run(Box::new(|_| ())));
+        let mut action = std::mem::replace(&mut timer.action, Action::Nothing);
         self.keep_timer(number, key, timer);
         let outcome = catch(|| match &mut action {
-            Action::Message(_) => {}
+            Action::Message(_) | Action::Nothing => {}
             // Unhandled ticks count against the catch-up limit.
             Action::Make(make) => (0..times.min(most)).for_each(|_| {
                 let message = make();
@@ -285,7 +449,7 @@ impl Turn<'_> {
                 for left in (0..times).rev() {
                     self.run_callback(&mut *run);
                     if left > 0 && self.step_awaits_outcome() {
-                        return self.fire_again(number, due - interval * left);
+                        return self.fire_again(number, left);
                     }
                     if left == 0 || self.has_ctx_request() || !self.is_timer_set(number) {
                         return;
@@ -311,16 +475,18 @@ impl Turn<'_> {
         Some(timer)
     }
 
-    /// Leaves the missed ticks from `due` on to another signal, which waits for the outcome of a claim.
-    fn fire_again(&mut self, number: u64, due: Instant) {
+    /// Leaves `missed` ticks of an interval to another signal, which waits for the outcome of a claim.
+    fn fire_again(&mut self, number: u64, missed: u32) {
         let actor = self.claim.to_any_ref();
-        let event = TimerEvent::Timer { actor, number };
-        let mut timer_id = self.base().services().set_timer_event(due, event);
-        if let Some(timer) = self.restorable_timer(number) {
-            timer.due = due;
-            std::mem::swap(&mut timer.timer_id, &mut timer_id);
+        let services = self.base().services();
+        if let Some(timer) = self.restorable_timer(number)
+            && let Trigger::Every { due, interval } = &mut timer.trigger
+        {
+            *due -= *interval * missed;
+            let timer_id = services.set_timer_event(*due, TimerEvent::Timer { actor, number });
+            timer.cancel_event(services);
+            timer.timer_id = Some(timer_id);
         }
-        self.base().services().cancel_timer_event(timer_id);
     }
 
     /// Counts a deferred tick.
@@ -332,7 +498,7 @@ impl Turn<'_> {
     }
 
     /// Queues a tick ahead of the mailbox.
-    fn queue_tick(&mut self, message: Box<dyn AnyMessage>, timer: u64) {
+    pub(super) fn queue_tick(&mut self, message: Box<dyn AnyMessage>, timer: u64) {
         let origin = Origin {
             timer,
             ..Origin::default()
@@ -349,7 +515,14 @@ impl Turn<'_> {
 
     /// A message of a timer is about to be handled.
     pub(in crate::actor::cell) fn tick_begins(&mut self, number: u64) {
-        if let Some(idle) = self.idle() {
+        let work = self.work_if_any();
+        if work.is_some_and(|work| work.timers.is_stream(number)) {
+            // An item counts as a use of the actor. A grain's slot has not seen it.
+            #[cfg(feature = "cluster")]
+            if let Some(owner) = self.base().owner() {
+                owner.touch();
+            }
+        } else if let Some(idle) = self.idle() {
             idle.tick();
         }
         self.tick_ends(number);
@@ -372,7 +545,7 @@ impl Turn<'_> {
         timer.is_some_and(|(_, timer)| matches!(timer.action, Action::Run(_)))
     }
 
-    fn keep_timer(&mut self, number: u64, key: Key, timer: Timer) {
+    pub(super) fn keep_timer(&mut self, number: u64, key: Key<'static>, timer: Timer) {
         let work = self.extras().work.get_or_insert_default();
         work.timers.by_number.insert(number, (key, timer));
     }

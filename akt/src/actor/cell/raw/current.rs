@@ -48,6 +48,12 @@ impl Drop for Entered {
     }
 }
 
+/// Runs code within a turn as if no actor were running.
+pub(crate) fn outside<R>(run: impl FnOnce() -> R) -> R {
+    let _left = Entered(ACTOR.replace(ptr::null()));
+    run()
+}
+
 /// A type-erased reply and the actor that is handling it.
 #[derive(Clone, Copy)]
 struct Asked {

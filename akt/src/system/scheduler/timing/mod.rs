@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use crate::base::catch_up::MissedTickPolicy;
 use crate::base::limits::{CRON_POLL_INTERVAL, CRON_SET_BACK, SCHEDULE_CATCH_UP_MAX};
 use crate::base::rng::Rng;
-use crate::base::time::{Instant, later};
+use crate::base::time::{self, Instant, WallClock, later};
 
 /// A sequence of wall-clock times.
 pub(crate) trait Timetable: Send {
@@ -38,6 +38,15 @@ pub(crate) enum Plan {
 pub(super) struct Moment {
     pub(super) now: Instant,
     pub(super) wall: SystemTime,
+}
+
+impl Moment {
+    pub(super) fn read(wall: &WallClock) -> Self {
+        Self {
+            now: time::now(),
+            wall: wall.now(),
+        }
+    }
 }
 
 /// What to do after the timer fires.

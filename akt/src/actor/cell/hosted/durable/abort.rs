@@ -273,7 +273,7 @@ impl Turn<'_> {
 
     pub(super) fn discard_timers(&self, timers: Vec<Timer>) {
         for timer in timers {
-            self.base().services().cancel_timer_event(timer.timer_id);
+            timer.cancel_event(self.base().services());
             contain(|| drop(timer));
         }
     }

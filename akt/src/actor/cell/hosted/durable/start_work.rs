@@ -1,6 +1,6 @@
 //! Tells the work of the start hooks from that of handlers, so that a rebuild replaces only the former.
 //!
-//! The hooks' pipes and requests may fill transient fields, or hold channels that end in them. So they
+//! The hooks' pipes, requests and streams may fill transient fields, or hold channels that end in them. So they
 //! belong to the instance, and so do those that their callbacks start, or the handlers that any of them
 //! tells. Timers have keys, and are merged.
 
@@ -234,6 +234,9 @@ impl Turn<'_> {
             return;
         };
         start.ids.extend(work.waits.numbers_after(callback.last_id));
+        start
+            .ids
+            .extend(work.timers.streams_after(callback.last_id));
         start.ids.extend(
             work.backlog
                 .ids(Reason::Ready)
@@ -250,14 +253,16 @@ impl Turn<'_> {
         }
     }
 
-    /// Cancels the waits of the instance that is being replaced.
+    /// Cancels the waits and streams of the instance that is being replaced.
     pub(super) fn cancel_start_waits(&mut self) {
         let Some(work) = self.work_if_any() else {
             return;
         };
         let ids = work.start.as_ref().map(|start| start.ids.clone());
         let mut canceled = Vec::new();
+        let mut streams = Vec::new();
         for id in ids.unwrap_or_default() {
+            streams.extend(work.timers.take_stream(id));
             if work
                 .waits
                 .get(id)
@@ -267,6 +272,7 @@ impl Turn<'_> {
             }
         }
         self.discard_waits(canceled);
+        self.discard_timers(streams);
     }
 
     /// A start hook may resume a job that the stored fields list, although a handler's pipe is still
