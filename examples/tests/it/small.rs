@@ -200,6 +200,12 @@ mod examples {
     }
 
     #[test]
+    fn socket_prints_expected_output() {
+        let printed = printed(env!("CARGO_BIN_EXE_socket"));
+        assert_eq!(printed, promised("local/socket.rs"));
+    }
+
+    #[test]
     fn stash_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_stash"));
         assert_eq!(printed, promised("local/stash.rs"));
