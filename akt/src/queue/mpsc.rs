@@ -516,11 +516,12 @@ impl<T> MpscQueue<T> {
     /// Returns `true` if all messages before `mark` have been dequeued.
     ///
     /// Call this before every [`MpscQueue::pop`] from taking the mark until it first returns
-    /// `true`. Later results are unreliable, because the head moves on and blocks are reused.
+    /// `true`, and do not settle meanwhile. Later results are unreliable, because the head moves on
+    /// and blocks are reused.
     ///
     /// # Safety
     ///
-    /// The caller must own the actor and must not have settled since taking the mark.
+    /// The caller must own the actor.
     pub(crate) unsafe fn is_past(&self, mark: Mark) -> bool {
         // SAFETY: the owner alone touches the head.
         let head = unsafe { *self.head() };

@@ -83,8 +83,10 @@ impl<P: Protocol> ActorRef<P> {
     /// # Safety
     /// `head` is the start of a live cell, and the caller gives up one count.
     pub(crate) unsafe fn from_head(head: NonNull<Head<P>>) -> Self {
+        // SAFETY: guaranteed by the caller.
+        let cell = unsafe { Counted::from_raw(head.cast()) };
         Self {
-            target: Target::Local(Counted(head.cast())),
+            target: Target::Local(cell),
             protocol: std::marker::PhantomData,
         }
     }
@@ -127,7 +129,7 @@ impl<P: Protocol> ActorRef<P> {
     #[cfg_attr(not(debug_assertions), inline(always))]
     unsafe fn push(cell: &Counted, message: P, may_flood: bool) -> Result<(), Unsent<P>> {
         // SAFETY: the count keeps the cell alive, and the caller guarantees its protocol.
-        match unsafe { Head::push_unbounded(cell.0.cast(), message, may_flood) } {
+        match unsafe { Head::push_unbounded(cell.as_ptr().cast(), message, may_flood) } {
             Ok(()) => Ok(()),
             Err(message) => Err(Unsent {
                 fault: SendFault::Stopped,

@@ -21,8 +21,8 @@ use crate::actor::refs::target::StopKind;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::traits::Protocol;
 
-/// A counted pointer to a cell.
-pub(in crate::actor) struct Counted(pub(in crate::actor) NonNull<Base>);
+/// A counted pointer to a cell. Its field is private, because dropping it releases a count.
+pub(in crate::actor) struct Counted(NonNull<Base>);
 
 // SAFETY: the shared part of a cell is thread-safe, and only the owner of a turn accesses the rest.
 #[allow(unsafe_code)]
@@ -32,6 +32,21 @@ unsafe impl Send for Counted {}
 unsafe impl Sync for Counted {}
 
 impl Counted {
+    /// Takes over a count.
+    ///
+    /// # Safety
+    /// The caller owns a count of the live cell at `base`, and gives it up.
+    #[inline]
+    #[allow(unsafe_code)]
+    pub(in crate::actor) unsafe fn from_raw(base: NonNull<Base>) -> Self {
+        Self(base)
+    }
+
+    #[inline]
+    pub(in crate::actor) fn as_ptr(&self) -> NonNull<Base> {
+        self.0
+    }
+
     #[inline]
     #[allow(unsafe_code)]
     pub(in crate::actor) fn base(&self) -> &Base {

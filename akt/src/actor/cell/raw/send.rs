@@ -74,12 +74,12 @@ impl Counted {
         message: &mut dyn AnyMessage,
     ) -> Result<(), SendFault> {
         // SAFETY: our count keeps the cell alive.
-        let queue = unsafe { Base::queue(self.0) };
+        let queue = unsafe { Base::queue(self.as_ptr()) };
         let Some(push) = queue.push(&self.base().gate, message) else {
             return Err(SendFault::Stopped);
         };
         // SAFETY: as above.
-        unsafe { pushed(self.0, push) };
+        unsafe { pushed(self.as_ptr(), push) };
         Ok(())
     }
 
@@ -87,12 +87,12 @@ impl Counted {
     #[inline]
     pub(in crate::actor) fn wake(&self) {
         // SAFETY: our count keeps the cell alive.
-        unsafe { Base::wake(self.0) };
+        unsafe { Base::wake(self.as_ptr()) };
     }
 
     /// Returns the number of messages in the lock-free queue.
     pub(in crate::actor::cell) fn queue_len(&self) -> usize {
         // SAFETY: our count keeps the cell alive.
-        unsafe { Base::queue(self.0) }.len(&self.base().gate)
+        unsafe { Base::queue(self.as_ptr()) }.len(&self.base().gate)
     }
 }

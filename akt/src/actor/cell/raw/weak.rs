@@ -29,7 +29,7 @@ impl WeakPlace {
     /// Returns the slot of a cell.
     pub(in crate::actor) fn of(cell: &Counted) -> Arc<Self> {
         let place = cell.base().weak_place();
-        *place.0.lock() = Some(Address(cell.0));
+        *place.0.lock() = Some(Address(cell.as_ptr()));
         Arc::clone(place)
     }
 

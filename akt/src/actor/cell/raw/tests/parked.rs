@@ -28,7 +28,7 @@ fn kill(model: &Model) {
 /// Returns the claim on an actor between two turns.
 #[allow(unsafe_code)]
 fn claim(model: &Model) -> Claim<'_> {
-    let cell = model.actor.local().unwrap().0.0;
+    let cell = model.actor.local().unwrap().0.as_ptr();
     // SAFETY: the model keeps the cell alive, and the tests run no turn while they use the claim.
     unsafe { Claim::new(cell) }
 }
