@@ -172,7 +172,7 @@ impl<A: Actor> Ctx<A> {
             let _scope = Scope::enter(context);
             then(actor, ctx, answer);
         };
-        let work = self.work();
+        let mut work = self.work();
         work.exclusive += u32::from(exclusive);
         let wait = Wait {
             then: Box::new(then),

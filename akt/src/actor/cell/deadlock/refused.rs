@@ -32,7 +32,7 @@ impl<A> Ctx<A> {
     /// Makes the callee discard the already sent message that closed `cycle`.
     pub(crate) fn have_dropped(&mut self, cycle: &Cycle) {
         if cycle.asks(self.base().uid) {
-            let (engine, extras) = self.extras_of_cell();
+            let (mut engine, mut extras) = self.extras_of_cell();
             extras.expect_refused();
             engine.start_observing();
         } else {

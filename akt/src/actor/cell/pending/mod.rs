@@ -21,6 +21,7 @@ use super::message::AnyMessage;
 use crate::actor::cell::backlog::{Backlog, Deferred, Origin, Position, Reason};
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::pending::timers::Timers;
+use crate::actor::cell::raw::Lent;
 use crate::actor::cell::setup::Setup;
 use crate::actor::cell::turn::Turn;
 use crate::actor::context::Ctx;
@@ -139,8 +140,9 @@ impl Work {
 
 impl<A> Ctx<A> {
     /// Returns the pending work, allocating it on first use.
-    pub(crate) fn work(&mut self) -> &mut Work {
-        self.extras_of_cell().1.work.get_or_insert_default()
+    pub(crate) fn work(&mut self) -> Lent<'_, Work> {
+        let (_, extras) = self.extras_of_cell();
+        extras.map(|extras| &mut **extras.work.get_or_insert_default())
     }
 
     /// Returns an ID that is unique across restarts, so that a late result cannot match a new wait.
@@ -180,13 +182,15 @@ impl<A> Ctx<A> {
     /// Returns the capacity of the stash.
     pub(crate) fn stash_limit(&mut self) -> usize {
         let default = self.base().vtable().stash;
-        let options = self.extras_of_cell().1.options.as_ref();
+        let (_, extras) = self.extras_of_cell();
+        let options = extras.options.as_ref();
         options.and_then(|options| options.stash).unwrap_or(default)
     }
 
     /// Publishes the numbers of stashed and deferred messages.
     pub(crate) fn publish_stash(&mut self) {
-        let work = self.extras_of_cell().1.work.as_ref();
+        let (_, extras) = self.extras_of_cell();
+        let work = extras.work.as_ref();
         let (stashed, waiting) = work.map_or((0, 0), |work| {
             (work.backlog.in_stash(), work.backlog.waiting())
         });
@@ -196,7 +200,7 @@ impl<A> Ctx<A> {
 
     pub(crate) fn set_state_index(&mut self, state: u8) {
         let has_hook = self.base().vtable().has_state_change;
-        let (engine, extras) = self.extras_of_cell();
+        let (mut engine, mut extras) = self.extras_of_cell();
         let before = std::mem::replace(&mut engine.state, state);
         if has_hook {
             let work = extras.work.get_or_insert_default();

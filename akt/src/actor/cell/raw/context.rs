@@ -8,16 +8,55 @@
 //! it cannot be obtained twice.
 //!
 //! A future must not keep the result across an `.await`, because the turn uses both fields while the
-//! future is parked. Only this crate can obtain it.
+//! future is parked. The result is a [`Lent`], which is not `Send`, so such a future does not compile.
+
+use std::marker::PhantomData;
+use std::ops::{Deref, DerefMut};
 
 use super::body_of;
 use crate::actor::cell::{Engine, OwnedExtras};
 use crate::actor::context::Ctx;
 
+/// A borrow of a part of the cell that a future cannot keep across an `.await`.
+pub(crate) struct Lent<'a, T> {
+    part: &'a mut T,
+    not_send: PhantomData<*const ()>,
+}
+
+impl<'a, T> Lent<'a, T> {
+    fn new(part: &'a mut T) -> Self {
+        Self {
+            part,
+            not_send: PhantomData,
+        }
+    }
+
+    /// Narrows the borrow to a field.
+    pub(in crate::actor::cell) fn map<U>(self, field: fn(&mut T) -> &mut U) -> Lent<'a, U> {
+        Lent::new(field(self.part))
+    }
+}
+
+impl<T> Deref for Lent<'_, T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        self.part
+    }
+}
+
+impl<T> DerefMut for Lent<'_, T> {
+    fn deref_mut(&mut self) -> &mut T {
+        self.part
+    }
+}
+
 #[allow(unsafe_code)]
 impl<A> Ctx<A> {
     /// The parts of this context's cell that belong to the actor's engine.
-    pub(in crate::actor::cell) fn extras_of_cell(&mut self) -> (&mut Engine, &mut OwnedExtras) {
+    pub(in crate::actor::cell) fn extras_of_cell(
+        &mut self,
+    ) -> (Lent<'_, Engine>, Lent<'_, OwnedExtras>) {
         // SAFETY: the context is stored in this cell.
         let body = unsafe { body_of(self.base_ptr()) };
         // SAFETY: the turn ends its engine borrows before passing out the context, and the engine
@@ -25,7 +64,7 @@ impl<A> Ctx<A> {
         let engine = unsafe { &mut (*body).engine };
         // SAFETY: as for the engine, and the two fields are disjoint.
         let extras = unsafe { &mut (*body).extras };
-        (engine, extras.get_or_insert_default())
+        (Lent::new(engine), Lent::new(extras.get_or_insert_default()))
     }
 
     /// Returns a copy of the context that the current message came with.

@@ -64,6 +64,7 @@ use vtable::{AnyQueue, CellVTable};
 
 pub(crate) use alloc::{CellInit, abort, create};
 pub(super) use claim::Claim;
+pub(super) use context::Lent;
 pub(super) use future::Outcome;
 pub use future::{HookSlot, Slot, Step};
 pub(crate) use weak::WeakPlace;
