@@ -147,7 +147,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     }
 
     /// Sends the message and returns a future for the reply.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn ask(self, limit: TimeLimit) -> Ask<T, E> {
         // An actor run inline would inherit the caller's message context.
         if const { P::INLINE } && self.message.is_inline() && !is_set() {
@@ -164,8 +164,8 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
         self.ask_within(limit)
     }
 
-    /// Sends the ask.
-    #[inline]
+    /// Sends the ask. Inlined, so that `limit` is a constant and the future is built in place.
+    #[cfg_attr(not(debug_assertions), inline(always))]
     fn ask_within(mut self, limit: TimeLimit) -> Ask<T, E> {
         let (reply, receiver) = Reply::pair();
         if let Some(place) = (self.reply)(&mut self.message) {

@@ -127,10 +127,13 @@ unsafe fn queue<'t, A: Actor>(turn: &Turn<'t>) -> &'t MpscQueue<A::Protocol> {
 unsafe fn messages<A: Actor>(turn: &mut Turn<'_>) -> Option<Exit> {
     // SAFETY: guaranteed by the caller.
     let queue = unsafe { queue::<A>(turn) };
+    // The turn is in memory, so the claim would load this again after each call.
+    let body = turn.claim.body();
     loop {
         // SAFETY: no future is parked at the start of an iteration.
-        let has_request = unsafe { &(*turn.claim.body()).ctx }.has_request();
-        if has_request || turn.needs_checks::<A>() {
+        let has_request = unsafe { &(*body).ctx }.has_request();
+        // One branch for all conditions takes fewer instructions.
+        if has_request | turn.needs_checks::<A>() {
             match turn.before_message::<A>() {
                 Next::Message => turn.claim.assert_not_parked(),
                 Next::Again => {
@@ -148,7 +151,8 @@ unsafe fn messages<A: Actor>(turn: &mut Turn<'_>) -> Option<Exit> {
         turn.budget.spend_on_message();
         // SAFETY: the message was popped just now, and no future is parked.
         unsafe { handle::<A>(turn, message) };
-        if turn.claim.is_parked() {
+        // SAFETY: as in `Claim::is_parked`.
+        if unsafe { &(*body).parked }.is_some() {
             return None;
         }
         if A::Protocol::MANNERS && turn.wants_thread {
