@@ -18,7 +18,6 @@ use std::error::Error;
 use std::time::Duration;
 
 use akt::prelude::*;
-use akt::pubsub::PubSub;
 use akt::{Defaults, Node};
 
 #[actor]
@@ -43,14 +42,9 @@ async fn join(seed: Option<&Node>) -> Result<Node, Box<dyn Error>> {
         .read_env(false)
         .listen("127.0.0.1:0")
         .seeds(seed.map(|seed| seed.cluster().local_node().addr))
-        .identity(Identity::development("the chat's passphrase")?);
+        .identity(Identity::development("the chat's passphrase")?)
+        .pubsub(|pubsub| pubsub);
     Ok(node.start().await?)
-}
-
-async fn start_pubsub(node: &Node) -> Result<PubSub, Box<dyn Error>> {
-    let cluster = node.cluster();
-    cluster.wait_for_members(3, Duration::from_secs(30)).await?;
-    Ok(PubSub::builder(cluster).start().await?)
 }
 
 #[akt::main]
@@ -58,15 +52,19 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let first = join(None).await?;
     let second = join(Some(&first)).await?;
     let third = join(Some(&first)).await?;
-    let writer = start_pubsub(&first).await?;
+    for node in [&first, &second, &third] {
+        let patience = Duration::from_secs(30);
+        node.cluster().wait_for_members(3, patience).await?;
+    }
+    let writer = first.pubsub()?;
 
     let reader = second.system().spawn(Inbox(Vec::new())).await?;
-    let pubsub = start_pubsub(&second).await?;
+    let pubsub = second.pubsub()?;
     pubsub.topic::<String>("rooms.rust")?.subscribe(&reader)?;
     pubsub.sync().await?; // every node now knows the subscription
 
     let moderator = third.system().spawn(Inbox(Vec::new())).await?;
-    let pubsub = start_pubsub(&third).await?;
+    let pubsub = third.pubsub()?;
     pubsub.topics::<String>("rooms.*")?.subscribe(&moderator)?;
     pubsub.sync().await?;
 

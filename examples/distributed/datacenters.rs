@@ -62,13 +62,11 @@ async fn start(name: &'static str, region: &str, control_plane: &InMemory) -> Re
         .identity(Identity::development("only for this example")?)
         .datacenter(config.trust(["eu", "us"]))
         .grain_kind(accounts.home(|key| if key.starts_with("us/") { "us" } else { "eu" }))
+        .replicator(|data| data.across_datacenters("global."))
         .start()
         .await?;
     let datacenters = node.datacenters().ok_or("no datacenter")?.clone();
-    let data = Replicator::builder(node.cluster())
-        .across_datacenters("global.")
-        .start()
-        .await?;
+    let data = node.replicator()?;
     Ok(Site {
         node,
         datacenters,

@@ -30,14 +30,15 @@ async fn join(seed: Option<&Node>) -> Result<Node, Box<dyn Error>> {
         .read_env(false)
         .listen("127.0.0.1:0")
         .seeds(seed.map(|seed| seed.cluster().local_node().addr))
-        .identity(Identity::development("the shop's passphrase")?);
+        .identity(Identity::development("the shop's passphrase")?)
+        .replicator(|data| data);
     Ok(node.start().await?)
 }
 
-async fn replicate(node: &Node) -> Result<Replicator, Box<dyn Error>> {
+async fn replica(node: &Node) -> Result<Replicator, Box<dyn Error>> {
     let cluster = node.cluster();
     cluster.wait_for_members(3, Duration::from_secs(30)).await?;
-    Ok(Replicator::builder(cluster).start().await?)
+    Ok(node.replicator()?)
 }
 
 #[akt::main]
@@ -45,9 +46,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let first = join(None).await?;
     let second = join(Some(&first)).await?;
     let third = join(Some(&first)).await?;
-    let phone = replicate(&first).await?;
-    let laptop = replicate(&second).await?;
-    let tablet = replicate(&third).await?;
+    let phone = replica(&first).await?;
+    let laptop = replica(&second).await?;
+    let tablet = replica(&third).await?;
 
     let key = Key::<Cart>::new("cart-42");
     let tea = "tea".to_owned();

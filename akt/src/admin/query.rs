@@ -29,6 +29,8 @@ pub(super) enum Query {
     IsStaying,
     /// The problems that the node has detected, by subject.
     Misconfigurations,
+    /// Makes the node's replicator stop counting the replicas that are down.
+    ForgetReplicas,
 }
 
 impl Request for Query {

@@ -1,5 +1,6 @@
 //! Handles the queries of the members, including this node.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use futures_core::future::BoxFuture;
@@ -40,7 +41,25 @@ pub(super) fn handle_query(
                 let problems = state.cluster()?.misconfigurations().current();
                 Ok(json!(problems))
             }
+            Query::ForgetReplicas => Ok(json!(forget_replicas(&state))),
             Query::IsStaying => Ok(drain::is_staying(&state).into()),
         }
     })
+}
+
+/// Returns the addresses of the forgotten replicas.
+#[cfg(feature = "crdt")]
+fn forget_replicas(state: &State) -> Vec<SocketAddr> {
+    let replicator = crate::crdt::Replicator::of(&state.system);
+    let forgotten = replicator.map_or_else(|_| Vec::new(), |replicator| replicator.forget_down());
+    let addresses: Vec<_> = forgotten.iter().map(|node| node.addr).collect();
+    if !addresses.is_empty() {
+        tracing::warn!(replicas = ?addresses, "forgetting replicas at the request of the admin API");
+    }
+    addresses
+}
+
+#[cfg(not(feature = "crdt"))]
+fn forget_replicas(_: &State) -> Vec<SocketAddr> {
+    Vec::new()
 }

@@ -18,7 +18,7 @@ use crate::crdt::bridge::Bridges;
 use crate::crdt::driver::{Core, Driver, Selector};
 use crate::crdt::error::{ReplicatorError, SnapshotError};
 use crate::crdt::proto::replica::{Config, Replica};
-use crate::crdt::replicator::Replicator;
+use crate::crdt::replicator::{Registered, Replicator};
 use crate::crdt::snapshot::SnapshotFile;
 use crate::dispatch::task;
 use crate::system::Phase;
@@ -185,12 +185,15 @@ impl ReplicatorBuilder {
     /// Fails if a setting is invalid, the snapshot cannot be loaded, or this node already runs a
     /// replicator.
     pub async fn start(self) -> Result<Replicator, ReplicatorError> {
-        self.start_boxed().await
+        let replicator = self.start_unhooked().await?;
+        replicator.flush_before_leaving();
+        Ok(replicator)
     }
 
+    /// Starts the replicator. The caller must then call [`Replicator::flush_before_leaving`].
     // An `async fn` would be compiled again in every crate that awaits it.
     #[inline(never)]
-    fn start_boxed(self) -> BoxFuture<'static, Result<Replicator, ReplicatorError>> {
+    pub(crate) fn start_unhooked(self) -> BoxFuture<'static, Result<Replicator, ReplicatorError>> {
         Box::pin(async move {
             self.validate()?;
             let system = self.cluster.system();
@@ -223,8 +226,7 @@ impl ReplicatorBuilder {
             system.expose(&driver, Driver::stats);
 
             // A hook is refused only if the system is already shutting down.
-            let [leaving, closing, saving, running] = [&driver; 4].map(Arc::clone);
-            drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || leaving.flush()));
+            let [closing, saving, running] = [&driver; 3].map(Arc::clone);
             drop(system.on_shutdown_of_part(Phase::CLOSE, NAME, || closing.finish()));
             if has_file {
                 drop(system.on_shutdown_of_part(Phase::FLUSH, NAME, || async {
@@ -243,8 +245,22 @@ impl ReplicatorBuilder {
                 }
             });
             let _ = loading.await;
+            system.insert_extension(Arc::new(Registered {
+                driver: Arc::downgrade(&driver),
+                host: Arc::downgrade(&host),
+            }));
             Ok(Replicator { driver, host })
         })
+    }
+}
+
+impl Replicator {
+    /// Makes a shutdown send the queued updates while the node is still a member. Hooks run in reverse
+    /// order, so this must follow the start of the grain service, whose hook leaves the cluster.
+    pub(crate) fn flush_before_leaving(&self) {
+        let driver = Arc::clone(&self.driver);
+        let system = self.driver.cluster.system();
+        drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || driver.flush()));
     }
 }
 

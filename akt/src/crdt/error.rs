@@ -17,7 +17,8 @@ use crate::wire::{DecodeError, EncodeError};
 pub enum CrdtError {
     /// Too few replicas replied before the timeout or shutdown.
     #[error(
-        "consistency level not reached ({acknowledged} of {required} replicas); a write stays applied and keeps replicating"
+        "consistency level not reached ({acknowledged} of {required} replicas); a write stays applied and keeps replicating; \
+         if replicas are down for good, run `akt forget-replicas` or call `Replicator::forget_down` on each node"
     )]
     NotReached {
         /// The number of replicas that replied, including this node if it is one.
@@ -75,6 +76,9 @@ pub enum CrdtError {
     /// The system has shut down.
     #[error("the replicator has shut down")]
     ShutDown,
+    /// The node does not run a replicator, or not yet.
+    #[error("the replicator has not been started; start it with `NodeBuilder::replicator`")]
+    NotStarted,
 }
 
 impl CrdtError {

@@ -1,11 +1,12 @@
 //! [`Replicator`]: reads and writes replicated data.
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::future::join;
 
+use crate::actor::Ctx;
 use crate::actor::meter::Measure;
 use crate::base::ordered::CompactSort;
 use crate::cluster::Cluster;
@@ -20,6 +21,7 @@ use crate::crdt::proto::state::State;
 use crate::crdt::subscription::Subscription;
 use crate::crdt::types::{Crdt, Replicated, transact};
 use crate::remote::NodeId;
+use crate::system::{ActorSystem, SystemExt};
 
 /// A handle to this node's replica. Clones are cheap, and dropping them does not stop it.
 ///
@@ -38,8 +40,37 @@ pub struct Replicator {
     pub(super) host: Arc<Host>,
 }
 
+/// Lets actors find the running service. It is weak, because the service holds the system.
+pub(super) struct Registered {
+    pub(super) driver: Weak<Driver>,
+    pub(super) host: Weak<Host>,
+}
+
+impl<A> Ctx<A> {
+    /// Returns the node's replicator. If it [starts with the node](crate::node::NodeBuilder::replicator),
+    /// every hook and handler has it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node has not started a replicator.
+    pub fn replicator(&self) -> Result<Replicator, CrdtError> {
+        Replicator::of(&self.system())
+    }
+}
+
 impl Replicator {
+    pub(crate) fn of(system: &ActorSystem) -> Result<Self, CrdtError> {
+        let registered = system.extension::<Registered>();
+        let registered = registered.ok_or(CrdtError::NotStarted)?;
+        let parts = registered.driver.upgrade().zip(registered.host.upgrade());
+        let (driver, host) = parts.ok_or(CrdtError::ShutDown)?;
+        Ok(Self { driver, host })
+    }
+
     /// Returns a builder. A node can run one replicator.
+    ///
+    /// A running node may already activate grains. If they use the replicator, start it with
+    /// [`NodeBuilder::replicator`](crate::node::NodeBuilder::replicator) instead.
     pub fn builder(cluster: &Cluster) -> ReplicatorBuilder {
         ReplicatorBuilder::new(cluster)
     }
@@ -269,6 +300,17 @@ impl Replicator {
     pub fn forget(&self, node: NodeId) -> bool {
         self.host.refresh();
         self.driver.with(|core| core.replica.forget(node))
+    }
+
+    /// Makes this node stop counting all replicas that are down, and returns them. Call it on every node,
+    /// or run `akt forget-replicas`, which does that.
+    ///
+    /// **Those replicas must be stopped.** If they are only cut off, both sides of the partition can reach
+    /// [`Majority`](Consistency::Majority). A write that only they have acknowledged is lost.
+    pub fn forget_down(&self) -> Vec<NodeId> {
+        let mut forgotten = self.replicas();
+        forgotten.retain(|node| self.forget(*node));
+        forgotten
     }
 
     /// Saves a snapshot with all earlier updates, and waits until it is on disk.

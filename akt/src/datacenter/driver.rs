@@ -75,7 +75,11 @@ impl Driver {
         system.expose(&driver, Self::table);
         super::spawn::serve(&driver);
         #[cfg(any(feature = "crdt", feature = "pubsub"))]
-        driver.add_bridges();
+        {
+            add_bridges(remote);
+            let bridged = system.extension_or(BridgeLinks::default);
+            bridged.0.get_or_init(|| Arc::downgrade(links));
+        }
 
         let running = Arc::clone(&driver);
         let closing = Arc::clone(&driver);
@@ -116,35 +120,6 @@ impl Driver {
                 return;
             }
         }
-    }
-
-    #[cfg(any(feature = "crdt", feature = "pubsub"))]
-    fn add_bridges(&self) {
-        use crate::cluster::service::bridge::{Bridge, Bridges};
-        use crate::remote::Permissions;
-
-        let trusted = self
-            .remote
-            .boundary()
-            .into_iter()
-            .flat_map(|boundary| &boundary.trusted);
-        let replicating =
-            trusted.filter(|trust| trust.permissions.contains(Permissions::REPLICATE));
-        let bridges = replicating.map(|trust| {
-            let members = Arc::downgrade(&self.links.members(&trust.datacenter));
-            Bridge {
-                datacenter: Arc::clone(&trust.datacenter),
-                members: Arc::new(move || {
-                    members
-                        .upgrade()
-                        .and_then(|members| members.usable().ok())
-                        .unwrap_or_default()
-                }),
-            }
-        });
-        self.remote
-            .system()
-            .insert_extension(Arc::new(Bridges(bridges.collect())));
     }
 
     async fn first_contact(&self) {
@@ -304,3 +279,37 @@ impl Driver {
         Ok(())
     }
 }
+
+/// Lists the datacenters to replicate with. This can precede the grain service, whose links reach them.
+#[cfg(any(feature = "crdt", feature = "pubsub"))]
+pub(crate) fn add_bridges(remote: &Remote) {
+    use crate::cluster::service::bridge::{Bridge, Bridges};
+    use crate::remote::Permissions;
+
+    let Some(boundary) = remote.boundary() else {
+        return;
+    };
+    // The bridges belong to the system, so they must not hold it.
+    let links = remote.system().extension_or(BridgeLinks::default);
+    let trusted = boundary.trusted.iter();
+    let replicating = trusted.filter(|trust| trust.permissions.contains(Permissions::REPLICATE));
+    let bridges = replicating.map(|trust| {
+        let links = Arc::clone(&links);
+        let datacenter = Arc::clone(&trust.datacenter);
+        Bridge {
+            datacenter: Arc::clone(&datacenter),
+            members: Arc::new(move || {
+                let links = links.0.get().and_then(Weak::upgrade);
+                let usable = links.and_then(|links| links.members(&datacenter).usable().ok());
+                usable.unwrap_or_default()
+            }),
+        }
+    });
+    let bridges = Arc::new(Bridges(bridges.collect()));
+    remote.system().insert_extension(bridges);
+}
+
+/// The links that the bridges use, once the driver has started.
+#[cfg(any(feature = "crdt", feature = "pubsub"))]
+#[derive(Default)]
+struct BridgeLinks(std::sync::OnceLock<Weak<Links>>);

@@ -22,6 +22,8 @@ mod table;
 pub use crate::remote::boundary::Trust;
 pub use config::DatacenterConfig;
 pub use control_plane::{ControlPlane, ControlPlaneError, Entry};
+#[cfg(any(feature = "crdt", feature = "pubsub"))]
+pub(crate) use driver::add_bridges;
 pub use handle::{Datacenter, Datacenters};
 pub use memory::InMemory;
 pub use record::{Record, State};

@@ -63,6 +63,8 @@ pub struct NodeBuilder {
     pub(super) datacenter: Option<crate::datacenter::DatacenterConfig>,
     #[cfg(feature = "persistence")]
     pub(super) projections: Vec<crate::projection::Definition>,
+    #[cfg(any(feature = "crdt", feature = "pubsub"))]
+    pub(super) replication: super::replication::Services,
     pub(super) reads_env: bool,
     handles_signals: bool,
     #[cfg(feature = "admin")]
@@ -83,6 +85,8 @@ impl NodeBuilder {
             datacenter: None,
             #[cfg(feature = "persistence")]
             projections: Vec::new(),
+            #[cfg(any(feature = "crdt", feature = "pubsub"))]
+            replication: Default::default(),
             reads_env: true,
             handles_signals: true,
             #[cfg(feature = "admin")]
@@ -306,25 +310,31 @@ impl NodeBuilder {
         Ok(self)
     }
 
+    /// Applies the environment, and passes each setting to the builder that uses it.
+    fn resolved(mut self) -> Result<Self, NodeError> {
+        if self.reads_env {
+            self = self.with_env()?;
+        }
+        if let Some(weight) = self.settings.weight {
+            self = self.weight(weight);
+        }
+        if let Some(timeout) = self.settings.shutdown_timeout {
+            self.system = self.system.shutdown_timeout(timeout);
+        }
+        #[cfg(feature = "datacenter")]
+        {
+            let config = self.datacenter.as_ref();
+            let listens = self.settings.listen.is_some();
+            self.remote = super::datacenter::configure(config, self.remote, listens)?;
+        }
+        Ok(self)
+    }
+
     // An `async fn` would be compiled again in every crate that awaits it.
     #[inline(never)]
     fn start_boxed(mut self) -> BoxFuture<'static, Result<Node, NodeError>> {
         Box::pin(async move {
-            if self.reads_env {
-                self = self.with_env()?;
-            }
-            if let Some(weight) = self.settings.weight {
-                self = self.weight(weight);
-            }
-            if let Some(timeout) = self.settings.shutdown_timeout {
-                self.system = self.system.shutdown_timeout(timeout);
-            }
-            #[cfg(feature = "datacenter")]
-            {
-                let config = self.datacenter.as_ref();
-                let listens = self.settings.listen.is_some();
-                self.remote = super::datacenter::configure(config, self.remote, listens)?;
-            }
+            self = self.resolved()?;
             let system = self.system.start()?;
             let mut guard = ShutdownOnDrop(Some(&system));
             let services = Box::pin(async {
@@ -347,6 +357,9 @@ impl NodeBuilder {
                 #[cfg(feature = "persistence")]
                 let projections =
                     crate::projection::Definition::register_all(self.projections, &cluster).await?;
+                #[cfg(any(feature = "crdt", feature = "pubsub"))]
+                let grains = self.replication.start_before(grains, &cluster).await?;
+                #[cfg(not(any(feature = "crdt", feature = "pubsub")))]
                 let grains = grains.start()?;
                 let within = limits::GRAIN_HANDOFF_TIMEOUT;
                 time::within(within, grains.ready())

@@ -42,6 +42,14 @@ pub enum NodeError {
     #[cfg(feature = "persistence")]
     #[error(transparent)]
     Projection(#[from] crate::projection::ProjectionError),
+    /// Pub/sub did not start.
+    #[cfg(feature = "pubsub")]
+    #[error("cannot start pub/sub")]
+    PubSub(#[source] crate::actor::SpawnError),
+    /// The replicator did not start.
+    #[cfg(feature = "crdt")]
+    #[error(transparent)]
+    Replicator(#[from] crate::crdt::ReplicatorError),
     /// A client could not connect to any of its contact points.
     #[error(transparent)]
     Connect(#[from] crate::remote::LookupError),
@@ -66,6 +74,10 @@ impl NodeError {
             Self::Store(error) => error.is_transient(),
             #[cfg(feature = "persistence")]
             Self::Projection(error) => error.is_transient(),
+            #[cfg(feature = "pubsub")]
+            Self::PubSub(_) => false,
+            #[cfg(feature = "crdt")]
+            Self::Replicator(_) => false,
             Self::Connect(error) => error.is_transient(),
             #[cfg(feature = "admin")]
             Self::Admin(_) => false,

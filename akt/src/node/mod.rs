@@ -20,6 +20,8 @@ mod index;
 mod lock;
 #[cfg(feature = "persistence")]
 mod projection;
+#[cfg(any(feature = "crdt", feature = "pubsub"))]
+mod replication;
 #[cfg(feature = "saga")]
 mod saga;
 #[cfg(feature = "persistence")]

@@ -10,7 +10,7 @@ use crate::base::limits;
 use crate::cluster::Cluster;
 use crate::cluster::service::Host;
 use crate::pubsub::driver::{Config, Driver};
-use crate::pubsub::handle::PubSub;
+use crate::pubsub::handle::{PubSub, Registered};
 use crate::system::Phase;
 
 const NAME: &str = "akt-pubsub";
@@ -69,31 +69,43 @@ impl PubSubBuilder {
     ///
     /// Fails if this node already runs pub/sub or is shutting down.
     pub async fn start(self) -> Result<PubSub, SpawnError> {
-        self.start_boxed().await
+        let pubsub = self.start_unhooked().await?;
+        pubsub.flush_before_leaving();
+        Ok(pubsub)
     }
 
+    /// Starts pub/sub. The caller must then call [`PubSub::flush_before_leaving`].
     // An `async fn` would be compiled again in every crate that awaits it.
     #[inline(never)]
-    fn start_boxed(self) -> BoxFuture<'static, Result<PubSub, SpawnError>> {
+    pub(crate) fn start_unhooked(self) -> BoxFuture<'static, Result<PubSub, SpawnError>> {
         Box::pin(async move {
             let driver = Arc::new(Driver::new(&self.cluster, self.config));
             let host = Host::start(&self.cluster, NAME, Arc::<Driver>::clone(&driver)).await?;
-            self.cluster.system().expose(&driver, Driver::stats);
-            // Actors can still publish after the node has left.
-            for phase in [Phase::LEAVE, Phase::CLOSE] {
-                let driver = Arc::clone(&driver);
-                // The hook is refused only if the system is already shutting down.
-                drop(
-                    self.cluster
-                        .system()
-                        .on_shutdown_of_part(phase, NAME, || driver.flush()),
-                );
-            }
+            let system = self.cluster.system();
+            system.expose(&driver, Driver::stats);
+            // Actors can still publish after the node has left. The hook is refused only if the system
+            // is already shutting down.
+            let closing = Arc::clone(&driver);
+            drop(system.on_shutdown_of_part(Phase::CLOSE, NAME, || closing.flush()));
             if let Err(error) = driver.sync(limits::SERVICE_START_TIMEOUT).await {
                 tracing::warn!(%error, "pub/sub started without the subscriptions of some members");
             }
             super::bridge::start(&driver);
+            system.insert_extension(Arc::new(Registered {
+                driver: Arc::downgrade(&driver),
+                host: Arc::downgrade(&host),
+            }));
             Ok(PubSub { driver, host })
         })
+    }
+}
+
+impl PubSub {
+    /// Makes a shutdown send the queued messages while the node is still a member. Hooks run in reverse
+    /// order, so this must follow the start of the grain service, whose hook leaves the cluster.
+    pub(crate) fn flush_before_leaving(&self) {
+        let driver = Arc::clone(&self.driver);
+        let system = self.driver.cluster.system();
+        drop(system.on_shutdown_of_part(Phase::LEAVE, NAME, || driver.flush()));
     }
 }

@@ -3,7 +3,7 @@
 use crate::remote::NodeId;
 use crate::wire::EncodeError;
 
-/// An error from [`PubSub::sync`](crate::pubsub::PubSub::sync) or an acknowledged publish.
+/// An error from getting [`PubSub`](crate::pubsub::PubSub), from its `sync`, or from an acknowledged publish.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum PubSubError {
@@ -16,6 +16,9 @@ pub enum PubSubError {
     /// The system has shut down.
     #[error("pub/sub has shut down")]
     ShutDown,
+    /// The node does not run pub/sub, or not yet.
+    #[error("pub/sub has not been started; start it with `NodeBuilder::pubsub`")]
+    NotStarted,
 }
 
 impl PubSubError {

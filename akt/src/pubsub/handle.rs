@@ -2,10 +2,10 @@
 
 use std::any::Any;
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Weak};
 
-use crate::actor::full_wire_name;
+use crate::actor::{Ctx, full_wire_name};
 use crate::cluster::Cluster;
 use crate::cluster::service::Host;
 use crate::pattern::topic::relay::Namespace;
@@ -16,21 +16,49 @@ use crate::pubsub::error::PubSubError;
 use crate::pubsub::inbound::AnyNamespace;
 use crate::pubsub::record::Interest;
 use crate::pubsub::topic::ClusterTopic;
+use crate::system::{ActorSystem, SystemExt};
 use crate::wire::{Wire, fingerprint, stable_id};
 
 /// A handle to this node's cluster topics. Clones are cheap, and dropping them stops nothing.
 ///
 /// These topics are separate from those of [`ActorSystem::topic`], which stay local.
-///
-/// [`ActorSystem::topic`]: crate::system::ActorSystem::topic
 #[derive(Clone)]
 pub struct PubSub {
     pub(super) driver: Arc<Driver>,
     pub(super) host: Arc<Host>,
 }
 
+/// Lets actors find the running service. It is weak, because the service holds the system.
+pub(super) struct Registered {
+    pub(super) driver: Weak<Driver>,
+    pub(super) host: Weak<Host>,
+}
+
+impl<A> Ctx<A> {
+    /// Returns the node's cluster topics. If they [start with the node](crate::node::NodeBuilder::pubsub),
+    /// every hook and handler has them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node has not started pub/sub.
+    pub fn pubsub(&self) -> Result<PubSub, PubSubError> {
+        PubSub::of(&self.system())
+    }
+}
+
 impl PubSub {
+    pub(crate) fn of(system: &ActorSystem) -> Result<Self, PubSubError> {
+        let registered = system.extension::<Registered>();
+        let registered = registered.ok_or(PubSubError::NotStarted)?;
+        let parts = registered.driver.upgrade().zip(registered.host.upgrade());
+        let (driver, host) = parts.ok_or(PubSubError::ShutDown)?;
+        Ok(Self { driver, host })
+    }
+
     /// Returns a builder. A node can start pub/sub once.
+    ///
+    /// A running node may already activate grains. If they use pub/sub, start it with
+    /// [`NodeBuilder::pubsub`](crate::node::NodeBuilder::pubsub) instead.
     pub fn builder(cluster: &Cluster) -> PubSubBuilder {
         PubSubBuilder::new(cluster)
     }

@@ -27,10 +27,11 @@ fn the_api_needs_the_token_and_the_same_origin() {
         "explain",
         "quorum",
     ];
-    let requests = reads
-        .map(|path| ("GET", path))
-        .into_iter()
-        .chain([("POST", "drain"), ("POST", "quorum/recover")]);
+    let requests = reads.map(|path| ("GET", path)).into_iter().chain([
+        ("POST", "drain"),
+        ("POST", "quorum/recover"),
+        ("POST", "replicas/forget"),
+    ]);
     for (method, path) in requests {
         let request = format!("{method} /api/v1/{path}?token={}", escape(TOKEN));
         for wrong in [

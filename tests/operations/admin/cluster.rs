@@ -179,3 +179,29 @@ fn rejects_an_invalid_application_version() {
     }
     start(&"1".repeat(128)).unwrap();
 }
+
+#[test]
+fn forgets_down_replicas_on_every_member() {
+    let [one, two, three] = three(carts);
+    let api = serve(&one);
+    enable(&two, Admin::builder().without_listener());
+    let [first, second, _third] = [&one, &two, &three].map(|node| {
+        let builder = akt::crdt::Replicator::builder(&node.cluster);
+        node.run(builder.start()).unwrap()
+    });
+    let forget = |are_stopped: bool| {
+        let body = json!({ "down_replicas_are_stopped": are_stopped });
+        api.post("replicas/forget", body)
+    };
+    let address = three.addr();
+    three.kill();
+    for node in [&one, &two] {
+        eventually(|| node.cluster.members().len(), |members| *members == 2);
+    }
+
+    assert_eq!(forget(false).status, 400);
+    assert_eq!(first.replicas().len(), 3);
+    let rows = &forget(true).json()["rows"];
+    assert_eq!(column(rows, "forgotten"), json!([[address], [address]]));
+    assert_eq!((first.replicas().len(), second.replicas().len()), (2, 2));
+}

@@ -263,3 +263,27 @@ async fn datacenter_without_data_loads_the_shared_keys_at_start() -> Result<(), 
     assert_eq!(second.get(&key(299), Consistency::Local).await, Ok(299));
     Ok(())
 }
+
+#[tokio::test]
+async fn services_that_start_with_the_node_reach_other_datacenters() {
+    let plane = plane();
+    let [eu, us] = ["eu", "us"].map(|local| {
+        builder(local, &plane)
+            .pubsub(|pubsub| pubsub.across_datacenters("global."))
+            .replicator(|data| data.across_datacenters("global.").timeout(PATIENCE))
+    });
+    let (eu, us) = pair(eu, us).await;
+
+    let topic = |node: &Node| node.pubsub().unwrap().topic::<u64>("global.news").unwrap();
+    let (sender, mut received) = mpsc::unbounded_channel();
+    let inbox = us.system().spawn(Inbox(sender)).await.unwrap();
+    topic(&us).subscribe(&inbox).unwrap();
+    topic(&eu).publish(7);
+    assert_eq!(within(received.recv()).await, Some(7));
+
+    let visits = Key::<GCounter>::new("global.visits");
+    let [here, there] = [&eu, &us].map(|node| node.replicator().unwrap());
+    let added = here.update(&visits, Consistency::EachAll, |count| count.increment(1));
+    added.await.unwrap();
+    assert_eq!(there.get(&visits, Consistency::Local).await, Ok(1));
+}

@@ -52,6 +52,7 @@ pub(super) fn routes() -> Router<Arc<State>> {
         .route("/explain", get(locate))
         .route("/quorum", get(quorum))
         .route("/quorum/recover", post(recover))
+        .route("/replicas/forget", post(forget_replicas))
         .route("/drain", post(drain))
         .route_layer(DefaultBodyLimit::max(BODY_BYTES))
 }
@@ -171,6 +172,27 @@ async fn recover(state: Shared, body: Body<Recovery>) -> Reply {
         Err(error @ RecoveryError::HasQuorum) => Err(ApiError::conflict(error)),
         Err(error) => Err(ApiError::unavailable(error)),
     }
+}
+
+#[derive(Deserialize)]
+struct Forget {
+    down_replicas_are_stopped: bool,
+}
+
+async fn forget_replicas(state: Shared, body: Body<Forget>) -> Reply {
+    if !body?.0.down_replicas_are_stopped {
+        return Err(ApiError::invalid(
+            "stop the replicas that are down before forgetting them",
+        ));
+    }
+    state.current_cluster()?;
+    let members = peers::members(&state)?;
+    let (results, missing) = peers::gather(&state, &members, &query::Query::ForgetReplicas).await;
+    let rows: Vec<_> = results
+        .into_iter()
+        .map(|(member, forgotten)| peers::of_member(member, json!({ "forgotten": forgotten })))
+        .collect();
+    Ok(Json(json!({ "rows": rows, "missing": missing })))
 }
 
 #[derive(Deserialize)]

@@ -129,6 +129,13 @@ pub(crate) enum ClusterCommand {
         #[command(subcommand)]
         command: Option<QuorumCommand>,
     },
+    /// Make every member stop counting the replicas of replicated data that are down.
+    ForgetReplicas {
+        /// Confirm that those replicas are stopped. If they are only cut off, both sides can reach a
+        /// majority.
+        #[arg(long, required = true)]
+        down_replicas_are_stopped: bool,
+    },
 }
 
 #[derive(Clone, Copy, ValueEnum, serde::Serialize)]

@@ -62,6 +62,9 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
                 vec![format!("{name} is {}", field(&result, "state"))]
             })
         }
+        ClusterCommand::ForgetReplicas {
+            down_replicas_are_stopped,
+        } => forget_replicas(client, down_replicas_are_stopped, output).await,
         ClusterCommand::Quorum { command: None } => quorum(client, output).await,
         ClusterCommand::Quorum {
             command:
@@ -75,6 +78,26 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
                 vec!["the control log was replaced; check `akt quorum`".into()]
             })
         }
+    }
+}
+
+async fn forget_replicas(client: &Client, are_stopped: bool, output: Output) -> Result {
+    let body = json!({ "down_replicas_are_stopped": are_stopped });
+    let result = client.post("replicas/forget", &body).await?;
+    output.print(&result, || {
+        let line = |row| {
+            let count = list(row, "forgotten").len();
+            format!("{} forgot {count} replica(s)", field(row, "node"))
+        };
+        list(&result, "rows").iter().map(line).collect()
+    })?;
+    match list(&result, "missing").first() {
+        Some(member) => Err(Error::Failed(format!(
+            "{} may still count them: {}",
+            field(member, "node"),
+            field(member, "detail")
+        ))),
+        None => Ok(()),
     }
 }
 
