@@ -74,6 +74,9 @@ pub(crate) struct Switches {
     pub(crate) times_out_local_grain_asks: bool,
     /// A call that sets an argument which its host does not know is refused.
     pub(crate) refuses_unknown_arguments: bool,
+
+    /// A shutdown lets plain actors finish their work, and a drain includes the actor's children.
+    pub(crate) drains_actors: bool,
 }
 
 impl Defaults {
@@ -104,6 +107,8 @@ impl Defaults {
             checks_shared_grains: since_v2,
             times_out_local_grain_asks: since_v2,
             refuses_unknown_arguments: since_v2,
+
+            drains_actors: since_v2,
         }
     }
 }

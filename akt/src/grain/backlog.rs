@@ -47,6 +47,9 @@ impl SlotHandoff {
 impl Handoff for SlotHandoff {
     fn ends(&mut self, reason: StopReason) -> bool {
         let entry = &self.entry;
+        let is_orderly = matches!(reason, StopReason::Stopped | StopReason::Passivated);
+        let has_stopped = is_orderly && !entry.is_moving();
+        entry.has_stopped.store(has_stopped, Ordering::Relaxed);
         let is_requested = matches!(reason, StopReason::Stopped | StopReason::Killed)
             && self.has_started
             && !entry.is_passivating.load(Ordering::Relaxed)

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 
 use crate::actor::call::requester::{Requester, Verdict};
 use crate::actor::cell::Base;
+use crate::actor::cell::progress::Progress;
 use crate::actor::cell::services::{AnyFactory, Handoff, Owner};
 use crate::actor::cell::subscribers::{Permits, Subscribers};
 use crate::actor::refs::target::Activations;
@@ -29,6 +30,7 @@ use crate::grain::route::Route;
 use crate::grain::slot::Slot;
 use crate::grain::vtable::BoxedKey;
 use crate::remote::NodeId;
+use crate::system::Backlog;
 use crate::wire::{KeyBytes, KindId};
 
 /// Replaces the generation of an activation that must be killed. A fence never reaches it, and it
@@ -66,6 +68,8 @@ pub(super) struct Entry {
     pub(super) is_passivating: AtomicBool,
     /// The grain is deleted, and active only for its subscribers.
     pub(super) stays_deleted: AtomicBool,
+    /// An activation has ended by passivation or on request, and not by a failure or a move.
+    pub(super) has_stopped: AtomicBool,
     pub(super) last_use: LastUse,
     pub(super) admission: EntryAdmission,
     /// Allocated on first use, to keep idle entries small.
@@ -88,6 +92,7 @@ impl Entry {
             is_moving: AtomicBool::new(false),
             is_passivating: AtomicBool::new(false),
             stays_deleted: AtomicBool::new(false),
+            has_stopped: AtomicBool::new(false),
             last_use: LastUse::default(),
             admission: EntryAdmission::default(),
             state: OnceBox::new(),
@@ -113,6 +118,16 @@ impl Entry {
 impl Activations for Entry {
     fn current(&self) -> &Mutex<Option<AnyRef>> {
         &self.current
+    }
+}
+
+/// The messages that wait for an activation.
+impl Backlog for Entry {
+    fn progress(&self) -> Progress {
+        Progress {
+            finished: 0,
+            unfinished: u64::from(!self.slot.is_backlog_empty()),
+        }
     }
 }
 

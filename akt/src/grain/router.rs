@@ -8,12 +8,11 @@ use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::meter::Measure;
-use crate::actor::reply::unhandled_since;
+use crate::actor::reply::refused;
 use crate::actor::{
     ActorPath, AskFault, DeadLetter, DeadLetterReason, InboundCall, SendFault, StopKind,
 };
 use crate::base::limits;
-use crate::base::panic::contain;
 use crate::base::text::Sanitized;
 use crate::grain::activation::Parcel;
 use crate::grain::client::Links;
@@ -161,19 +160,28 @@ impl Router {
     /// Rejects a message. An ask fails, and a tell becomes a dead letter.
     pub(super) fn refuse(&self, vtable: &KindVTable, key: &[u8], fault: SendFault, parcel: Parcel) {
         debug!(grain.kind = (vtable.name)().text, fault = %Sanitized(&fault), "grain message rejected");
-        match parcel {
-            Parcel::Activate => {}
-            Parcel::Call(call) => refuse_call(self.system(), call, fault, |method| {
-                let method = (vtable.method_name)(method);
-                (vtable.path(key), method.unwrap_or(UNKNOWN_METHOD))
-            }),
+        let is_lost = match parcel {
+            Parcel::Activate => false,
+            Parcel::Call(call) => {
+                let is_lost = call.sink.is_none() && !call.is_late();
+                // The store keeps what a wakeup announces.
+                #[cfg(feature = "persistence")]
+                let is_lost = is_lost && !call.is_wake();
+                refuse_call(self.system(), call, fault, |method| {
+                    let method = (vtable.method_name)(method);
+                    (vtable.path(key), method.unwrap_or(UNKNOWN_METHOD))
+                });
+                is_lost
+            }
             Parcel::Message(message) => {
                 let letter = (vtable.path(key), message.method());
                 post(self.system(), letter, reason_of(&fault));
-                // A panic in the message's destructor must not prevent replies to other callers.
-                contain(|| unhandled_since(fault.into(), || drop(message)));
+                // This catches panics, because a destructor must not prevent replies to other callers.
+                !refused(fault.into(), || drop(message))
             }
-        }
+        };
+        let path = || vtable.path(key).to_string();
+        self.system().dropped().add(is_lost.into(), &path);
     }
 }
 

@@ -25,7 +25,7 @@ use crate::grain::router::{Router, reject_unknown_kind};
 use crate::grain::vtable::KindVTable;
 use crate::grain::{handoff, keep_alive, named};
 use crate::remote::{COMMAND, InboundGrain, LocalGrain, NAMED, NodeId, Remote, requested_stop};
-use crate::system::{ActorSystem, Phase};
+use crate::system::{ActorSystem, Phase, Queue};
 use crate::wire::KindId;
 use std::net::SocketAddr;
 
@@ -172,8 +172,46 @@ impl Service {
             registered,
             _tasks: tasks.iter().map(TaskHandle::new).collect(),
         };
-        drop(system.on_shutdown_of_part(Phase::CLOSE, "grains", || async move { drop(running) }));
+        service.finish_on_shutdown(running);
         service
+    }
+
+    /// Covers the grains that no other node takes over: those of a single node, or of a kind's last host.
+    fn finish_on_shutdown(self: &Arc<Self>, running: Running) {
+        let system = self.router.system();
+        let draining = Arc::downgrade(self);
+        system.drain_on_shutdown(move || {
+            let mut queues = Vec::new();
+            for entry in draining
+                .upgrade()
+                .iter()
+                .flat_map(|service| service.entries())
+            {
+                queues.extend(entry.activation().map(Queue::Mailbox));
+                queues.push(Queue::Other(entry));
+            }
+            queues
+        });
+        let closing = Arc::downgrade(self);
+        drop(
+            system.on_shutdown_of_part(Phase::CLOSE, "grains", || async move {
+                if let Some(service) = closing.upgrade() {
+                    service.reject_held();
+                }
+                drop(running);
+            }),
+        );
+    }
+
+    /// Fails the calls that wait for an activation on this node, so that the shutdown counts them.
+    fn reject_held(&self) {
+        let coordinator = self.coordinator();
+        for entry in self.entries() {
+            let owner = entry.owner_in(&coordinator.view().layout);
+            if owner == Some(coordinator.me) {
+                entry.reject(&SendFault::Stopped);
+            }
+        }
     }
 
     fn serve_peers(self: &Arc<Self>, remote: &Remote) {

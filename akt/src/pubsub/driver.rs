@@ -182,13 +182,21 @@ impl Driver {
         }
     }
 
+    /// Counts queued copies that no node has confirmed.
+    fn count_unsent(&self, copies: u64) {
+        self.counters.dropped.fetch_add(copies, Relaxed);
+        let dropped = self.cluster.system().dropped();
+        dropped.add(copies, &|| "pub/sub".to_owned());
+    }
+
     /// Records the outcome of a batch. Returns `true` if there is a reply.
     pub(super) fn complete(&self, outbox: &Outbox, batch: Batch, reply: Option<&[u8]>) -> bool {
-        let counter = match reply {
-            Some(_) => &self.counters.sent,
-            None => &self.counters.dropped,
-        };
-        counter.fetch_add(outbox.finish(batch.messages), Relaxed);
+        let copies = outbox.finish(batch.messages);
+        if reply.is_some() {
+            self.counters.sent.fetch_add(copies, Relaxed);
+        } else {
+            self.count_unsent(copies);
+        }
         for (ack, accepted) in batch.acks.into_iter().zip(reply.unwrap_or_default()) {
             // The publisher may have stopped waiting.
             let _ = ack.send(*accepted == 1);
@@ -219,11 +227,7 @@ impl Service for Driver {
     }
 
     fn disconnect(&self, node: NodeId) {
-        self.update(|directory| {
-            self.counters
-                .dropped
-                .fetch_add(directory.disconnect(node), Relaxed)
-        });
+        self.update(|directory| self.count_unsent(directory.disconnect(node)));
     }
 
     fn receive(&self, from: NodeId, request: &[u8]) -> Option<Vec<u8>> {
@@ -240,7 +244,7 @@ impl Service for Driver {
     fn close(&self) {
         self.is_closed.store(true, Release);
         for (_, outbox) in &self.bridges {
-            self.counters.dropped.fetch_add(outbox.close(), Relaxed);
+            self.count_unsent(outbox.close());
         }
         let namespaces = std::mem::take(&mut *self.namespaces.lock());
         namespaces.values().for_each(|namespace| namespace.close());

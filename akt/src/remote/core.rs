@@ -320,6 +320,9 @@ impl Core {
     pub(crate) fn messages_lost(&self, peer: SocketAddr, count: u64, reason: DeadLetterReason) {
         self.stats.messages_lost(count);
         let path = ActorPath::new(format!("/remote/{peer}"));
+        if reason == DeadLetterReason::Undeliverable {
+            self.system.dropped().add(count, &|| path.to_string());
+        }
         for _ in 0..count {
             let letter = DeadLetter::new(path.clone(), 0, UNKNOWN_METHOD, reason);
             self.system.note_dead_letter(letter);

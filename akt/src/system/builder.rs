@@ -56,6 +56,7 @@ pub struct ActorSystemBuilder {
     /// These override the switches of the same names, whenever the defaults are selected.
     times_out_local_grain_asks: Option<bool>,
     refuses_unknown_arguments: Option<bool>,
+    drains_actors: Option<bool>,
     refuses_orphaned_data: Option<bool>,
 }
 
@@ -120,6 +121,7 @@ impl ActorSystemBuilder {
             eviction: None,
             times_out_local_grain_asks: None,
             refuses_unknown_arguments: None,
+            drains_actors: None,
             refuses_orphaned_data: None,
         }
     }
@@ -167,7 +169,17 @@ impl ActorSystemBuilder {
         self
     }
 
-    /// Sets how long shutdown waits for actors to stop before killing them. Defaults to 10 seconds.
+    /// Sets whether a shutdown waits for the mailboxes, pipes and deferred replies of all actors, and
+    /// whether `drain` includes an actor's children. Defaults to `true` from [`Defaults::V2`] on.
+    ///
+    /// Otherwise, a shutdown waits only for the messages of grains and of reliable deliveries.
+    pub fn drain_actors(mut self, is_enabled: bool) -> Self {
+        self.drains_actors = Some(is_enabled);
+        self
+    }
+
+    /// Sets how long shutdown waits for accepted work, and then how long it waits for actors to stop
+    /// before killing them. Defaults to 10 seconds.
     ///
     /// This is also the default timeout of each shutdown hook.
     pub fn shutdown_timeout(mut self, timeout: Duration) -> Self {
@@ -446,6 +458,9 @@ impl ActorSystemBuilder {
         }
         if let Some(is_enabled) = self.refuses_unknown_arguments {
             settings.switches.refuses_unknown_arguments = is_enabled;
+        }
+        if let Some(is_enabled) = self.drains_actors {
+            settings.switches.drains_actors = is_enabled;
         }
         if let Some(is_enabled) = self.refuses_orphaned_data {
             settings.switches.refuses_orphaned_data = is_enabled;

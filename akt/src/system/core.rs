@@ -200,6 +200,10 @@ impl Services for Core {
         self.dead_letter_sink.post(letter);
     }
 
+    fn note_dropped(&self, count: u64, path: &dyn Fn() -> ActorPath) {
+        self.shutdown.dropped.add(count, &|| path().to_string());
+    }
+
     fn tally(&self, uid: u64, what: Tally) {
         self.tallies.add(uid, what);
     }

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use std::vec;
 
+use crate::actor::cell::progress::Progress;
 use crate::actor::cell::services::Tally;
 use crate::actor::{ActorPath, ActorStats, AnyRef, StopReason};
 use crate::base::limits::SNAPSHOT_ACTORS;
@@ -31,6 +32,8 @@ struct Shard {
     restarts: AtomicU64,
     failures: AtomicU64,
     processed: AtomicU64,
+    background_begun: AtomicU64,
+    background_ended: AtomicU64,
 }
 
 /// The lifecycle counters of one system.
@@ -62,6 +65,10 @@ impl Tallies {
             Tally::ChildSpawned => one(&shard.spawned),
             Tally::Failed => one(&shard.failures),
             Tally::Restarted => one(&shard.restarts),
+            Tally::BackgroundBegun => one(&shard.background_begun),
+            Tally::BackgroundEnded => {
+                shard.background_ended.fetch_add(1, Ordering::Release);
+            }
             Tally::Ended { reason, processed } => {
                 if processed > 0 {
                     shard.processed.fetch_add(processed, Ordering::Relaxed);
@@ -78,6 +85,17 @@ impl Tallies {
                 // messages counted.
                 shard.ended.fetch_add(1, Ordering::Release);
             }
+        }
+    }
+
+    /// Returns the progress of all pipes and deferred replies.
+    pub(super) fn background(&self) -> Progress {
+        // Read first, so that whatever is counted as ended is also counted as begun.
+        let finished = self.sum(|shard| &shard.background_ended);
+        let begun = self.sum(|shard| &shard.background_begun);
+        Progress {
+            finished,
+            unfinished: begun.saturating_sub(finished),
         }
     }
 

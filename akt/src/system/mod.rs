@@ -48,6 +48,7 @@ pub use scheduler::{
     Delay, Interval, MissedTickPolicy, Schedule, ScheduleError, ScheduleInfo, ScheduleKind,
     Scheduler, Scheduling,
 };
+pub(crate) use shutdown::{Backlog, Dropped, Queue};
 pub use shutdown::{
     HookOutcome, HookReport, OnFailure, Phase, PhaseError, PhaseReport, PhaseSpec, ShutdownHook,
     ShutdownReport, SignalShutdown,

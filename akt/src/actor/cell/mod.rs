@@ -35,6 +35,7 @@ mod observation;
 mod owned_extras;
 pub(crate) mod pending;
 mod permits;
+pub(crate) mod progress;
 mod raw;
 pub(crate) mod services;
 pub(crate) mod setup;

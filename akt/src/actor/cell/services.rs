@@ -300,6 +300,9 @@ pub(crate) enum Tally {
     /// An actor failed, regardless of the supervision decision.
     Failed,
     Restarted,
+    /// A pipe or a deferred reply has begun.
+    BackgroundBegun,
+    BackgroundEnded,
     Ended {
         reason: StopReason,
         /// The messages that it has handled.
@@ -311,6 +314,11 @@ pub(crate) enum Tally {
 pub(crate) trait Services: Send + Sync + 'static {
     /// Notes a message that reached no handler.
     fn dead_letter(&self, letter: DeadLetter);
+
+    /// Notes accepted work that an actor has dropped, for the report of a shutdown.
+    fn note_dropped(&self, count: u64, path: &dyn Fn() -> ActorPath) {
+        let _ = (count, path);
+    }
 
     /// Runs `work` so that references that it decodes belong to this system.
     fn enter(&self, work: &mut dyn FnMut()) {

@@ -106,7 +106,7 @@ struct Colder {
     owner: std::sync::OnceLock<Arc<dyn Owner>>,
     #[cfg(feature = "cluster")]
     grant: std::sync::OnceLock<Arc<crate::actor::grant::Grant>>,
-    /// The gate of a durable grain while its mailbox is empty. Only the owning turn accesses it.
+    /// The gate of a durable grain while its mailbox is empty. Only the owning turn changes it.
     #[cfg(feature = "persistence")]
     parked_gate: Mutex<Option<Arc<dyn Gate>>>,
 }

@@ -16,6 +16,7 @@ use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::request::Open;
+use crate::actor::cell::progress::Background;
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::{Parts, SystemMessage, Wait};
 use crate::actor::context::Ctx;
@@ -314,7 +315,10 @@ where
         } = self;
         let is_full = ctx.is_full();
         let until = limit.map(|limit| time::later(time::now(), limit));
+        // Whoever starts an uninterrupted pipe repeats it after a shutdown.
+        let background = is_interruptible.then(|| Background::begin(ctx.to_any_ref()));
         let id = ctx.wait_for(until, false, move |actor, ctx, outcome| {
+            let _background = background;
             let outcome = match outcome.map(|outcome| outcome.downcast::<Result<T, PipeError>>()) {
                 Some(Ok(outcome)) => *outcome,
                 Some(Err(other)) if other.is::<Interrupted>() => Err(PipeError::Interrupted),

@@ -308,6 +308,9 @@ impl<P: Protocol> ActorRef<P> {
     ///
     /// If one never completes, the actor runs until [`stop`](Self::stop) is called. Later messages
     /// are left in the mailbox, and senders waiting for capacity fail with `Stopped`.
+    ///
+    /// From [`Defaults::V2`](crate::Defaults::V2) on, the actor's children are then drained too.
+    /// Otherwise they are stopped.
     pub fn drain(&self) {
         self.end(StopKind::Drain);
     }

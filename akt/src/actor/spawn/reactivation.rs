@@ -36,7 +36,7 @@ use crate::actor::cell::CellVTable;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, HomeServices};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::error::{SendFault, SpawnError, Unsent};
+use crate::actor::error::{AskFault, SendFault, SpawnError, Unsent};
 use crate::actor::mailbox::kind::MailboxKind;
 use crate::actor::message::{StopReason, Terminated};
 use crate::actor::metrics::MetricsLevel;
@@ -47,7 +47,7 @@ use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::Activations;
 use crate::actor::refs::target::{RefTarget, StopKind, Waiting};
-use crate::actor::reply::unhandled;
+use crate::actor::reply::refused;
 use crate::actor::spawn::naming::reserve;
 use crate::actor::spawn::options::Options;
 use crate::actor::spawn::{Factory, First, Source, Spawn, Started, started};
@@ -402,7 +402,9 @@ impl<A: Actor> ActivationSlot<A> {
             let reason = DeadLetterReason::LeftInMailbox;
             let letter = DeadLetter::new(self.path.clone(), self.uid, message.method(), reason);
             HomeServices::of(home).dead_letter(letter);
-            contain(|| unhandled(|| drop(message)));
+            if !refused(AskFault::Stopped, || drop(message)) {
+                HomeServices::of(home).note_dropped(1, &|| self.path.clone());
+            }
         }
     }
 

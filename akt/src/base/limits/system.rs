@@ -6,8 +6,8 @@ use std::time::Duration;
 /// `SnapshotLimit::actors`.
 pub const SNAPSHOT_ACTORS: usize = 1_000_000;
 
-/// How long `ActorSystem::shutdown` waits for the actors to stop before it kills what is left.
-/// Set by `ActorSystemBuilder::shutdown_timeout`.
+/// How long `ActorSystem::shutdown` waits for accepted work, and then for the actors to stop before
+/// it kills what is left. Set by `ActorSystemBuilder::shutdown_timeout`.
 pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Maximum length of an actor name, in bytes. Names appear in lookups and logs.
@@ -58,6 +58,10 @@ pub const SHUTDOWN_BACKOFF_MAX: Duration = Duration::from_secs(5);
 
 /// How long shutdown waits for killed actors. Only a handler that does not yield takes longer.
 pub const SHUTDOWN_KILL_GRACE: Duration = Duration::from_secs(1);
+
+/// Maximum number of rounds in which a shutdown waits for accepted work. Work can pass through at least
+/// about this many actors in a row.
+pub(crate) const SHUTDOWN_DRAIN_ROUNDS: usize = 64;
 
 /// Maximum number of actors that a shutdown report lists as not stopped in time.
 pub const SHUTDOWN_LISTED: usize = 32;

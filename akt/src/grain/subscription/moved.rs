@@ -1,17 +1,23 @@
 //! Activates a subscribed grain on its next owner, so that its start hook can subscribe there.
 //!
 //! The old owner sends its requests at once, because it may be about to exit. The new owner queues
-//! them and limits the rate.
+//! them and limits the rate. Nothing else would call a grain that only listens, so it also repeats an
+//! activation that fails.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
+use crate::base::backoff::Backoff;
 use crate::base::limits::GRAIN_MOVED_SUBSCRIBERS;
 use crate::base::time::{self, Instant};
+use crate::grain::entry::Entry;
 use crate::grain::host::Host;
 use crate::grain::pace::Pace;
 use crate::grain::service::Service;
@@ -23,6 +29,12 @@ const VIEW_PATIENCE: Duration = Duration::from_secs(1);
 
 /// How often a request is passed on while the nodes disagree about the owner.
 const MAX_HOPS: u8 = 30;
+
+/// The time between checks of an activation, and so between attempts.
+const RETRY: Backoff = Backoff::exponential(Duration::from_millis(100), Duration::from_secs(30));
+
+/// With [`RETRY`], the attempts take about an hour.
+const MAX_ATTEMPTS: u32 = 128;
 
 /// Activates a grain without calling it. Versions up to 0.1.1 refuse it.
 #[derive(Serialize, Deserialize)]
@@ -40,6 +52,8 @@ impl Request for Activate {
 struct Queued {
     request: Activate,
     arrived: Instant,
+    /// The number of activations that have failed on this node.
+    failures: u32,
 }
 
 /// Waits until another node owns the grain and it has no entry here.
@@ -83,7 +97,12 @@ pub(in crate::grain) fn serve(
     let (sender, mut queue) = mpsc::channel(GRAIN_MOVED_SUBSCRIBERS);
     remote.handle(move |_, request: Activate| {
         let arrived = time::now();
-        if sender.try_send(Queued { request, arrived }).is_err() && !sender.is_closed() {
+        let queued = Queued {
+            request,
+            arrived,
+            failures: 0,
+        };
+        if sender.try_send(queued).is_err() && !sender.is_closed() {
             tracing::warn!(
                 "too many subscribed grains moved here; one stays inactive until it is called"
             );
@@ -92,41 +111,87 @@ pub(in crate::grain) fn serve(
     });
     async move {
         let mut pace = Pace::new(service.coordinator().hosting.reactivation_rate);
-        while let Some(queued) = queue.recv().await {
-            if let Some(host) = service.any_host(queued.request.kind)
-                && activate_or_forward(host, queued).await
+        let mut starting = FuturesUnordered::new();
+        loop {
+            let next = tokio::select! {
+                biased;
+                Some(failed) = starting.next() => failed,
+                Some(queued) = queue.recv(), if starting.len() < GRAIN_MOVED_SUBSCRIBERS => Some(queued),
+                else => return,
+            };
+            if let Some(mut queued) = next
+                && let Some(host) = service.any_host(queued.request.kind)
+                && is_owned_or_forward(&host, &mut queued).await
+                && let Ok(entry) = host.entry_for(&queued.request.key)
             {
-                pace.wait().await;
+                let was_active = entry.is_running();
+                drop(host.offer_activation(&entry));
+                starting.push(retry_if_failed(entry, queued));
+                if !was_active {
+                    pace.wait().await;
+                }
             }
         }
     }
 }
 
-/// Returns `true` if it activated the grain on this node.
-async fn activate_or_forward(host: Arc<Host>, queued: Queued) -> bool {
-    let Queued {
-        mut request,
-        arrived,
-    } = queued;
+/// Follows an activation until it has started. Returns the request if it must be repeated.
+async fn retry_if_failed(entry: Arc<Entry>, mut queued: Queued) -> Option<Queued> {
+    let has_started = || {
+        let activation = entry.activation();
+        activation.is_some_and(|actor| actor.is_idle() || actor.processed() > 0)
+    };
+    loop {
+        time::sleep(RETRY.delay(queued.failures, 0)).await;
+        if entry.is_removed() {
+            break;
+        }
+        if has_started() {
+            return None;
+        }
+    }
+    if entry.has_stopped.load(Ordering::Relaxed)
+        || entry.host.upgrade()?.router.system().is_shutting_down()
+    {
+        return None;
+    }
+
+    queued.failures += 1;
+    queued.arrived = time::now();
+    if queued.failures == MAX_ATTEMPTS {
+        tracing::error!(
+            grain = ?entry.grain_path(),
+            "a subscribed grain keeps failing to start; it stays inactive until it is called"
+        );
+        return None;
+    }
+    if queued.failures == 1 && !entry.is_moving() {
+        tracing::warn!(
+            grain = ?entry.grain_path(),
+            "a subscribed grain did not start on its new node, and misses messages; retrying"
+        );
+    }
+    Some(queued)
+}
+
+/// Returns `true` if this node owns the grain. Otherwise, it passes the request on.
+async fn is_owned_or_forward(host: &Host, queued: &mut Queued) -> bool {
+    let request = &mut queued.request;
     let router = &host.router;
     let coordinator = &router.coordinator;
     // Counted from the arrival, so that the waits of queued requests do not add up.
-    let deadline = time::later(arrived, VIEW_PATIENCE);
+    let deadline = time::later(queued.arrived, VIEW_PATIENCE);
     loop {
         let epoch = coordinator.view().epoch;
         let owner = router.owner(request.kind, &request.key);
         if owner == Some(coordinator.me) {
-            let is_inactive = host.entry(&request.key).is_none();
-            if is_inactive {
-                Arc::clone(&host).start(&request.key);
-            }
-            return is_inactive;
+            return true;
         }
         let left = deadline.saturating_duration_since(time::now());
         if left.is_zero() {
             request.hops = request.hops.saturating_add(1);
             match owner {
-                Some(owner) if request.hops <= MAX_HOPS => send(owner, &host, &request),
+                Some(owner) if request.hops <= MAX_HOPS => send(owner, host, request),
                 _ => tracing::warn!(
                     kind = host.name(),
                     "a subscribed grain has no owner; it stays inactive until it is called"

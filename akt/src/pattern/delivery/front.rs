@@ -3,18 +3,21 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::actor::cell::progress::Progress;
 use crate::base::panic::{Contained, contain};
 use crate::base::text::Sanitized;
 use crate::pattern::delivery::group_commit::Ledger;
+use crate::pattern::delivery::hub::Hub;
 use crate::pattern::delivery::message::Retained;
 use crate::pattern::delivery::queue::Kept;
 use crate::pattern::delivery::{Batch, DeliveryFault, DeliveryId, Rejected, Rejection, SendError};
+use crate::system::{Backlog, Dropped};
 use crate::wire::EncodeError;
 
 /// A message submitted by a sender.
@@ -55,6 +58,21 @@ pub(super) struct Shared {
     pub(super) unconfirmed: AtomicUsize,
     /// How many of the [`Front::rejections`] a flush on any handle has reported.
     pub(super) reported: AtomicU64,
+    /// The number of messages that were confirmed or rejected.
+    pub(super) finished: AtomicU64,
+    pub(super) has_ended: AtomicBool,
+}
+
+impl Backlog for Shared {
+    fn progress(&self) -> Progress {
+        if self.has_ended.load(Ordering::Relaxed) {
+            return Progress::default();
+        }
+        Progress {
+            unfinished: self.unconfirmed.load(Ordering::Acquire) as u64,
+            finished: self.finished.load(Ordering::Relaxed),
+        }
+    }
 }
 
 /// The chunks of a serialized message, or `None` if it is sent whole.
@@ -121,10 +139,12 @@ pub(super) struct Front<M> {
     rejections: u64,
     flushes: Vec<(u64, oneshot::Sender<u64>)>,
     stops: Vec<oneshot::Sender<usize>>,
+    dropped: Arc<Dropped>,
 }
 
 impl<M: Send + Sync + 'static> Front<M> {
-    pub(super) fn new(parts: FrontParts<M>) -> Self {
+    pub(super) fn new(hub: &Hub, parts: FrontParts<M>) -> Self {
+        hub.drain_on_shutdown(&parts.shared);
         if !parts.kept.is_empty() {
             tracing::warn!(
                 producer = %parts.shared.name, count = parts.kept.len(),
@@ -140,6 +160,7 @@ impl<M: Send + Sync + 'static> Front<M> {
             rejections: 0,
             flushes: Vec::new(),
             stops: Vec::new(),
+            dropped: Arc::clone(&hub.dropped),
         };
         front.count();
         front
@@ -413,6 +434,7 @@ impl<M: Send + Sync + 'static> Front<M> {
 
     fn close(&mut self, seq: u64, outcome: Result<(), DeliveryFault>) {
         let waiting = self.open.remove(&seq).flatten();
+        self.parts.shared.finished.fetch_add(1, Ordering::Relaxed);
         // Update the count before notifying the sender, as in `accept`.
         self.count();
         if let Some(waiting) = waiting {
@@ -442,7 +464,7 @@ impl<M: Send + Sync + 'static> Front<M> {
     fn count(&self) {
         let count = self.open.len() + self.storing.len();
         let shared = &self.parts.shared;
-        shared.unconfirmed.store(count, Ordering::Relaxed);
+        shared.unconfirmed.store(count, Ordering::Release);
     }
 
     /// Flushes pending writes and reports `fault` to all waiters.
@@ -465,6 +487,8 @@ impl<M: Send + Sync + 'static> Front<M> {
         let count = self.open.len();
         // `stop` returns the count, but nothing makes a sender wait for its receipts.
         if count > 0 && !is_durable && self.stops.is_empty() {
+            let name = || format!("producer {}", self.parts.shared.name);
+            self.dropped.add(count as u64, &name);
             tracing::warn!(
                 producer = ?self.parts.shared.name,
                 count,
@@ -505,6 +529,7 @@ impl<M: Send + Sync + 'static> Front<M> {
 /// Reports a fault to handles if the task panics or is dropped by its runtime.
 impl<M> Drop for Front<M> {
     fn drop(&mut self) {
+        self.parts.shared.has_ended.store(true, Ordering::Relaxed);
         self.parts.ended.send_if_modified(|ended| {
             let unheard = ended.is_none();
             if unheard {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -57,6 +57,8 @@ pub(super) fn pair<M>(name: &Arc<str>, epoch: u64) -> (Sender<M>, Ends<M>) {
         epoch,
         unconfirmed: AtomicUsize::new(0),
         reported: AtomicU64::new(0),
+        finished: AtomicU64::new(0),
+        has_ended: AtomicBool::new(false),
     });
     let sender = Sender {
         incoming: to_incoming,

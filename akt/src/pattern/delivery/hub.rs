@@ -1,7 +1,8 @@
 //! Per-system delivery state: the endpoint registry and the shutdown signal.
 //!
-//! The first delivery creates this system extension. After actors have stopped, a shutdown hook
-//! stops all delivery tasks and waits for them to flush their writes.
+//! The first delivery creates this system extension. A shutdown waits for the accepted messages
+//! before it stops the actors. A later hook stops all delivery tasks, and waits for them to flush
+//! their writes.
 
 use std::any::{Any, TypeId};
 use std::collections::HashMap;
@@ -15,7 +16,7 @@ use tokio::sync::watch;
 
 use crate::base::time;
 use crate::dispatch::task;
-use crate::system::{ActorSystem, Phase};
+use crate::system::{ActorSystem, Backlog, Dropped, Phase, Queue};
 
 /// Identifies an endpoint: whether the consumer is local, its UID, the producer name and the
 /// message type.
@@ -35,6 +36,9 @@ pub(super) struct Hub {
     hooked: AtomicBool,
     /// The highest session or incarnation number issued.
     newest: Mutex<u64>,
+    /// One for each producer and work pool.
+    backlogs: Mutex<Vec<Weak<dyn Backlog>>>,
+    pub(super) dropped: Arc<Dropped>,
 }
 
 impl Hub {
@@ -46,8 +50,14 @@ impl Hub {
             alive: watch::Sender::new(()),
             hooked: AtomicBool::new(false),
             newest: Mutex::new(0),
+            backlogs: Mutex::default(),
+            dropped: Arc::clone(system.dropped()),
         });
         if !hub.hooked.swap(true, Ordering::AcqRel) {
+            let draining = Arc::downgrade(&hub);
+            system.drain_on_shutdown(move || {
+                draining.upgrade().map_or_else(Vec::new, |hub| hub.queues())
+            });
             let all = Arc::downgrade(&hub);
             let end = move || async move {
                 if let Some(hub) = Weak::upgrade(&all) {
@@ -62,6 +72,22 @@ impl Hub {
             }
         }
         hub
+    }
+
+    /// Makes a shutdown wait for the accepted messages of a producer or a work pool.
+    pub(super) fn drain_on_shutdown(&self, backlog: &Arc<impl Backlog + 'static>) {
+        let mut backlogs = self.backlogs.lock();
+        if backlogs.len() == backlogs.capacity() {
+            backlogs.retain(|backlog| backlog.strong_count() > 0);
+        }
+        let backlog = Arc::downgrade(backlog);
+        backlogs.push(backlog);
+    }
+
+    fn queues(&self) -> Vec<Queue> {
+        let backlogs = self.backlogs.lock();
+        let live = backlogs.iter().filter_map(Weak::upgrade);
+        live.map(Queue::Other).collect()
     }
 
     /// Starts a task of a delivery.

@@ -96,20 +96,23 @@ impl<M: Send + Sync + 'static> WorkPoolBuilder<M> {
             queue.offer(seq, message);
         }
         let (sender, ends) = pair(&name, loaded.epoch);
-        let front = Front::new(FrontParts {
-            incoming: ends.incoming,
-            control: ends.control,
-            ledger,
-            window: self.options.window,
-            log: loaded.log,
-            next: loaded.next,
-            open,
-            kept: loaded.take_rejected(),
-            cut: None,
-            hook: self.options.hook,
-            shared: ends.shared,
-            ended: ends.ended,
-        });
+        let front = Front::new(
+            &hub,
+            FrontParts {
+                incoming: ends.incoming,
+                control: ends.control,
+                ledger,
+                window: self.options.window,
+                log: loaded.log,
+                next: loaded.next,
+                open,
+                kept: loaded.take_rejected(),
+                cut: None,
+                hook: self.options.hook,
+                shared: ends.shared,
+                ended: ends.ended,
+            },
+        );
         let (staff, changes) = mpsc::channel(DELIVERY_LINK_FRAMES);
         hub.spawn(PoolTask::new(&hub, front, queue, changes, name, loaded.log).run());
         Ok(WorkPool { sender, staff })

@@ -234,20 +234,23 @@ where
         let mut proto = Proto::new(session, self.options.resend);
         resume(&mut proto, unconfirmed, loaded.next, cut.as_ref());
         let (sender, ends) = pair(&name, loaded.epoch);
-        let front = Front::new(FrontParts {
-            incoming: ends.incoming,
-            control: ends.control,
-            ledger,
-            window,
-            log: loaded.log,
-            next: loaded.next,
-            open,
-            kept: loaded.take_rejected(),
-            cut,
-            hook: self.options.hook,
-            shared: ends.shared,
-            ended: ends.ended,
-        });
+        let front = Front::new(
+            &hub,
+            FrontParts {
+                incoming: ends.incoming,
+                control: ends.control,
+                ledger,
+                window,
+                log: loaded.log,
+                next: loaded.next,
+                open,
+                kept: loaded.take_rejected(),
+                cut,
+                hook: self.options.hook,
+                shared: ends.shared,
+                ended: ends.ended,
+            },
+        );
         let task = ProducerTask::new(Arc::clone(&hub), front, proto, link, answers);
         hub.spawn(task.run());
         Ok(Producer { sender })

@@ -125,10 +125,11 @@ impl ActorSystem {
 
     /// Shuts the system down gracefully, one [phase](Phase) at a time.
     ///
-    /// Services leave the cluster while messaging still works, then actors stop (children before
-    /// parents, siblings concurrently), then connections close. Actors still running after the
-    /// shutdown timeout are killed. Every hook and phase has a deadline, so shutdown always
-    /// completes.
+    /// Services leave the cluster while messaging still works, then accepted work is finished, then
+    /// actors stop (children before parents, siblings concurrently), then connections close. Work
+    /// that is left after the shutdown timeout is [counted](ShutdownReport::dropped), and actors
+    /// that take as long again to stop are killed. Every hook and phase has a deadline, so shutdown
+    /// always completes.
     ///
     /// Later calls wait for the same report. Spawning a top-level actor fails once actors begin to
     /// stop. An actor that awaits the shutdown delays it until that actor is killed. Afterwards,

@@ -3,6 +3,8 @@
 //! Messaging works until the actors stop, so hooks that need it run before that phase, and
 //! connections close after it. A single task runs the shutdown, however many times it is requested.
 
+mod drain;
+mod dropped;
 mod handle;
 mod hook;
 mod monitor;
@@ -12,6 +14,8 @@ mod report;
 mod run;
 mod signals;
 
+pub(crate) use drain::{Backlog, Queue};
+pub(crate) use dropped::Dropped;
 pub use hook::{OnFailure, ShutdownHook};
 pub(super) use monitor::{Monitor, Monitored};
 pub use phase::{Phase, PhaseError, PhaseSpec};

@@ -13,7 +13,7 @@ use std::time::Duration;
 /// | [`BEFORE_STOP`](Self::BEFORE_STOP) | | Notify load balancers, fail readiness checks |
 /// | [`LEAVE`](Self::LEAVE) | Hands off grains, leaves the cluster | Deregister elsewhere |
 /// | [`DRAIN`](Self::DRAIN) | | Stop accepting work, finish work in progress |
-/// | [`ACTORS`](Self::ACTORS) | Stops all actors, kills them on timeout | Not allowed |
+/// | [`ACTORS`](Self::ACTORS) | Waits for accepted work, stops all actors, kills them on timeout | Not allowed |
 /// | [`CLOSE`](Self::CLOSE) | Closes connections to other nodes | Close connections and files |
 /// | [`FLUSH`](Self::FLUSH) | | Flush logs, metrics and traces |
 ///
@@ -29,7 +29,7 @@ impl Phase {
     pub const LEAVE: Self = Self::named("leave");
     /// The application stops accepting work and finishes work in progress.
     pub const DRAIN: Self = Self::named("drain");
-    /// The actors stop.
+    /// The actors finish their accepted work, and stop.
     pub const ACTORS: Self = Self::named("actors");
     /// Connections close.
     pub const CLOSE: Self = Self::named("close");

@@ -20,6 +20,12 @@ pub struct ShutdownReport {
     /// The top-level and named actors that did not stop in time, sorted by path. At most
     /// [`SHUTDOWN_LISTED`](crate::base::limits::SHUTDOWN_LISTED) are listed.
     pub not_stopped: Vec<ActorPath>,
+    /// The amount of accepted work that was not finished: tells, stashed messages, pipes, deferred
+    /// replies, copies of publishes, and messages of a producer that has no durable queue. A warning
+    /// names their owners.
+    ///
+    /// Queued asks are not counted, because their callers get an error.
+    pub dropped: u64,
     /// The elapsed time of the shutdown.
     pub took: Duration,
     /// Whether all phases ran to completion. `false` if, for example, the tokio runtime shut down
@@ -28,12 +34,15 @@ pub struct ShutdownReport {
 }
 
 impl ShutdownReport {
-    /// Returns `true` if all phases completed, every hook succeeded, and every actor stopped in
-    /// time.
+    /// Returns `true` if all phases completed, every hook succeeded, every actor stopped in time, and
+    /// no accepted work was dropped.
     #[must_use]
     pub fn is_clean(&self) -> bool {
         let mut hooks = self.phases.iter().flat_map(|phase| &phase.hooks);
-        self.is_complete && self.killed == 0 && hooks.all(|hook| hook.outcome == HookOutcome::Done)
+        self.is_complete
+            && self.killed == 0
+            && self.dropped == 0
+            && hooks.all(|hook| hook.outcome == HookOutcome::Done)
     }
 
     /// Returns the report for `phase`, if there is one.
@@ -135,6 +144,9 @@ impl fmt::Display for ShutdownReport {
             self.killed,
             self.stuck
         )?;
+        if self.dropped > 0 {
+            write!(f, "\naccepted work dropped: {}", self.dropped)?;
+        }
         for path in &self.not_stopped {
             write!(f, "\nnot stopped in time: {path}")?;
         }

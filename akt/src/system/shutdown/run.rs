@@ -19,6 +19,8 @@ use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::system::core::Core;
+use crate::system::shutdown::drain::{Source, finish_accepted_work};
+use crate::system::shutdown::dropped::Dropped;
 use crate::system::shutdown::hook::{OnFailure, ShutdownHook};
 use crate::system::shutdown::monitor::Monitor;
 use crate::system::shutdown::phase::{Phase, PhaseError, PhaseSpec};
@@ -33,6 +35,9 @@ pub(in crate::system) struct Shutdown {
     hurry: watch::Sender<bool>,
     report: watch::Sender<Option<Arc<ShutdownReport>>>,
     is_signaled: AtomicBool,
+    /// One for each service that has queues to drain.
+    pub(super) sources: Mutex<Vec<Source>>,
+    pub(in crate::system) dropped: Arc<Dropped>,
     /// Set if the system runs under `#[akt::main]`.
     pub(super) monitor: OnceLock<Arc<Monitor>>,
 }
@@ -45,6 +50,8 @@ impl Shutdown {
             hurry: watch::Sender::new(false),
             report: watch::Sender::new(None),
             is_signaled: AtomicBool::new(false),
+            sources: Mutex::default(),
+            dropped: Arc::default(),
             monitor: OnceLock::new(),
         }
     }
@@ -101,6 +108,7 @@ impl Shutdown {
     }
 
     fn begin(&self) -> bool {
+        self.dropped.begin();
         !self.begun.send_replace(true)
     }
 
@@ -196,6 +204,7 @@ async fn phases(core: &Arc<Core>) -> ShutdownReport {
             took: time::now() - begun,
         });
     }
+    report.dropped = core.shutdown.dropped.report();
     report.took = time::now() - started;
     report
 }
@@ -291,13 +300,19 @@ async fn run_hook(core: Arc<Core>, hook: ShutdownHook, end: Instant) -> (HookRep
     (report, fails && on_failure == OnFailure::Fail)
 }
 
-/// Stops all actors, and kills those that do not stop in time.
+/// Lets accepted work finish, stops all actors, and kills those that do not stop in time.
 async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
+    // Each wait gets the whole limit, so that a long backlog leaves the stop hooks their time.
+    let limit = spec.deadline.unwrap_or(core.shutdown_timeout);
+    let draining = time::within(limit, finish_accepted_work(core));
+    if core.shutdown.unless_hurried(draining).await == Some(None) {
+        tracing::warn!(timeout = ?limit, "accepted work did not finish in time; stopping the actors");
+    }
+
     core.schedules.close();
     core.dead_letter_sink.expect();
     core.roots.close();
     stop_all(core, StopKind::Stop);
-    let limit = spec.deadline.unwrap_or(core.shutdown_timeout);
     let stopped = core
         .shutdown
         .unless_hurried(empty_within(core, limit))

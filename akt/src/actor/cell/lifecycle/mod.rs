@@ -386,7 +386,10 @@ impl Turn<'_> {
     /// Stops the children and continues once all have terminated. Returns `Some` if the turn must
     /// end.
     pub(super) fn wait_for_children(&mut self) -> Option<Exit> {
-        if let Some(kind) = self.lifecycle().take_stop_for_children() {
+        let base = self.base();
+        let passes_drain = self.lifecycle().stop() == Some(StopKind::Drain)
+            && base.services().switches().drains_actors;
+        if let Some(kind) = self.lifecycle().take_stop_for_children(passes_drain) {
             for child in self.base().children() {
                 child.stop(kind);
             }

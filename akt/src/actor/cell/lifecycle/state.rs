@@ -186,6 +186,10 @@ impl LifecycleState {
             .stop
             .is_none_or(|before| strength(before) < strength(kind));
         if is_stronger {
+            if self.stop == Some(StopKind::Drain) && self.phase == Phase::Stopping {
+                // The children may be draining, and must get the stronger request too.
+                self.has_stopped_children = false;
+            }
             self.stop = Some(kind);
         }
         is_stronger
@@ -214,13 +218,20 @@ impl LifecycleState {
         });
     }
 
-    /// Returns how to stop the children, the first time that it is called in a phase.
-    pub(super) fn take_stop_for_children(&mut self) -> Option<StopKind> {
+    /// Returns how to stop the children, the first time that it is called in a phase. With
+    /// `passes_drain`, an actor that has drained lets its children drain.
+    pub(super) fn take_stop_for_children(&mut self, passes_drain: bool) -> Option<StopKind> {
         if std::mem::replace(&mut self.has_stopped_children, true) {
             return None;
         }
+        let has_drained = self.stop == Some(StopKind::Drain)
+            && self.phase == Phase::Stopping
+            && self.cause.is_none()
+            && self.start == Start::Complete;
         Some(if self.is_killed() {
             StopKind::Kill
+        } else if has_drained && passes_drain {
+            StopKind::Drain
         } else {
             StopKind::Stop
         })
@@ -312,14 +323,17 @@ mod tests {
     fn kill_reaches_the_children_in_every_phase_but_the_last() {
         for phase in PHASES {
             let mut state = in_phase(phase);
-            assert_eq!(state.take_stop_for_children(), Some(StopKind::Stop));
+            assert_eq!(state.take_stop_for_children(true), Some(StopKind::Stop));
             kill(&mut state);
             let expected = match phase {
                 Phase::Ended => (Phase::Ended, None),
                 _ => (Phase::Stopping, Some(StopKind::Kill)),
             };
-            assert_eq!((state.phase(), state.take_stop_for_children()), expected);
-            assert_eq!(state.take_stop_for_children(), None);
+            assert_eq!(
+                (state.phase(), state.take_stop_for_children(true)),
+                expected
+            );
+            assert_eq!(state.take_stop_for_children(true), None);
         }
     }
 

@@ -18,14 +18,28 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::services::{AnyFactory, Handoff, Tally};
 use crate::actor::cell::turn::Turn;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::error::SpawnError;
+use crate::actor::error::{AskFault, SpawnError};
 use crate::actor::event::Lifecycle;
 use crate::actor::message::StopReason;
 use crate::actor::path::ActorPath;
-use crate::actor::reply::{Reply, unhandled};
+use crate::actor::reply::{Reply, refused};
 use crate::actor::spawn::options::Options;
 use crate::base::panic::contain;
 use crate::base::sync::Ordering;
+
+/// Drops a message that was not handled, and fails it with `Stopped` if it is an ask. Returns `true` if
+/// it was a tell, whose sender does not learn of the loss.
+fn discard(message: &mut dyn AnyMessage) -> bool {
+    let mut has_remote_caller = false;
+    // This catches panics, because a destructor must not leave the remaining callers waiting.
+    let has_local_caller = refused(AskFault::Stopped, || {
+        has_remote_caller = message
+            .take_inbound()
+            .is_some_and(|call| call.sink.is_some());
+        message.clear();
+    });
+    !has_local_caller && !has_remote_caller
+}
 
 impl Turn<'_> {
     /// Terminates the actor. This is the last thing that its last turn does.
@@ -51,6 +65,7 @@ impl Turn<'_> {
         }
         self.cancel_wakeup();
         self.cancel_idle_timer();
+        self.note_canceled_work();
         self.close_mailbox(reason, handoff.as_deref().filter(|_| inherits));
         if let (Some(handoff), StopReason::Stopped) = (&mut handoff, reason)
             && let Some(parts) = self.claim.parts()
@@ -89,6 +104,19 @@ impl Turn<'_> {
         }
     }
 
+    /// Counts the pipes and deferred replies that end with the actor.
+    fn note_canceled_work(&mut self) {
+        let pipes = self.work_if_any().map_or(0, |work| {
+            let waits = work.waits.values();
+            waits.filter(|wait| wait.is_interruptible).count()
+        });
+        let canceled = (pipes + self.claim.ctx().count_later()) as u64;
+        if canceled > 0 {
+            let base = self.base();
+            contain(|| base.services().note_dropped(canceled, &|| base.log_path()));
+        }
+    }
+
     /// Passes remaining messages to the handoff. Without one, they become dead letters and asks
     /// fail with `Stopped`.
     fn close_mailbox(&mut self, reason: StopReason, handoff: Option<&dyn Handoff>) {
@@ -102,6 +130,7 @@ impl Turn<'_> {
         }
         // Most actors leave nothing, and need no path.
         let mut path: Option<ActorPath> = None;
+        let mut tells = 0;
         let mut leftover = |message: &mut dyn AnyMessage, why| {
             let is_signal = message.signal().is_some();
             if let Some(handoff) = handoff
@@ -115,8 +144,8 @@ impl Turn<'_> {
                 let letter = DeadLetter::new(path, base.uid, message.method(), why);
                 contain(|| base.services().dead_letter(letter));
             }
-            // A panicking destructor must not leave the remaining callers waiting.
-            contain(|| unhandled(|| message.clear()));
+            let is_tell = discard(message);
+            tells += u64::from(is_tell && !is_signal);
         };
         if let Some(kept) = kept {
             for Deferred {
@@ -145,6 +174,9 @@ impl Turn<'_> {
         self.claim.close_queue(&mut |message| {
             leftover(message, DeadLetterReason::LeftInMailbox);
         });
+        if tells > 0 {
+            contain(|| base.services().note_dropped(tells, &|| base.log_path()));
+        }
     }
 
     /// Takes the deferred messages, cancels all timers and drops other pending work.

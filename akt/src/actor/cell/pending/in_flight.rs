@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::actor::cell::SystemMessage;
+use crate::actor::cell::progress::Background;
 use crate::actor::refs::any::AnyRef;
 use crate::base::sync::{AtomicBool, AtomicUsize, Ordering};
 
@@ -17,7 +18,7 @@ pub(crate) struct Later {
 /// A guard that counts one future as in flight until dropped.
 pub(crate) struct Open {
     later: Arc<Later>,
-    actor: AnyRef,
+    work: Background,
 }
 
 impl Later {
@@ -26,7 +27,7 @@ impl Later {
         self.count.fetch_add(1, Ordering::Relaxed);
         Open {
             later: Arc::clone(self),
-            actor,
+            work: Background::begin(actor),
         }
     }
 
@@ -53,7 +54,7 @@ impl Later {
 impl Drop for Open {
     fn drop(&mut self) {
         if self.later.end() {
-            self.actor.send_system(SystemMessage::Room);
+            self.work.actor().send_system(SystemMessage::Room);
         }
     }
 }

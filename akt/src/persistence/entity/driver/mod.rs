@@ -178,6 +178,7 @@ async fn release(entity: &Entity, decided: Decided) {
         (Output::Send(send), Err(fault)) => drop(refused(fault, || drop(send))),
         (Output::Send(send), Ok(())) => {
             if let Ok(Err(letter)) = AssertUnwindSafe(send).catch_unwind().await {
+                entity.system.dropped().add(1, &|| letter.path.to_string());
                 entity.system.note_dead_letter(letter);
             }
         }
