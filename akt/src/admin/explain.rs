@@ -10,7 +10,6 @@ use crate::admin::peers;
 use crate::admin::query::Query;
 use crate::admin::state::State;
 use crate::admin::tree;
-use crate::base::ordered::CompactSort;
 use crate::grain::inspect::Located;
 use crate::remote::NodeId;
 
@@ -86,7 +85,7 @@ pub(super) async fn explain(state: &Arc<State>, kind: String, key: String) -> Ap
     let me = state.cluster()?.local_node();
     let mut members = peers::members(state)?;
     // The first view is reported, so prefer this node's own.
-    members.compact_sort_by_key(|member| member.node != me);
+    members.sort_by_key(|member| member.node != me);
     let query = Query::Locate {
         kind: kind.clone(),
         key: key.clone(),

@@ -9,7 +9,6 @@ use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::query::Query;
 use crate::admin::state::State;
 use crate::base::join::join_all;
-use crate::base::ordered::CompactSort;
 use crate::base::{limits, time};
 use crate::cluster::{Member, MemberStatus};
 
@@ -115,7 +114,7 @@ pub(super) fn of_member(member: &Member, mut object: Value) -> Value {
 /// Returns the members sorted by name.
 pub(super) fn members(state: &State) -> ApiResult<Vec<Member>> {
     let mut members = state.cluster()?.members().to_vec();
-    members.compact_sort_by(|left, right| left.name.cmp(&right.name));
+    members.sort_by(|left, right| left.name.cmp(&right.name));
     Ok(members)
 }
 

@@ -3,6 +3,7 @@
 //! Ranking them means reading every actor, so a request starts a scan on the blocking pool and waits
 //! only briefly. If the scan takes longer, the request gets the previous result and its age.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -13,7 +14,6 @@ use crate::admin::error::ApiResult;
 use crate::admin::rows::Rows;
 use crate::admin::tree;
 use crate::base::limits;
-use crate::base::ordered::OrderedMap;
 use crate::base::panic::contain;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
@@ -47,7 +47,7 @@ pub(super) struct Scan {
 
 /// The actors with the highest scores, by score and incarnation.
 #[derive(Default)]
-struct Top(OrderedMap<(usize, u64), AnyRef>);
+struct Top(BTreeMap<(usize, u64), AnyRef>);
 
 impl Top {
     fn offer(&mut self, score: usize, actor: &AnyRef) {

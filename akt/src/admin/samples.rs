@@ -1,13 +1,12 @@
 //! The recent readings of the node's metrics, and the rates and quantiles between them.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::{Map, Value as Json, json};
 
 use crate::base::limits;
-use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::telemetry::{Family, Sample, Value};
 
@@ -56,7 +55,7 @@ impl Totals {
     }
 }
 
-type ByLabels = OrderedMap<(String, String), Totals>;
+type ByLabels = BTreeMap<(String, String), Totals>;
 
 /// The metrics at one instant.
 pub(super) struct Reading {
@@ -66,17 +65,17 @@ pub(super) struct Reading {
     /// HTTP requests, by kind and status.
     requests: ByLabels,
     /// The columns of each type of connection and subscription.
-    connections: OrderedMap<String, Map<String, Json>>,
+    connections: BTreeMap<String, Map<String, Json>>,
     /// The live actors and the restarts of each kind.
-    kinds: OrderedMap<String, (f64, f64)>,
+    kinds: BTreeMap<String, (f64, f64)>,
 }
 
 impl Reading {
     pub(super) fn new(at: Instant, families: &[Family]) -> Self {
-        let mut handlers = OrderedMap::<_, Totals>::new();
-        let mut kinds = OrderedMap::<_, (f64, f64)>::new();
+        let mut handlers = BTreeMap::<_, Totals>::new();
+        let mut kinds = BTreeMap::<_, (f64, f64)>::new();
         let mut requests = ByLabels::new();
-        let mut connections = OrderedMap::<_, Map<_, _>>::new();
+        let mut connections = BTreeMap::<_, Map<_, _>>::new();
         for family in families {
             for sample in &family.samples {
                 let kind = || label(sample, "kind");

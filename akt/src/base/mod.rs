@@ -13,7 +13,6 @@ pub(crate) mod identity;
 pub(crate) mod join;
 pub mod limits;
 pub(crate) mod numbered;
-pub(crate) mod ordered;
 pub(crate) mod panic;
 pub(crate) mod rng;
 #[cfg(all(feature = "testkit", feature = "cluster"))]

@@ -1,5 +1,6 @@
 //! [`ClusterBuilder`]: options for joining a cluster.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,7 +10,6 @@ use bytes::Bytes;
 use futures_core::future::BoxFuture;
 
 use crate::base::limits;
-use crate::base::ordered::OrderedSet;
 use crate::cluster::call_policy;
 use crate::cluster::control::LeaseLength;
 use crate::cluster::discovery::{Discovery, Provider, Static};
@@ -63,7 +63,7 @@ impl ClusterBuilder {
     ///
     /// Give every node the same list. A new cluster forms once a majority of the seeds is running.
     pub fn seed_hosts(mut self, hosts: impl IntoIterator<Item: ToString>) -> Self {
-        let hosts: OrderedSet<_> = hosts.into_iter().map(|host| host.to_string()).collect();
+        let hosts: BTreeSet<_> = hosts.into_iter().map(|host| host.to_string()).collect();
         if let Some(host) = hosts.iter().find(|host| !dns::is_host_port(host)) {
             self.invalid = Some(format!("seed {host:?}: expected host:port"));
         }

@@ -6,7 +6,7 @@
 //! A node that only names others as its seeds never founds one. It says so in gossip, and is then
 //! passed over, because it and the founder would otherwise wait for each other.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::base::is_simulated;
-use crate::base::ordered::{CompactSort, OrderedSet};
 use crate::base::rng::Rng;
 use crate::cluster::discovery::Discovered;
 use crate::cluster::error::JoinError;
@@ -50,7 +49,7 @@ pub(super) struct Contacts {
     ticks: usize,
     majority_since: Option<Duration>,
     /// The waiting nodes that count toward a majority.
-    waiting: OrderedSet<SocketAddr>,
+    waiting: BTreeSet<SocketAddr>,
     waiting_changed: Duration,
     /// The number of members, and when it last changed.
     members: (usize, Duration),
@@ -76,7 +75,7 @@ impl Contacts {
             former,
             ticks: 0,
             majority_since: None,
-            waiting: OrderedSet::new(),
+            waiting: BTreeSet::new(),
             waiting_changed: Duration::ZERO,
             members: (0, Duration::ZERO),
         }
@@ -108,7 +107,7 @@ impl Contacts {
         carrier: &dyn Carrier,
     ) -> Vec<SocketAddr> {
         self.ticks += 1;
-        let members: OrderedSet<_> = view
+        let members: BTreeSet<_> = view
             .peers()
             .map(|node| node.addr)
             .chain([self.me])
@@ -139,7 +138,7 @@ impl Contacts {
             // Stands in for chitchat's own rounds with random members.
             let mut peers: Vec<_> = view.peers().map(|node| node.addr).collect();
             let mut rng = Rng::from_os();
-            peers.compact_sort_by_cached_key(|_| rng.next_u64());
+            peers.sort_by_cached_key(|_| rng.next_u64());
             chosen.extend(peers.into_iter().take(if is_quiet { 1 } else { 3 }));
         }
         chosen
@@ -180,10 +179,10 @@ impl Contacts {
         now: Duration,
         view: &View,
         carrier: &dyn Carrier,
-    ) -> (OrderedSet<SocketAddr>, usize) {
+    ) -> (BTreeSet<SocketAddr>, usize) {
         let others = view.joining(now).map(|joiner| joiner.addr);
-        let waiting: OrderedSet<_> = others.chain([self.me]).collect();
-        let seeds: OrderedSet<_> = self
+        let waiting: BTreeSet<_> = others.chain([self.me]).collect();
+        let seeds: BTreeSet<_> = self
             .seeds()
             .into_iter()
             .map(|seed| carrier.canonical(seed))
@@ -197,7 +196,7 @@ impl Contacts {
         // behind a partition, so the others cannot found a cluster unless they remember one.
         match self.settings.seeds.first() {
             Some(first) if carrier.canonical(*first) == self.me => return ([self.me].into(), 1),
-            Some(_) if self.size() <= 1 => return (OrderedSet::new(), 1),
+            Some(_) if self.size() <= 1 => return (BTreeSet::new(), 1),
             _ => {}
         }
         (&waiting & &seeds, seed_count / 2 + 1)

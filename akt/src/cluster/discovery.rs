@@ -17,7 +17,6 @@ use tokio::sync::watch;
 use crate::base::backoff::Backoff;
 use crate::base::join::join_all;
 use crate::base::limits::DISCOVERY_ADDRESSES;
-use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::remote::dns;
 
@@ -177,7 +176,7 @@ impl Provider {
                 match list.and_then(|list| check_count(list.len()).map(|()| list)) {
                     Ok(mut addresses) => {
                         addresses.retain(|addr| addr.is_ipv4() == local.address.is_ipv4());
-                        addresses.compact_sort();
+                        addresses.sort();
                         addresses.dedup();
                         found.send_replace(Discovered {
                             addresses,

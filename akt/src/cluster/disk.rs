@@ -4,6 +4,7 @@
 //! that failed may or may not be stored. So a failed write marks the disk as failed, and it accepts
 //! no other until [`Disk::reopen`] succeeds.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,7 +17,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use crate::base::ordered::OrderedMap;
 use crate::base::rng::Rng;
 use crate::base::{is_simulated, time};
 use crate::cluster::contacts::Remembered;
@@ -236,7 +236,7 @@ impl Disk {
         })
     }
 
-    pub(super) fn log<T: DeserializeOwned>(&self) -> Result<OrderedMap<u64, T>, DiskError> {
+    pub(super) fn log<T: DeserializeOwned>(&self) -> Result<BTreeMap<u64, T>, DiskError> {
         self.with(|database| {
             database
                 .begin_read()?

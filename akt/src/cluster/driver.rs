@@ -2,6 +2,7 @@
 //!
 //! All decisions are made in `cluster::proto`.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -11,7 +12,6 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tracing::{debug, info, warn};
 
-use crate::base::ordered::OrderedSet;
 use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::MemberEvent;
@@ -77,7 +77,7 @@ pub(super) struct Driver {
 
 /// A graceful leave in progress.
 struct Goodbye {
-    unheard: OrderedSet<SocketAddr>,
+    unheard: BTreeSet<SocketAddr>,
     deadline: Duration,
     done: Vec<oneshot::Sender<()>>,
 }

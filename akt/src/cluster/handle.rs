@@ -1,5 +1,6 @@
 //! [`Cluster`]: the handle of a node's membership.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +11,6 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, mpsc, oneshot, watch};
 
-use crate::base::ordered::OrderedMap;
 use crate::cluster::builder::ClusterBuilder;
 use crate::cluster::control::RecoveryError;
 use crate::cluster::control::{Control, LeaseLength, NoQuorum, Quorum};
@@ -69,7 +69,7 @@ struct Shared {
     commands: Option<mpsc::Sender<Command>>,
     max_pause: Duration,
     /// The kinds of the members that have announced theirs.
-    hosted_kinds: ArcSwap<OrderedMap<NodeId, Vec<KindId>>>,
+    hosted_kinds: ArcSwap<BTreeMap<NodeId, Vec<KindId>>>,
     /// The grain service's placement, which knows weights and groups.
     placements: ArcSwap<Placements>,
     before_leave: Mutex<Option<BoxFuture<'static, ()>>>,

@@ -8,12 +8,12 @@
 //! Placement [by slice](super::slices) is announced in the same way. Version 0.1.2 ignores those
 //! markers, so every later host also announces [`READS_SLICE_MARKERS`].
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::base::limits::GRAIN_GROUP_FIELD_BYTES;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::cluster::placement::{Placement, placement_key, strict_kind, weigh};
 use crate::remote::{NodeId, hash_of};
 use crate::wire::{KeyField, KindId};
@@ -31,7 +31,7 @@ const SLICE_SEED: u64 = 0xD1B5_4A32_D192_ED03;
 pub(crate) const READS_SLICE_MARKERS: KindId = KindId(0x5C1E_93B7_0F64_A28D);
 
 /// The hosts of each kind and marker.
-pub(crate) type Hosts = OrderedMap<KindId, Vec<NodeId>>;
+pub(crate) type Hosts = BTreeMap<KindId, Vec<NodeId>>;
 
 pub(crate) fn weight_marker(weight: u32) -> KindId {
     KindId(WEIGHT_BASE + u64::from(weight))
@@ -61,23 +61,23 @@ pub(crate) fn reads_slice_markers(kinds: &[KindId]) -> bool {
 
 #[derive(Debug, Default)]
 pub(crate) struct Placements {
-    by_kind: OrderedMap<KindId, Arc<Placement>>,
+    by_kind: BTreeMap<KindId, Arc<Placement>>,
     /// The kinds that are placed by the first field of their keys.
-    groups: OrderedMap<KindId, KeyField>,
-    by_slice: OrderedSet<KindId>,
+    groups: BTreeMap<KindId, KeyField>,
+    by_slice: BTreeSet<KindId>,
     uses_markers: bool,
 }
 
 impl Placements {
     /// Unless `uses_markers` is set, this is the placement of version 0.1.1.
     pub(crate) fn new(hosts: &Hosts, uses_markers: bool) -> Self {
-        let mut weights = OrderedMap::new();
+        let mut weights = BTreeMap::new();
         for (marker, nodes) in hosts.range(WEIGHT_MARKERS).filter(|_| uses_markers) {
             let weight = u32::try_from(marker.0 - WEIGHT_BASE).unwrap_or(1);
             weights.extend(nodes.iter().map(|node| (*node, weight)));
         }
         let weight_of = |node| weights.get(&node).copied().unwrap_or(1);
-        let mut shared = OrderedMap::new();
+        let mut shared = BTreeMap::new();
         let by_kind = hosts.iter().filter_map(|(kind, nodes)| {
             let first = *nodes.first()?;
             let new = || Arc::new(Placement::weighted(nodes.clone(), first, weight_of));
@@ -88,7 +88,7 @@ impl Placements {
         Self {
             by_kind: by_kind.collect(),
             groups: groups.collect(),
-            by_slice: OrderedSet::new(),
+            by_slice: BTreeSet::new(),
             uses_markers,
         }
     }

@@ -4,7 +4,7 @@
 //! and the resulting snapshot are published under one lock, so a new subscriber sees each change
 //! exactly once.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -14,7 +14,6 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::sync::{broadcast, watch};
 
-use crate::base::ordered::OrderedMap;
 use crate::base::time::Pulse;
 use crate::base::{limits, time};
 use crate::cluster::error::TooFewMembers;
@@ -46,7 +45,7 @@ pub(crate) struct Membership {
     current: ArcSwap<Snapshot>,
     events: Mutex<Option<broadcast::Sender<MemberEvent>>>,
     changes: watch::Sender<u64>,
-    pub(super) event_counts: Mutex<OrderedMap<&'static str, u64>>,
+    pub(super) event_counts: Mutex<BTreeMap<&'static str, u64>>,
     pub(super) misconfigurations: Misconfigurations,
     pub(super) workload: Mutex<Workload>,
     /// Set once this node uses a store. A key store has a pulse of its own.

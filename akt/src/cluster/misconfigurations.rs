@@ -1,13 +1,14 @@
 //! The configuration mistakes that a running node has detected, for its log and the admin server.
 
+use std::collections::BTreeMap;
+
 use parking_lot::Mutex;
 
-use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 
 /// The current problems, by subject.
 #[derive(Default)]
-pub(crate) struct Misconfigurations(Mutex<OrderedMap<String, String>>);
+pub(crate) struct Misconfigurations(Mutex<BTreeMap<String, String>>);
 
 impl Misconfigurations {
     /// Records a problem, and logs it unless the subject already has one.
@@ -23,7 +24,7 @@ impl Misconfigurations {
     }
 
     #[cfg(feature = "admin")]
-    pub(crate) fn current(&self) -> OrderedMap<String, String> {
+    pub(crate) fn current(&self) -> BTreeMap<String, String> {
         self.0.lock().clone()
     }
 }

@@ -21,7 +21,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use xxhash_rust::const_xxh3::xxh3_64;
 
-use crate::base::ordered::CompactSort;
 use crate::cluster::slices::SliceOwners;
 use crate::remote::NodeId;
 use crate::wire::KindId;
@@ -108,7 +107,7 @@ impl Placement {
                 node,
             })
             .collect();
-        candidates.compact_sort_by_key(|candidate| candidate.node);
+        candidates.sort_by_key(|candidate| candidate.node);
         let first = candidates
             .first()
             .map_or(fallback, |candidate| candidate.node);
@@ -180,7 +179,7 @@ impl Placement {
     #[cfg(feature = "admin")]
     pub(crate) fn ranking(&self, hash: u64) -> Vec<NodeId> {
         let mut all = self.candidates.to_vec();
-        all.compact_sort_by_cached_key(|candidate| Reverse(candidate.weighted_score(hash)));
+        all.sort_by_cached_key(|candidate| Reverse(candidate.weighted_score(hash)));
         all.into_iter().map(|candidate| candidate.node).collect()
     }
 
@@ -241,10 +240,10 @@ fn seed_of(node: NodeId) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
     use std::net::SocketAddr;
 
     use super::{NodeId, Placement};
-    use crate::base::ordered::OrderedMap;
     use crate::remote::hash_of;
 
     const KEYS: u64 = 100_000;
@@ -280,7 +279,7 @@ mod tests {
     fn keys_spread_evenly() {
         for nodes in [3, 5, 10] {
             let placement = placement(0..nodes);
-            let mut counts = OrderedMap::<NodeId, u64>::new();
+            let mut counts = BTreeMap::<NodeId, u64>::new();
             for key in 0..KEYS {
                 *counts.entry(owner(&placement, key)).or_default() += 1;
             }

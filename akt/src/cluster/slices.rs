@@ -20,7 +20,6 @@
 use std::cmp::Reverse;
 
 use crate::base::limits::SHARDS;
-use crate::base::ordered::CompactSort;
 use crate::cluster::placement::{Candidate, weigh};
 use crate::remote::NodeId;
 
@@ -77,7 +76,7 @@ impl SliceOwners {
                 host,
             }));
         }
-        pairs.compact_sort();
+        pairs.sort();
         for pair in pairs {
             if let Some(owner) = owners.get_mut(pair.part)
                 && owner.is_none()

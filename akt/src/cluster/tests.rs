@@ -1,5 +1,6 @@
 //! Membership tests over an in-memory network, in virtual time.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +8,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::cluster::driver::Command;
 use crate::cluster::error::JoinError;
@@ -22,7 +22,7 @@ type Plug = flume::Sender<(SocketAddr, Bytes)>;
 /// An in-memory network.
 #[derive(Clone, Default)]
 struct Net {
-    plugs: Arc<Mutex<OrderedMap<SocketAddr, Plug>>>,
+    plugs: Arc<Mutex<BTreeMap<SocketAddr, Plug>>>,
 }
 
 struct Cable {

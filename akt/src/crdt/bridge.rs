@@ -4,6 +4,7 @@
 //! chunk, and each response the next chunk in the other direction. Nothing is queued without a
 //! session, because anti-entropy repairs what was missed.
 
+use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,7 +17,6 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::actor::meter::Measure;
 use crate::base::join::join_all;
-use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::service::bridge::Bridge;
 use crate::crdt::driver::Driver;
@@ -79,7 +79,7 @@ impl Request for Reach {
 pub(super) struct Bridges {
     outgoing: Vec<Outgoing>,
     /// The nodes whose gateway this node is, and when each last called.
-    callers: Mutex<OrderedMap<NodeId, (Foreign, time::Instant)>>,
+    callers: Mutex<BTreeMap<NodeId, (Foreign, time::Instant)>>,
 }
 
 struct Outgoing {
@@ -93,7 +93,7 @@ struct Outgoing {
 struct Session {
     gateway: NodeId,
     foreign: Foreign,
-    waiters: OrderedMap<u64, oneshot::Sender<()>>,
+    waiters: BTreeMap<u64, oneshot::Sender<()>>,
     is_in_flight: bool,
     /// Whether the gateway has more chunks queued.
     has_more: bool,
@@ -310,7 +310,7 @@ impl Driver {
             *outgoing.session.lock() = Some(Session {
                 gateway,
                 foreign: Foreign::new(self.cluster.system().random()),
-                waiters: OrderedMap::new(),
+                waiters: BTreeMap::new(),
                 is_in_flight: false,
                 has_more: false,
                 round_bytes: None,

@@ -1,5 +1,6 @@
 //! Connects the protocol to the network, the clock, the snapshot file and waiting callers.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -10,7 +11,6 @@ use tokio::sync::{Notify, oneshot, watch};
 
 use crate::actor::meter::Measure;
 use crate::base::join::join_all;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::service::{Link, LinkError, Service};
 use crate::cluster::{Cluster, Member};
@@ -38,11 +38,11 @@ pub(super) struct Driver {
 
 pub(super) struct Core {
     pub(super) replica: Replica,
-    pub(super) watchers: OrderedMap<String, watch::Sender<()>>,
-    waiters: OrderedMap<u64, oneshot::Sender<()>>,
-    links: OrderedMap<NodeId, Arc<Notify>>,
+    pub(super) watchers: BTreeMap<String, watch::Sender<()>>,
+    waiters: BTreeMap<u64, oneshot::Sender<()>>,
+    links: BTreeMap<NodeId, Arc<Notify>>,
     /// The peers that have not accepted everything queued for them.
-    sending: OrderedSet<NodeId>,
+    sending: BTreeSet<NodeId>,
     is_closed: bool,
 }
 
@@ -50,10 +50,10 @@ impl Core {
     pub(super) fn new(replica: Replica) -> Self {
         Self {
             replica,
-            watchers: OrderedMap::new(),
-            waiters: OrderedMap::new(),
-            links: OrderedMap::new(),
-            sending: OrderedSet::new(),
+            watchers: BTreeMap::new(),
+            waiters: BTreeMap::new(),
+            links: BTreeMap::new(),
+            sending: BTreeSet::new(),
             is_closed: false,
         }
     }

@@ -8,7 +8,6 @@ use futures_util::future::join;
 
 use crate::actor::Ctx;
 use crate::actor::meter::Measure;
-use crate::base::ordered::CompactSort;
 use crate::cluster::Cluster;
 use crate::cluster::service::Host;
 use crate::crdt::builder::ReplicatorBuilder;
@@ -291,7 +290,7 @@ impl Replicator {
         self.host.refresh();
         let mut nodes: Vec<_> = self.driver.core.lock().replica.roster.nodes().collect();
         nodes.extend((!self.is_client()).then(|| self.driver.cluster.local_node()));
-        nodes.compact_sort();
+        nodes.sort();
         nodes
     }
 

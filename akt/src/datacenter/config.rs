@@ -6,7 +6,6 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use crate::base::limits;
-use crate::base::ordered::CompactSort;
 use crate::datacenter::record::check_name;
 use crate::datacenter::{ControlPlane, Record, Trust};
 use crate::remote::boundary::Boundary;
@@ -81,7 +80,7 @@ impl DatacenterConfig {
             return Err("`max_staleness` must be at least twice `refresh_interval`".into());
         }
         let mut trusted = self.trusted.clone();
-        trusted.compact_sort_by(|a, b| a.datacenter.cmp(&b.datacenter));
+        trusted.sort_by(|a, b| a.datacenter.cmp(&b.datacenter));
         let mut previous = "";
         for trust in &trusted {
             check_name(&trust.datacenter)?;
@@ -93,7 +92,7 @@ impl DatacenterConfig {
             .iter()
             .filter_map(|trust| trust.certificate_name.as_ref())
             .collect();
-        names.compact_sort();
+        names.sort();
         if let Some([name, _]) = names.array_windows().find(|[a, b]| a == b) {
             return Err(format!(
                 "two datacenters have the certificate name `{name}`"

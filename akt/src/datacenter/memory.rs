@@ -1,12 +1,12 @@
 //! A control plane for datacenters that run in one process.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 use parking_lot::Mutex;
 
-use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::datacenter::{ControlPlane, ControlPlaneError, Entry};
 
@@ -21,7 +21,7 @@ pub struct InMemory {
 struct Stored {
     version: u64,
     /// Each with the time of its last write.
-    entries: OrderedMap<String, (Entry, Instant)>,
+    entries: BTreeMap<String, (Entry, Instant)>,
 }
 
 impl InMemory {

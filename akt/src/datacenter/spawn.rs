@@ -7,7 +7,6 @@ use futures_core::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::actor::{AskFault, TypedRef};
-use crate::base::ordered::CompactSort;
 use crate::datacenter::driver::Driver;
 use crate::datacenter::{Record, State};
 use crate::grain::named::Order;
@@ -79,7 +78,7 @@ impl Driver {
             .members(datacenter)
             .usable()
             .map_err(AskFault::from)?;
-        members.compact_sort_by_cached_key(|_| self.remote.system().random());
+        members.sort_by_cached_key(|_| self.remote.system().random());
         let mut placed = Err(OperationError::NoNode);
         for addr in members {
             match self.remote.request(addr, &Place(order.clone())).await {
@@ -102,7 +101,7 @@ impl Driver {
         Box::pin(async move {
             let mut candidates = self.table().datacenters;
             candidates.retain(|info| info.is_trusted && filter.matches(&info.record));
-            candidates.compact_sort_by_key(|info| !info.is_local);
+            candidates.sort_by_key(|info| !info.is_local);
             let mut failure = OperationError::NoDatacenter;
             for candidate in candidates {
                 let placed = self.place_in(&candidate.record.name, &order).await;

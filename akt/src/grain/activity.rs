@@ -3,6 +3,7 @@
 //! The owner alone cannot tell: a grain stays on its former owner until it is handed off, and a
 //! stateless worker runs on any host. So a member asks every host of the kind, and a client asks a member.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Weak;
 
@@ -14,7 +15,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::actor::call::caller::Credentials;
 use crate::actor::{AskFault, CallInfo, Caller, MessageContext, SendFault};
-use crate::base::ordered::OrderedSet;
 use crate::base::{limits, time};
 use crate::grain::Grains;
 use crate::grain::client::{Gateway, Members, verified};
@@ -211,9 +211,9 @@ async fn ask_hosts(service: &Service, mut request: IsActive) -> Outcome {
 pub(super) async fn other_hosts(
     coordinator: &Coordinator,
     kind: KindId,
-) -> Result<OrderedSet<NodeId>, SendFault> {
+) -> Result<BTreeSet<NodeId>, SendFault> {
     if coordinator.cluster.remote().is_none() {
-        return Ok(OrderedSet::new());
+        return Ok(BTreeSet::new());
     }
     let known = time::poll_until(|| {
         coordinator.sync();
@@ -222,7 +222,7 @@ pub(super) async fn other_hosts(
     });
     let known = time::within(limits::GRAIN_HANDOFF_TIMEOUT, known).await;
     known.ok_or(SendFault::GrainMoving)?;
-    let mut hosts = OrderedSet::from_iter(coordinator.announcers(kind));
+    let mut hosts = BTreeSet::from_iter(coordinator.announcers(kind));
     // A legacy member hosts every kind without announcing it.
     hosts.extend(coordinator.view().layout.hosts_of(kind));
     hosts.remove(&coordinator.me);

@@ -1,6 +1,6 @@
 //! The public handle and builder of a node's grain service.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +8,6 @@ use std::time::Duration;
 use thiserror::Error;
 
 use crate::actor::{ActorPath, Ctx, TypedRef, WireNameTaken, WireProtocol};
-use crate::base::ordered::{CompactSort, OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, shard_of, strict_kind};
 use crate::grain::client::{Home, Links};
@@ -43,7 +42,7 @@ impl Grains {
             kinds_of_other_roles: Vec::new(),
             actors: ActorKinds::default(),
             contracts: Vec::new(),
-            homes: OrderedMap::new(),
+            homes: BTreeMap::new(),
             hosting: Hosting {
                 weight: 1,
                 reactivation_rate: limits::GRAIN_REACTIVATION_RATE,
@@ -186,7 +185,7 @@ pub struct GrainsBuilder {
     actors: ActorKinds,
     /// One for each registration, including the kinds of other roles.
     pub(super) contracts: Vec<AddToLock>,
-    homes: OrderedMap<KindId, Home>,
+    homes: BTreeMap<KindId, Home>,
     hosting: Hosting,
     eviction: eviction::Settings,
     pub(super) invalid: Option<GrainsError>,
@@ -414,7 +413,7 @@ impl GrainsBuilder {
         if !(1..=limits::NODE_WEIGHT_MAX).contains(&weight) {
             return Err(GrainsError::InvalidWeight { weight });
         }
-        self.hosting.kinds.compact_sort();
+        self.hosting.kinds.sort();
         self.hosting.kinds.dedup();
         let system = self.cluster.system();
         let durable = self.kinds.iter().filter(|kind| kind.vtable.is_durable);
@@ -423,7 +422,7 @@ impl GrainsBuilder {
             .flat_map(|id| [id, strict_kind(id)])
             .chain(self.hosting.durable_actors.iter().copied())
             .collect();
-        let mut ids = OrderedSet::new();
+        let mut ids = BTreeSet::new();
         for kind in &self.kinds {
             (kind.declare)(system)?;
             if !ids.insert(kind.name().kind_id()) {

@@ -18,7 +18,6 @@ use crate::actor::cell::EvictionScope;
 use crate::actor::meter::Measure;
 use crate::actor::refs::target::Activations;
 use crate::actor::{SendFault, SpawnError, StopKind, StopReason, WireName};
-use crate::base::ordered::CompactSort;
 use crate::base::panic::catch;
 use crate::base::{is_simulated, limits};
 use crate::cluster::control::Shard;
@@ -394,7 +393,7 @@ impl Host {
             .map(|entry| Arc::clone(&entry))
             .collect();
         if is_simulated() {
-            all.compact_sort_by_key(|entry| entry.hash);
+            all.sort_by_key(|entry| entry.hash);
         }
         all.extend(self.workers.iter().flat_map(|host| host.entries()));
         all

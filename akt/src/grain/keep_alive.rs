@@ -7,6 +7,7 @@
 //! A purge, an erasure or an expiry takes the grain off the list. A host could not decide that from the
 //! store, where a purged grain looks like one that has no state to store.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -18,7 +19,6 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::actor::{Actor, Ctx};
 use crate::base::identity::Identity;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::time;
 use crate::cluster::control::state::{Job, Op, Timing};
 use crate::grain::handle::Grains;
@@ -46,9 +46,9 @@ pub(super) struct KeptKeys(RwLock<Keys>);
 
 #[derive(Default)]
 struct Keys {
-    listed: OrderedSet<Bytes>,
+    listed: BTreeSet<Bytes>,
     /// What this node has set since the last read began. It takes precedence.
-    recent: OrderedMap<Bytes, bool>,
+    recent: BTreeMap<Bytes, bool>,
 }
 
 impl Keys {

@@ -3,6 +3,7 @@
 //! Each member returns its first keys after the cursor, and the asking member merges them. No member
 //! keeps state between pages, so each page costs a pass over all entries. A client asks a member.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Weak;
 
 use bytes::Bytes;
@@ -14,7 +15,6 @@ use crate::actor::call::caller::Credentials;
 use crate::actor::{AskFault, CallInfo, Caller, MessageContext, SendFault};
 use crate::base::join::try_join_all;
 use crate::base::limits;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::grain::activity::other_hosts;
 use crate::grain::client::{Gateway, Relayed, verified};
 use crate::grain::route::no_service;
@@ -51,7 +51,7 @@ pub struct ListEntry<K> {
 }
 
 /// By key, the nodes that have it and its kind on each.
-type Rows = OrderedMap<Bytes, OrderedMap<NodeId, String>>;
+type Rows = BTreeMap<Bytes, BTreeMap<NodeId, String>>;
 
 #[derive(Serialize, Deserialize)]
 struct List {
@@ -145,7 +145,7 @@ impl List {
         let Some(remote) = coordinator.cluster.remote().filter(|_| !self.is_forwarded) else {
             return Ok(rows);
         };
-        let mut others: OrderedSet<_> = match self.kind {
+        let mut others: BTreeSet<_> = match self.kind {
             Some(kind) => other_hosts(coordinator, kind).await.map_err(not_sent)?,
             None => coordinator
                 .cluster

@@ -3,6 +3,7 @@
 //! Pausing claims the next tick without making its call, and sets the one after it to [`PAUSED`].
 //! So it needs no command of its own, and voters of version 0.1.1 apply it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -13,7 +14,6 @@ use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{Call, WireProtocol};
 use crate::base::catch_up::next_tick_millis;
 use crate::base::join::try_join_all;
-use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::control::state::{Job, Op, Rejection, Timing};
@@ -315,7 +315,7 @@ pub(super) async fn run(service: Arc<Service>) {
         .control()
         .while_leading(|mut applied| async move {
             // These tasks outlive the leadership, because a claimed tick must still be delivered.
-            let mut firing = OrderedMap::<String, task::JoinHandle<()>>::new();
+            let mut firing = BTreeMap::<String, task::JoinHandle<()>>::new();
             loop {
                 firing.retain(|_, task| !task.is_finished());
                 let now = now(service);

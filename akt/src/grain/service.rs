@@ -1,6 +1,7 @@
 //! The grain service of a node: its hosts, background tasks and shutdown hooks.
 
 use std::any::TypeId;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use arc_swap::ArcSwapOption;
@@ -9,7 +10,6 @@ use futures_util::FutureExt;
 use tokio::sync::watch;
 
 use crate::actor::{AnyRef, InboundCall, SendFault};
-use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
@@ -37,7 +37,7 @@ pub(super) struct Service {
     pub(super) directory: Arc<Directory>,
     /// Has a receiver for each schedule tick that is being delivered.
     pub(super) firing: watch::Sender<()>,
-    pub(super) hosts: OrderedMap<KindId, Arc<Host>>,
+    pub(super) hosts: BTreeMap<KindId, Arc<Host>>,
     #[cfg(feature = "persistence")]
     pub(super) indexes: Vec<Arc<super::index::HostedIndex>>,
     /// The memory in use, in percent of the eviction threshold.

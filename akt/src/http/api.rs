@@ -1,5 +1,6 @@
 //! [`Api`], the builder of the generated router.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +21,6 @@ use super::versions::Versions;
 use super::{HttpHandlers, Problem, client, events, grain, openapi, serde_choice};
 use crate::actor::{CallInfo, Caller, WireProtocol};
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_IDLE_TIMEOUT_MAX, HTTP_TIMEOUT};
-use crate::base::ordered::OrderedMap;
 use crate::grain::Grain;
 use crate::persistence::EventSourced;
 use crate::system::ActorSystem;
@@ -40,7 +40,7 @@ use crate::wire::{GrainKey, WireType};
 pub struct Api {
     pub(super) system: ActorSystem,
     pub(super) shapes: Shapes,
-    pub(super) kinds: OrderedMap<&'static str, Kind>,
+    pub(super) kinds: BTreeMap<&'static str, Kind>,
     /// Empty once the router is built.
     pub(super) handwritten: Vec<Handwritten>,
     pub(super) has_query_keys: bool,
@@ -70,7 +70,7 @@ impl Api {
         Self {
             system: system.clone(),
             shapes,
-            kinds: OrderedMap::new(),
+            kinds: BTreeMap::new(),
             handwritten: Vec::new(),
             has_query_keys: false,
             has_websocket: false,

@@ -1,5 +1,6 @@
 //! The routes of an API with their Rust types erased, from which it is both served and documented.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +15,6 @@ use super::problem::{Class, Problem};
 use super::socket::{Broadcast, Locate, View};
 use super::versions::Versions;
 use crate::actor::MessageContext;
-use crate::base::ordered::OrderedMap;
 use crate::grain::EarlyRefusal;
 use crate::persistence::key_alias::KeyNotes;
 use crate::system::ActorSystem;
@@ -40,15 +40,15 @@ pub(super) struct Kind {
     pub(super) key: Shape,
     /// Checks a key, and returns the one spelling that a policy sees.
     pub(super) canonical_key: fn(&str) -> Option<String>,
-    pub(super) operations: OrderedMap<Arc<str>, Operation>,
+    pub(super) operations: BTreeMap<Arc<str>, Operation>,
     /// The handlers' names in Rust, by their wire names and aliases.
-    pub(super) aliases: OrderedMap<&'static str, &'static str>,
+    pub(super) aliases: BTreeMap<&'static str, &'static str>,
     /// By the method of each operation and broadcast.
-    pub(super) versions: OrderedMap<Arc<str>, Versions>,
+    pub(super) versions: BTreeMap<Arc<str>, Versions>,
     /// The operations that a socket can also watch.
-    pub(super) views: OrderedMap<Arc<str>, View>,
+    pub(super) views: BTreeMap<Arc<str>, View>,
     /// By method, which is `broadcasts/{name}`. Only a socket serves them.
-    pub(super) broadcasts: OrderedMap<Arc<str>, Broadcast>,
+    pub(super) broadcasts: BTreeMap<Arc<str>, Broadcast>,
     /// `None` for a saga.
     pub(super) locate: Option<Locate>,
     /// `None` unless the kind serves its events and has a call hook.
@@ -74,11 +74,11 @@ impl Kind {
             name,
             key,
             canonical_key,
-            operations: OrderedMap::new(),
-            aliases: OrderedMap::new(),
-            versions: OrderedMap::new(),
-            views: OrderedMap::new(),
-            broadcasts: OrderedMap::new(),
+            operations: BTreeMap::new(),
+            aliases: BTreeMap::new(),
+            versions: BTreeMap::new(),
+            views: BTreeMap::new(),
+            broadcasts: BTreeMap::new(),
             locate: None,
             authorize_events: None,
             has_call_hook: false,

@@ -3,12 +3,11 @@
 //! `serde_json` keeps the last of them, while a proxy or middleware may have checked the first.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
-
-use crate::base::ordered::OrderedSet;
 
 /// Deserializes from any value in which no object has a field twice.
 pub(super) struct UniqueFields;
@@ -61,7 +60,7 @@ impl<'de> Visitor<'de> for UniqueFields {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Self, A::Error> {
-        let mut names = OrderedSet::new();
+        let mut names = BTreeSet::new();
         while let Some(Name(name)) = fields.next_key::<Name<'de>>()? {
             if names.contains(&name) {
                 return Err(A::Error::custom(format_args!("duplicate field `{name}`")));

@@ -4,10 +4,10 @@
 //! sends the versions that it was generated for, such as `9f3c01aa.1-07be44d2.3`: for each message, the hash
 //! of its wire name and its version. Clients keep this text, so its format must never change.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use super::operation::Operation;
-use crate::base::ordered::OrderedSet;
 use crate::wire::json::{Shape, Shapes};
 use crate::wire::stable_id;
 
@@ -30,7 +30,7 @@ impl Version {
     }
 }
 
-pub(super) struct Versions(OrderedSet<Version>);
+pub(super) struct Versions(BTreeSet<Version>);
 
 impl Versions {
     pub(super) fn of_operation(shapes: &Shapes, operation: &Operation) -> Self {
@@ -42,7 +42,7 @@ impl Versions {
 
     /// Finds the messages at any depth.
     pub(super) fn of<'a>(shapes: &'a Shapes, roots: Vec<&'a Shape>) -> Self {
-        let mut versions = OrderedSet::new();
+        let mut versions = BTreeSet::new();
         shapes.walk(roots, &mut |shape| {
             if let Shape::Message(index) = shape {
                 let message = shapes.message(*index);

@@ -1,5 +1,6 @@
 //! Discovery through DNS A, AAAA and SRV records. Requires the `dns` feature.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -11,7 +12,6 @@ use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
 
 use super::provider::{self, Output, Result};
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::cluster::discovery::{Addresses, Discovery, DiscoveryError, Registration};
 
@@ -128,7 +128,7 @@ struct Target {
     port: u16,
 }
 
-type Resolved = OrderedMap<Target, Vec<SocketAddr>>;
+type Resolved = BTreeMap<Target, Vec<SocketAddr>>;
 
 /// A target whose lookup fails keeps its `previous` addresses. The failure is returned only if no
 /// other target resolves, so that an outage is not mistaken for an empty cluster.

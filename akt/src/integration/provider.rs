@@ -7,7 +7,6 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use tokio::sync::mpsc;
 
-use crate::base::ordered::CompactSort;
 pub(super) use crate::cluster::discovery::check_count;
 use crate::cluster::discovery::{Addresses, DiscoveryError};
 
@@ -22,7 +21,7 @@ pub(super) struct Output {
 impl Output {
     /// Yields the sorted list if it changed, and waits until the consumer has received it.
     pub(super) async fn publish(&mut self, mut list: Vec<SocketAddr>) -> Result<()> {
-        list.compact_sort();
+        list.sort();
         list.dedup();
         check_count(list.len())?;
         if self.last.as_ref() != Some(&list) {

@@ -10,7 +10,6 @@ use futures_util::future::select_ok;
 
 use crate::actor::{GrainProtocol, RemoteFacet};
 use crate::base::defaults::Defaults;
-use crate::base::ordered::CompactSort;
 use crate::grain::client::Members;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
@@ -327,7 +326,7 @@ impl Client {
         };
         members.rotate_left(start);
         if self.balancing == Balancing::LeastLoad {
-            members.compact_sort_by_key(|(_, load)| *load);
+            members.sort_by_key(|(_, load)| *load);
         }
         members.into_iter().map(|(addr, _)| addr).collect()
     }

@@ -2,9 +2,9 @@
 //!
 //! They never quote a value, which may be secret.
 
+use std::collections::BTreeMap;
 use std::env;
 
-use crate::base::ordered::OrderedMap;
 use crate::node::settings::ADMIN_VARIABLES;
 
 const GENERAL_VARIABLES: &[&str] = &[
@@ -51,7 +51,7 @@ const TOOL_VARIABLES: &[&str] = &[
 const TYPO_EDITS: usize = 2;
 
 /// Values by name.
-type Variables = OrderedMap<String, String>;
+type Variables = BTreeMap<String, String>;
 
 pub(super) fn warn_about_mistakes() {
     let variables = env::vars_os().filter_map(|(name, value)| {

@@ -19,7 +19,6 @@ use super::record_kind::RecordKind;
 use super::store::{DueBy, EntityId, IndexedStore, Record, RecordId};
 use super::{FailedCall, StoreError, StoreErrorKind, generations, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
-use crate::base::ordered::CompactSort;
 use crate::dispatch::task;
 use crate::system::ActorSystem;
 
@@ -148,7 +147,7 @@ pub(crate) async fn failed_calls(
         let Some(last) = tasks.last() else { break };
         after = last.name.clone();
         let mut found = bounded(store.find(tasks.iter().filter_map(failure_of).collect())).await?;
-        found.compact_sort_by(|a, b| a.name.cmp(&b.name));
+        found.sort_by(|a, b| a.name.cmp(&b.name));
         // The record of an erased entity is missing or empty.
         for record in found.iter().filter(|record| !record.data.is_empty()) {
             let corrupt = |reason| StoreError::new(StoreErrorKind::Corrupt, reason);
@@ -201,7 +200,7 @@ async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
     let claim = bounded(store.claim(KIND, now, until, STORE_PAGE));
     let claimed = polling::merged(journal.poll_slack(), claim).await?;
     let mut kinds = claimed.keys;
-    kinds.compact_sort();
+    kinds.sort();
     kinds.dedup();
     for kind in kinds {
         let entity = EntityId::new(KIND, kind.clone());

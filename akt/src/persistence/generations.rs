@@ -20,7 +20,6 @@ use super::store::{
 };
 use super::{Store, StoreError, StoreErrorKind, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, STORE_PAGE};
-use crate::base::ordered::CompactSort;
 use crate::system::ActorSystem;
 
 /// The length of a generation's prefix: [`ENTRY_PREFIX`] and an ID.
@@ -127,7 +126,7 @@ async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
     let claim = bounded(store.claim(KIND, now, now + millis(EXPIRY_CLAIM), STORE_PAGE));
     let claimed = polling::merged(journal.poll_slack(), claim).await?;
     let mut kinds = claimed.keys;
-    kinds.compact_sort();
+    kinds.sort();
     kinds.dedup();
     for kind in kinds {
         // A single pass keeps a kind that adds tasks all the time from holding up the others.

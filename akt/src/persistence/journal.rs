@@ -1,5 +1,6 @@
 //! A system's connection to its store, shared by all of its durable actors.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Once, OnceLock};
@@ -29,7 +30,6 @@ use crate::actor::admission::Admission;
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES, STORE_TIMEOUT,
 };
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::time::{self, Pulse};
 use crate::dispatch::Handle;
 use crate::system::ActorSystem;
@@ -54,14 +54,14 @@ pub(crate) struct Journal {
     /// Starts the task that deletes expired records.
     pub(super) expiry: Once,
     /// The types of durable actors whose [key sweeps](super::key_sweep) have started.
-    pub(super) swept_actors: RwLock<OrderedSet<Arc<str>>>,
+    pub(super) swept_actors: RwLock<BTreeSet<Arc<str>>>,
     pub(super) restore_detector: RestoreDetector,
     pub(super) rename_checks: RenameChecks,
     pub(crate) sharing: Sharing,
     /// By kind.
-    write_watchers: RwLock<OrderedMap<&'static str, Arc<Notify>>>,
+    write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
     /// The name of each kind, and the initial state of its first entity. Entities share both.
-    kinds: RwLock<OrderedMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
+    kinds: RwLock<BTreeMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
 }
 
 pub(crate) struct Connection {
@@ -114,7 +114,7 @@ fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_,
     Box::pin(async move {
         let ids = groups.iter().flatten().cloned().collect();
         let found = indexed(store)?.find(ids).await?.into_iter();
-        let mut found: OrderedMap<_, _> = found.map(|record| (record.id(), record)).collect();
+        let mut found: BTreeMap<_, _> = found.map(|record| (record.id(), record)).collect();
         let take = |group: &Vec<RecordId>| group.iter().filter_map(|id| found.remove(id)).collect();
         Ok(groups.iter().map(take).collect())
     })

@@ -6,6 +6,7 @@
 //! Any type may be spawned at a path that another has used, so that is only a warning. But if the two
 //! differ only in their type arguments, the load can be refused.
 
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -15,7 +16,6 @@ use parking_lot::Mutex;
 use super::journal::{Journal, bounded};
 use super::store::{EntityId, InspectableStore};
 use super::{StoreError, StoreErrorKind, instantiations};
-use crate::base::ordered::OrderedMap;
 use crate::dispatch::task;
 use crate::system::ActorSystem;
 
@@ -26,10 +26,10 @@ const CHECKS_PER_KIND: usize = 16;
 #[derive(Default)]
 pub(super) struct RenameChecks {
     /// The number of checks so far, by kind.
-    counts: Mutex<OrderedMap<Arc<str>, usize>>,
+    counts: Mutex<BTreeMap<Arc<str>, usize>>,
     /// The other instantiations of each kind, as of its first new actor. Most kinds have none, so
     /// their later actors cost no read.
-    instantiations: Mutex<OrderedMap<Arc<str>, Vec<String>>>,
+    instantiations: Mutex<BTreeMap<Arc<str>, Vec<String>>>,
 }
 
 impl RenameChecks {

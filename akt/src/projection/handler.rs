@@ -1,6 +1,7 @@
 //! Calls a projection's typed closures from the runner, which is not generic.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
@@ -12,7 +13,6 @@ use parking_lot::Mutex;
 use super::build::Generation;
 use super::{Event, Feed, OnError};
 use crate::base::backoff::Backoff;
-use crate::base::ordered::OrderedSet;
 use crate::base::{panic, time};
 use crate::persistence::store::{self, EntityId, Parameters, Statement};
 use crate::persistence::{DurableOptions, format};
@@ -191,7 +191,7 @@ pub(super) struct Options {
 
 /// Makes a text static. It must be derived from static names, which bounds the leaked memory.
 pub(super) fn intern(text: String) -> &'static str {
-    static INTERNED: Mutex<OrderedSet<&'static str>> = Mutex::new(OrderedSet::new());
+    static INTERNED: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
     let mut interned = INTERNED.lock();
     let text: &'static str = match interned.get(text.as_str()) {
         Some(&known) => known,

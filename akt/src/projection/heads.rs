@@ -3,6 +3,7 @@
 //! All live queries and projections of a kind share one poller per system, so the number of idle
 //! readers does not affect the load on the store.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -15,7 +16,6 @@ use crate::base::limits::{
     EVENT_POLL_ACTIVE_INTERVAL, EVENT_POLL_IDLE_AFTER, EVENT_POLL_IDLE_INTERVAL,
     EVENT_POLL_MIN_INTERVAL,
 };
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::persistence::journal::{Journal, bounded};
@@ -27,7 +27,7 @@ use crate::system::ActorSystem;
 const POLL_GAP_MAX: Duration = EVENT_POLL_IDLE_INTERVAL.saturating_mul(4);
 
 #[derive(Default)]
-struct Pollers(Mutex<OrderedMap<&'static str, Weak<Poller>>>);
+struct Pollers(Mutex<BTreeMap<&'static str, Weak<Poller>>>);
 
 struct Poller {
     heads: watch::Receiver<Positions>,

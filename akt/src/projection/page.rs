@@ -1,7 +1,6 @@
 //! Reads the next events of several slices in one store operation.
 
 use crate::actor::StoreError;
-use crate::base::ordered::CompactSort;
 use crate::persistence::Store;
 use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::store::{Event, Positions, SLICES, SliceRange};
@@ -103,7 +102,7 @@ async fn check_ends(store: &dyn Store, kind: &str, pages: &[Page]) -> Result<(),
 fn share(ranges: &[SliceRange], batch: usize) -> usize {
     let length = |range: &SliceRange| usize::try_from(range.to - range.after).unwrap_or(batch);
     let mut lengths: Vec<_> = ranges.iter().map(length).collect();
-    lengths.compact_sort();
+    lengths.sort();
     let mut left = batch;
     for (index, length) in lengths.into_iter().enumerate() {
         let share = left / (ranges.len() - index);

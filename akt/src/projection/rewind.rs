@@ -4,9 +4,10 @@
 //! again. At first its heads are behind the query. Once they have caught up, the only sign is that
 //! another event is at the position where the query stopped.
 
+use std::collections::BTreeMap;
+
 use super::page::position;
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::ordered::OrderedMap;
 use crate::persistence::Store;
 use crate::persistence::journal::bounded;
 use crate::persistence::store::{EntityId, Event, Positions, SLICES, SliceRange, positions};
@@ -32,7 +33,7 @@ impl Mark {
 }
 
 /// The last event that a query has read in each slice.
-pub(super) struct Marks(OrderedMap<u16, Mark>);
+pub(super) struct Marks(BTreeMap<u16, Mark>);
 
 impl Marks {
     pub(super) fn new(events: &[Event]) -> Self {

@@ -2,6 +2,7 @@
 
 #![cfg_attr(not(feature = "metrics"), allow(dead_code))]
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
@@ -24,7 +25,6 @@ use crate::base::join::join_all;
 use crate::base::limits::{
     PROJECTION_BATCH, PROJECTION_NAME_BYTES, PROJECTION_PURGE_INTERVAL, PROJECTION_STOP_TIMEOUT,
 };
-use crate::base::ordered::OrderedMap;
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::cluster::Cluster;
@@ -37,7 +37,7 @@ use crate::system::{ActorSystem, Phase};
 /// The projections that a system runs.
 #[derive(Default)]
 pub(super) struct Service {
-    running: Mutex<OrderedMap<&'static str, Running>>,
+    running: Mutex<BTreeMap<&'static str, Running>>,
     /// Makes the runners reload their records.
     pub(super) signal: watch::Sender<()>,
 }

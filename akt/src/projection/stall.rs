@@ -1,14 +1,15 @@
 //! Notices slices that have unread events but do not advance, whichever node owns them.
 
+use std::collections::BTreeMap;
+
 use super::page::{self, SlicePosition};
 use crate::base::limits::PROJECTION_STALL_TIME;
-use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::persistence::store::Positions;
 
 /// The slices that had unread events when this node last looked.
 #[derive(Default)]
-pub(super) struct Backlog(OrderedMap<u16, Waiting>);
+pub(super) struct Backlog(BTreeMap<u16, Waiting>);
 
 struct Waiting {
     offset: u64,

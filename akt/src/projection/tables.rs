@@ -1,24 +1,25 @@
 //! Finds a projection's tables, and records them for backups.
 
+use std::collections::BTreeSet;
+
 use super::build::store_id;
 use super::handler::{Options, intern};
 use super::record::Record;
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::ordered::OrderedSet;
 use crate::persistence::Store;
 use crate::persistence::journal::bounded;
 use crate::persistence::store::manifest::{self, Manifest, quote_table, unqualified};
 use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement};
 
 /// Returns the tables that the projection names, and those that its setup creates or clears.
-pub(super) fn of(options: &Options) -> OrderedSet<String> {
+pub(super) fn of(options: &Options) -> BTreeSet<String> {
     let mut tables = in_setup(&options.setup_sql);
     tables.extend(options.tables.iter().map(|&name| name.to_owned()));
     tables
 }
 
 /// Recognizes only the plain forms of statements, since a wrong name would count as a lost table.
-fn in_setup(statements: &[Statement]) -> OrderedSet<String> {
+fn in_setup(statements: &[Statement]) -> BTreeSet<String> {
     const PREFIXES: [&[&str]; 5] = [
         &["create", "table", "if", "not", "exists"],
         &["create", "table"],
@@ -30,7 +31,7 @@ fn in_setup(statements: &[Statement]) -> OrderedSet<String> {
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.".contains(&byte);
         name.bytes().all(is_allowed) && *name != "only" && !name.starts_with("sqlite_")
     };
-    let mut tables = OrderedSet::<String>::new();
+    let mut tables = BTreeSet::<String>::new();
     for statement in statements {
         let sql = statement.sql.to_ascii_lowercase();
         let words = sql.split(|char: char| char.is_whitespace() || "(,;".contains(char));

@@ -14,6 +14,8 @@
 //!   event at the checkpoint. If retention has left nothing to compare, it assumes a restore after
 //!   any interruption of the polls.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
@@ -24,7 +26,6 @@ use super::heads::Heads;
 use super::page::position;
 use super::rewind::Mark;
 use crate::base::limits::{STORE_BATCH_BYTES, STORE_PAGE};
-use crate::base::ordered::{Entry, OrderedMap};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::{EntityId, Event, SliceRange};
@@ -34,7 +35,7 @@ use crate::system::ActorSystem;
 const BACKLOG_MAX: u64 = STORE_PAGE as u64;
 
 #[derive(Default)]
-struct Watchers(Mutex<OrderedMap<&'static str, Weak<Watcher>>>);
+struct Watchers(Mutex<BTreeMap<&'static str, Weak<Watcher>>>);
 
 struct Watcher {
     registry: Arc<Registry>,
@@ -44,7 +45,7 @@ struct Watcher {
 #[derive(Default)]
 struct Registry {
     /// By slice and entity key. No entry is empty.
-    slices: Mutex<OrderedMap<u16, OrderedMap<Bytes, Subscribers>>>,
+    slices: Mutex<BTreeMap<u16, BTreeMap<Bytes, Subscribers>>>,
     slice_added: Notify,
 }
 
@@ -195,14 +196,10 @@ impl Scan {
 
 /// Returns the events by slice, or `None` unless they are complete up to the heads. The queries then
 /// read for themselves, and handle any error.
-async fn read(
-    journal: &Journal,
-    kind: &str,
-    scans: &[Scan],
-) -> Option<OrderedMap<u16, Vec<Event>>> {
+async fn read(journal: &Journal, kind: &str, scans: &[Scan]) -> Option<BTreeMap<u16, Vec<Event>>> {
     let mut ranges: Vec<_> = scans.iter().map(Scan::range).collect();
     ranges.retain(|range| range.after < range.to);
-    let mut slices = OrderedMap::<u16, Vec<Event>>::new();
+    let mut slices = BTreeMap::<u16, Vec<Event>>::new();
     if ranges.is_empty() {
         return Some(slices);
     }
@@ -218,7 +215,7 @@ async fn read(
 }
 
 async fn run(journal: Arc<Journal>, kind: &'static str, mut heads: Heads, registry: Arc<Registry>) {
-    let mut checkpoints = OrderedMap::<u16, Checkpoint>::new();
+    let mut checkpoints = BTreeMap::<u16, Checkpoint>::new();
     loop {
         let interruptions = heads.interruptions();
         let polled = heads.get();

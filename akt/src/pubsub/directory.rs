@@ -4,11 +4,11 @@
 //! reset, which makes both sides send everything. That also repairs the case in which only one of
 //! them had marked the other down.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use crate::base::limits::{PUBSUB_INTERESTS, SERVICE_BATCH_BYTES};
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::cluster::service::framing::Reader;
 use crate::pattern::topic::relay::Filter;
 use crate::pubsub::outbox::Outbox;
@@ -18,7 +18,7 @@ use crate::remote::NodeId;
 /// The nodes that have subscribers with one interest.
 #[derive(Default)]
 pub(super) struct Listing {
-    pub(super) nodes: OrderedMap<NodeId, Subscribers>,
+    pub(super) nodes: BTreeMap<NodeId, Subscribers>,
     /// A group's round-robin counter.
     pub(super) turn: Arc<AtomicU64>,
 }
@@ -39,7 +39,7 @@ pub(super) struct Peer {
     pub(super) outbox: Arc<Outbox>,
     status: Status,
     /// The local interests to announce.
-    changed: OrderedSet<Interest>,
+    changed: BTreeSet<Interest>,
     must_reset: bool,
     /// The last revision that concerns this peer, and the last one that it has confirmed.
     revision: u64,
@@ -48,19 +48,19 @@ pub(super) struct Peer {
 
 pub(super) struct Directory {
     me: NodeId,
-    pub(super) peers: OrderedMap<NodeId, Peer>,
+    pub(super) peers: BTreeMap<NodeId, Peer>,
     /// Increases whenever there is something to announce.
     pub(super) revision: u64,
-    listings: OrderedMap<Interest, Listing>,
+    listings: BTreeMap<Interest, Listing>,
 }
 
 impl Directory {
     pub(super) fn new(me: NodeId) -> Self {
         Self {
             me,
-            peers: OrderedMap::new(),
+            peers: BTreeMap::new(),
             revision: 0,
-            listings: OrderedMap::new(),
+            listings: BTreeMap::new(),
         }
     }
 

@@ -1,5 +1,6 @@
 //! The state that a node's cluster topics share, and the task that sends to each member.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -10,7 +11,6 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::cluster::service::bridge::Bridge;
@@ -48,7 +48,7 @@ pub(super) struct Driver {
     pub(super) config: Config,
     pub(super) counters: Counters,
     pub(super) bridges: Vec<(Bridge, Outbox)>,
-    pub(super) namespaces: Mutex<OrderedMap<u64, Arc<dyn AnyNamespace>>>,
+    pub(super) namespaces: Mutex<BTreeMap<u64, Arc<dyn AnyNamespace>>>,
     /// Locked after a topic registry, and before an outbox.
     pub(super) directory: Mutex<Directory>,
     version: AtomicU64,

@@ -1,11 +1,11 @@
 //! An immutable snapshot of the nodes that subscribe to one topic.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::base::ordered::OrderedMap;
 use crate::cluster::{Member, MemberStatus};
 use crate::pubsub::dedup::MessageId;
 use crate::pubsub::directory::Directory;
@@ -17,7 +17,7 @@ use crate::wire::stable_id;
 pub(super) struct Route {
     /// The version of the directory and membership that the route was built from.
     pub(super) version: u64,
-    pub(super) targets: OrderedMap<NodeId, Target>,
+    pub(super) targets: BTreeMap<NodeId, Target>,
     pub(super) groups: Vec<Group>,
 }
 

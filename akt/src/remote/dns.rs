@@ -6,7 +6,6 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 
 use crate::actor::RemoteFacet;
-use crate::base::ordered::CompactSort;
 use crate::remote::error::ResolveError;
 use crate::remote::handle::Lookup;
 use crate::remote::{LookupError, Remote};
@@ -33,7 +32,7 @@ pub(crate) async fn resolve(host: &str) -> Result<Vec<SocketAddr>, ResolveError>
             reason: error.to_string(),
         })?
         .collect();
-    found.compact_sort();
+    found.sort();
     found.dedup();
     Ok(found)
 }

@@ -1,5 +1,6 @@
 //! The context of a saga's function, which replays the journal.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt::{self, Debug};
 use std::future::pending;
@@ -20,7 +21,6 @@ use super::step::{Action, EncodedCall, Step};
 use super::{Saga, SagaError, SagaSignal, StepError, StepFailure, StepPolicy, payload, shortened};
 use crate::actor::{Call, WireProtocol};
 use crate::base::limits::{SAGA_PARALLEL_BYTES, SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
-use crate::base::ordered::OrderedMap;
 use crate::grain::transaction::EncodedTransaction;
 use crate::grain::{Calls, Grain, GrainExt, TransactionError};
 use crate::persistence::format;
@@ -45,7 +45,7 @@ pub struct SagaCtx {
     /// Whether no code has gone beyond the recorded steps, so that a patch can still apply there.
     can_add_patches: bool,
     /// The answer to each patch that the function has reached, by its ID.
-    patches: OrderedMap<u64, bool>,
+    patches: BTreeMap<u64, bool>,
     policy: StepPolicy,
     pub(super) progress: Option<String>,
     /// The recorded steps, and how many of them the function has repeated.
@@ -72,7 +72,7 @@ impl SagaCtx {
             key_hash: KeyHash::of(journal),
             checks_results: journal.key_salt != 0 || kind.checks_all_results,
             can_add_patches: journal.pending.is_none() && journal.cause.is_none(),
-            patches: OrderedMap::new(),
+            patches: BTreeMap::new(),
             policy: StepPolicy::new(),
             progress: None,
             entries: std::mem::take(&mut journal.steps),

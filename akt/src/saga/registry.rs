@@ -1,5 +1,7 @@
 //! The kinds of sagas that a node runs, for callers that have no Rust types.
 
+use std::collections::BTreeMap;
+
 use parking_lot::Mutex;
 
 use super::host::Host;
@@ -7,7 +9,6 @@ use super::payload::Payload;
 use super::status::Command;
 use super::{Saga, SagaExt, SagaStatus, SignalError, SignalType};
 use crate::actor::{Ask, WireName};
-use crate::base::ordered::OrderedMap;
 use crate::grain::{GrainKind, Grains, GrainsBuilder};
 use crate::persistence::data::StoredKind;
 use crate::system::ActorSystem;
@@ -83,11 +84,11 @@ impl ErasedKind {
 }
 
 #[derive(Default)]
-pub(crate) struct Registry(Mutex<OrderedMap<&'static str, ErasedKind>>);
+pub(crate) struct Registry(Mutex<BTreeMap<&'static str, ErasedKind>>);
 
 impl Registry {
     #[cfg(feature = "metrics")]
-    pub(crate) fn kinds(system: &ActorSystem) -> OrderedMap<&'static str, ErasedKind> {
+    pub(crate) fn kinds(system: &ActorSystem) -> BTreeMap<&'static str, ErasedKind> {
         system.extension_or(Self::default).0.lock().clone()
     }
 }

@@ -1,5 +1,6 @@
 //! Tells operators what has become of a saga, once that is committed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::journal::State;
@@ -7,7 +8,6 @@ use super::signal::Buffered;
 use super::{SagaStatus, index};
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
-use crate::base::ordered::OrderedSet;
 use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
 use crate::system::ActorSystem;
@@ -69,7 +69,7 @@ pub(super) fn report_unread(
         return;
     }
     let count: usize = signals.iter().map(Buffered::count).sum();
-    let names: OrderedSet<_> = signals.iter().map(|signal| signal.name.clone()).collect();
+    let names: BTreeSet<_> = signals.iter().map(|signal| signal.name.clone()).collect();
     let kind = Arc::clone(&entity.id.kind);
     let system = system.clone();
     let id = id.to_owned();

@@ -11,7 +11,6 @@ use super::replay::Kind;
 use super::signal_pages::Page;
 use super::step_records::StepRecords;
 use super::{Saga, SignalType};
-use crate::base::ordered::CompactSort;
 use crate::persistence::data::StoredEntity;
 use crate::persistence::data::schema::{Embedded, Finding, ValueCheck};
 use crate::persistence::format;
@@ -64,7 +63,7 @@ pub(super) fn add_to_lock<S: Saga>(contracts: &mut Contracts) {
         ("error".to_owned(), WireType::of::<S::Error>()),
     ];
     let mut signals = S::SIGNALS.to_vec();
-    signals.compact_sort_by_key(|signal| signal.name);
+    signals.sort_by_key(|signal| signal.name);
     for signal in signals {
         parts.push((format!("signal {}", signal.name), (signal.wire_type)()));
     }

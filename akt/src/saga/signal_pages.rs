@@ -4,6 +4,8 @@
 //! their name and their earliest time, so neither a later signal nor a timeout can overtake them. A page
 //! is written and deleted in the same commit as its placeholder.
 
+use std::collections::BTreeMap;
+
 use akt_macros::message;
 use bytes::Bytes;
 
@@ -11,7 +13,6 @@ use super::journal::Journal;
 use super::signal::{Buffered, INLINE_BYTES, wait_label};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::DURABLE_RECORD_BYTES;
-use crate::base::ordered::OrderedMap;
 use crate::persistence::entity::Entity;
 use crate::persistence::format;
 use crate::persistence::journal::{self as store, bounded, indexed};
@@ -160,7 +161,7 @@ fn largest_run(journal: &Journal) -> Option<Run> {
             .iter()
             .position(|signal| wait_label(&signal.name) == pending.label)
     });
-    let mut open = OrderedMap::<&str, Run>::new();
+    let mut open = BTreeMap::<&str, Run>::new();
     let mut runs = Vec::new();
     for (index, signal) in journal.signals.iter().enumerate() {
         let name = signal.name.as_str();

@@ -41,7 +41,6 @@ use std::{env, fs, io};
 #[cfg(feature = "cluster")]
 pub(crate) use self::registered::{AddToLock, Contracts};
 use crate::actor::{Actor, Contract, Crosses, Message, MethodInfo, WireProtocol, type_arguments};
-use crate::base::ordered::CompactSort;
 use crate::wire::{Wire, fingerprint};
 
 /// The environment variable that switches from checking the file to writing it.
@@ -117,7 +116,7 @@ impl SchemaLock {
     }
 
     fn methods(self, kind: &'static str, name: String, mut methods: Vec<MethodInfo>) -> Self {
-        methods.compact_sort_by_key(|method| method.name);
+        methods.sort_by_key(|method| method.name);
         let mut text = String::new();
         for method in methods {
             // Writing to a `String` cannot fail.

@@ -1,5 +1,6 @@
 //! Named dispatchers with dedicated threads, and reporting of blocked workers.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use std::{fmt, io};
@@ -9,7 +10,6 @@ use parking_lot::Mutex;
 use crate::actor::cell::services::{HomeServices, Services};
 use crate::actor::{ActorPath, AnyRef};
 use crate::base::limits::WORKERS_MAX;
-use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::dispatch::{Dispatcher, Fairness, Home, Owner, Pinned, task};
 use crate::system::core::Core;
@@ -118,7 +118,7 @@ impl fmt::Display for WorkerBlocked {
 /// The named dispatchers of one system.
 #[derive(Default)]
 pub(super) struct Dispatchers {
-    named: Mutex<OrderedMap<String, Named>>,
+    named: Mutex<BTreeMap<String, Named>>,
 }
 
 struct Named {

@@ -2,7 +2,6 @@
 
 use crate::actor::AnyRef;
 use crate::base::id::UIDS_IN_A_ROW;
-use crate::base::ordered::CompactSort;
 use crate::base::sync::{AtomicU64, AtomicUsize, Mutex, Ordering, fence};
 
 const SHARD_BITS: u32 = 4;
@@ -206,7 +205,7 @@ impl RootActors {
             );
         }
         // Each shard is already mostly sorted, which the stable sort exploits.
-        all.compact_sort_by_key(|(uid, _)| *uid);
+        all.sort_by_key(|(uid, _)| *uid);
         all.into_iter().map(|(_, actor)| actor).collect()
     }
 }

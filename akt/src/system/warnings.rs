@@ -1,18 +1,19 @@
 //! Limits the warnings about a mistake in a program to one for each kind, handler or other subject.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use parking_lot::RwLock;
 
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::system::ActorSystem;
 
 /// The subjects that a system has reported, by mistake.
 #[derive(Default)]
-pub(super) struct Reported(RwLock<OrderedMap<&'static str, OrderedSet<Box<str>>>>);
+pub(super) struct Reported(RwLock<BTreeMap<&'static str, BTreeSet<Box<str>>>>);
 
 impl Reported {
     pub(super) fn is_first(&self, mistake: &'static str, subject: &str) -> bool {
         // A program can repeat a mistake with each message, on all threads.
-        let has_subject = |subjects: &OrderedSet<Box<str>>| subjects.contains(subject);
+        let has_subject = |subjects: &BTreeSet<Box<str>>| subjects.contains(subject);
         if self.0.read().get(mistake).is_some_and(has_subject) {
             return false;
         }

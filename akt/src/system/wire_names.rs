@@ -1,14 +1,15 @@
 //! The registry of wire names, which ensures that each name identifies one type.
 
+use std::collections::BTreeMap;
+
 use parking_lot::RwLock;
 
 use crate::actor::Declared;
-use crate::base::ordered::OrderedMap;
 
 /// Keyed by wire ID, so that ID collisions between names are also detected. Grows by one entry per
 /// type and never shrinks.
 #[derive(Default)]
-pub(super) struct WireNames(RwLock<OrderedMap<u64, Declared>>);
+pub(super) struct WireNames(RwLock<BTreeMap<u64, Declared>>);
 
 impl WireNames {
     /// Registers a wire name for a type. Idempotent.

@@ -3,13 +3,13 @@
 //! Only the store knows them, so they are read on demand, and the result is shared for a while.
 //! One count reads a bounded number of calls. In a kind that has more, the next one continues.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 
 use crate::base::limits::BACKLOG_CALLS;
-use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::grain::Grains;
@@ -33,7 +33,7 @@ pub(crate) struct Backlog {
     /// How long the oldest send has waited, or the earliest reminder has been due.
     pub(crate) age: Duration,
     /// By the names of their types.
-    pub(crate) tasks: OrderedMap<String, TaskCounts>,
+    pub(crate) tasks: BTreeMap<String, TaskCounts>,
     /// `None` unless the kind is a saga.
     #[cfg_attr(not(feature = "saga"), allow(dead_code))]
     pub(crate) suspended: Option<u64>,
@@ -109,7 +109,7 @@ struct Pass {
     complete: Backlog,
 }
 
-type Passes = OrderedMap<&'static str, Pass>;
+type Passes = BTreeMap<&'static str, Pass>;
 type Counted = Result<Arc<[Backlog]>, DataError>;
 
 #[derive(Default)]

@@ -8,7 +8,6 @@ use std::borrow::Cow;
 
 use crate::actor::DeadLetterReason;
 use crate::actor::meter::Measure;
-use crate::base::ordered::CompactSort;
 #[cfg(feature = "cluster")]
 use crate::cluster::control::stats::ClusterStats;
 #[cfg(feature = "crdt")]
@@ -43,7 +42,7 @@ pub struct Definition {
 impl Definition {
     pub(super) fn read(&self, scrape: &Scrape<'_>) -> Family {
         let mut rows = (self.rows)(scrape);
-        rows.compact_sort_by(|(a, _), (b, _)| a.cmp(b));
+        rows.sort_by(|(a, _), (b, _)| a.cmp(b));
         let samples = rows.into_iter().map(|(values, value)| {
             let labels = self.labels.iter().copied().zip(values.map(Cow::into_owned));
             let labels = labels.collect();

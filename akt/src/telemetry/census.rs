@@ -4,6 +4,7 @@
 //! the actors. A scrape scans a small system itself. In a large one, it starts a scan on the
 //! blocking pool and reports the previous result.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
 use std::time::Instant;
@@ -13,7 +14,6 @@ use parking_lot::Mutex;
 use crate::actor::AnyRef;
 use crate::actor::cell::SystemMessage;
 use crate::base::limits::METRIC_INLINE_SCAN;
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::system::ActorSystem;
@@ -31,7 +31,7 @@ pub(super) struct Population {
     pub(super) stashed: usize,
 }
 
-pub(super) type Populations = OrderedMap<&'static str, Population>;
+pub(super) type Populations = BTreeMap<&'static str, Population>;
 
 pub(super) struct Census {
     started: Once,
@@ -93,7 +93,7 @@ impl Census {
     fn scan(&self, system: &ActorSystem) {
         let is_second_pass = self.needs_second_pass.swap(false, Ordering::Relaxed);
         // Comparing addresses is much faster than comparing names.
-        let mut types = OrderedMap::new();
+        let mut types = BTreeMap::new();
         system.for_each_actor(&mut |actor| {
             if is_second_pass {
                 observe(actor);

@@ -1,9 +1,9 @@
 //! The sources of one collection, and their conversion to rows.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use crate::actor::meter::{BOUNDS, Measure, Meter, Series, Totals};
-use crate::base::ordered::OrderedMap;
 use crate::system::{ActorSystem, SystemStats};
 use crate::telemetry::Value;
 use crate::telemetry::census::{Population, Populations};
@@ -16,7 +16,7 @@ pub(super) struct Scrape<'a> {
     pub(super) system: &'a ActorSystem,
     pub(super) stats: SystemStats,
     populations: Populations,
-    handlers: OrderedMap<[&'static str; 2], Totals>,
+    handlers: BTreeMap<[&'static str; 2], Totals>,
 }
 
 /// Returns the row of a metric without labels.
@@ -132,14 +132,14 @@ impl<'a> Scrape<'a> {
         labeled(stats.map(|stats| ("", read(stats) as f64)))
     }
 
-    fn totals(&self, measure: Measure) -> OrderedMap<&'static str, Totals> {
+    fn totals(&self, measure: Measure) -> BTreeMap<&'static str, Totals> {
         let meter = self.system.meter().into_iter();
         merge(meter.flat_map(|meter| meter.series(measure)))
     }
 }
 
-fn merge<'a, K: Ord>(all: impl Iterator<Item = (K, &'a Series)>) -> OrderedMap<K, Totals> {
-    let mut merged = OrderedMap::new();
+fn merge<'a, K: Ord>(all: impl Iterator<Item = (K, &'a Series)>) -> BTreeMap<K, Totals> {
+    let mut merged = BTreeMap::new();
     for (key, series) in all {
         series.add_to(merged.entry(key).or_default());
     }

@@ -1,9 +1,9 @@
 //! The conformance check for implementations of [`Mailbox`].
 
 use std::any::Any;
+use std::collections::BTreeSet;
 
 use crate::actor::{Mailbox, MailboxEntry, MessageArguments, MessageInfo, PushOutcome};
-use crate::base::ordered::OrderedSet;
 use crate::base::rng::Rng;
 
 /// The number of steps in each phase of a check. Most steps of the first one push.
@@ -62,7 +62,7 @@ pub fn check(mailbox: impl Mailbox, samples: &[Sample]) {
     assert!(!samples.is_empty(), "the check needs at least one sample");
     let mut model = Model {
         mailbox: Box::new(mailbox),
-        accepted: OrderedSet::new(),
+        accepted: BTreeSet::new(),
         next_entry: 0,
     };
     let mut rng = Rng::seeded(0);
@@ -90,7 +90,7 @@ pub fn check(mailbox: impl Mailbox, samples: &[Sample]) {
 /// A mailbox, and the entries that it should have.
 struct Model {
     mailbox: Box<dyn Mailbox>,
-    accepted: OrderedSet<u64>,
+    accepted: BTreeSet<u64>,
     next_entry: u64,
 }
 

@@ -1,5 +1,6 @@
 //! The members of the cluster and the recent membership events, as the serving node sees them.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 
 use serde_json::{Value, json};
@@ -11,7 +12,6 @@ use crate::admin::query::Query;
 use crate::admin::rows::{Column, Format, NODE, Rows};
 use crate::admin::state::State;
 use crate::base::join::join_all;
-use crate::base::ordered::OrderedSet;
 use crate::base::{limits, time};
 use crate::cluster::{Member, MemberEvent, MemberEvents, MemberStatus};
 use crate::grain::Grains;
@@ -101,7 +101,7 @@ async fn members(state: &Arc<State>) -> ApiResult<Rows> {
     let members = peers::members(state)?;
     let mut rows = join_all(members.iter().map(|member| live_row(state, member))).await;
     // A newer incarnation at the same address replaces a departed member.
-    let mut listed: OrderedSet<_> = members.iter().map(|member| member.node.addr).collect();
+    let mut listed: BTreeSet<_> = members.iter().map(|member| member.node.addr).collect();
     let since = time::unix_millis().saturating_sub(DEPARTED_MILLIS);
     for (time, event) in state.member_log.lock().iter() {
         if let MemberEvent::Left(member) | MemberEvent::Down(member) = event

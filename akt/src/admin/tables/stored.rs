@@ -2,6 +2,7 @@
 //!
 //! The admin token may read them, so they hold counts and no stored values.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +16,6 @@ use crate::admin::query::Query;
 use crate::admin::rows::{Column, Format, Rows};
 use crate::admin::state::State;
 use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CALLS};
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::grain::durable::{clock, hosts};
@@ -174,7 +174,7 @@ async fn misconfigurations(state: &Arc<State>) -> Vec<Value> {
     members.retain(|member| member.is_at_least_0_1_3);
     let (reports, _) = peers::gather(state, &members, &Query::Misconfigurations).await;
     // Several members can report the same subject.
-    let mut merged = OrderedMap::<String, String>::new();
+    let mut merged = BTreeMap::<String, String>::new();
     for (_, report) in reports {
         merged.append(&mut serde_json::from_value(report).unwrap_or_default());
     }

@@ -12,7 +12,6 @@ use crate::admin::peers;
 use crate::admin::query::Query;
 use crate::admin::rows::{Column, Rows, page_size};
 use crate::admin::state::State;
-use crate::base::ordered::CompactSort;
 
 #[derive(Serialize)]
 pub(in crate::admin) struct Table {
@@ -62,7 +61,7 @@ impl Table {
     /// Sorts text in ascending order and numbers in descending order, with `null` last.
     fn order(&self, rows: &mut [Value], sort: Option<&str>) {
         let key = sort.unwrap_or(self.sort);
-        rows.compact_sort_by(|left, right| match (&left[key], &right[key]) {
+        rows.sort_by(|left, right| match (&left[key], &right[key]) {
             (Value::String(left), Value::String(right)) => left.cmp(right),
             (Value::String(_), _) => Ordering::Less,
             (_, Value::String(_)) => Ordering::Greater,

@@ -4,18 +4,17 @@
 //! wakeups that a task causes are collected during its poll, and then delivered in spawn order.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker, ready};
 
 use futures_core::future::BoxFuture;
 
-use crate::base::ordered::OrderedMap;
-
 thread_local! {
     static SPAWNED: Cell<u64> = const { Cell::new(0) };
     /// The tasks woken so far, while wakeups are being collected.
-    static WOKEN: RefCell<Option<OrderedMap<u64, Waker>>> = const { RefCell::new(None) };
+    static WOKEN: RefCell<Option<BTreeMap<u64, Waker>>> = const { RefCell::new(None) };
 }
 
 /// The future of a whole task.
@@ -76,11 +75,11 @@ impl Wake for Numbered {
 }
 
 /// Delivers the collected wakeups when dropped, and restores those of an enclosing collection.
-struct Collecting(Option<OrderedMap<u64, Waker>>);
+struct Collecting(Option<BTreeMap<u64, Waker>>);
 
 impl Collecting {
     fn start() -> Self {
-        let outer = WOKEN.try_with(|woken| woken.replace(Some(OrderedMap::new())));
+        let outer = WOKEN.try_with(|woken| woken.replace(Some(BTreeMap::new())));
         Self(outer.ok().flatten())
     }
 }

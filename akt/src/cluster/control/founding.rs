@@ -14,7 +14,6 @@ use super::state::{Catalog, Command};
 use super::{Announcement, Control, KNOWN, Known, LeaderChanged, LogId, Served, Term};
 use crate::actor::grant::Epoch;
 use crate::base::join::join_all;
-use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::cluster::disk::{Change, DiskError, VoterId};
 use crate::dispatch::task;
@@ -172,7 +171,7 @@ impl Control {
             .filter(|member| member.voter_id().is_some())
             .map(|member| member.node)
             .collect();
-        nodes.compact_sort_by_key(|node| node.incarnation);
+        nodes.sort_by_key(|node| node.incarnation);
         nodes
     }
 

@@ -9,6 +9,7 @@
 //! 3. That leader counts from when it first sees the session in its own term, which is later still.
 //! 4. An expiry takes effect only in the term that decided it, in which it is never reversed.
 
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -29,7 +30,6 @@ use super::schedules::Targets;
 use super::state::{Command, Job, Outcome};
 use super::voters::Voters;
 use super::{Control, LogId, Quorum, RETRY, Served};
-use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::disk::DiskError;
 use crate::remote::{NodeId, Request};
@@ -96,7 +96,7 @@ pub(super) struct Leader {
     pub(super) replica: Arc<Replica>,
     pub(super) term: TermNumber,
     pub(super) voters: Voters,
-    leases: Mutex<OrderedMap<SessionId, LeaseState>>,
+    leases: Mutex<BTreeMap<SessionId, LeaseState>>,
 }
 
 /// What a leader knows about a session's lease.

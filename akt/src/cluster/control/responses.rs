@@ -1,9 +1,10 @@
 //! Tracks which voters answer a replica's requests.
 
+use std::collections::BTreeMap;
+
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::member::Member;
 use crate::remote::NodeId;
@@ -11,7 +12,7 @@ use crate::remote::NodeId;
 #[derive(Default)]
 pub(super) struct Responses {
     /// At most one entry per member.
-    unanswered: Mutex<OrderedMap<NodeId, Unanswered>>,
+    unanswered: Mutex<BTreeMap<NodeId, Unanswered>>,
     /// Notified when a voter starts to refuse requests.
     pub(super) refused: Notify,
 }

@@ -1,5 +1,6 @@
 //! Reads the schedules in the control log.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,12 +12,11 @@ use super::recovery::Export;
 use super::state::Job;
 use super::{Control, NoQuorum, RETRY};
 use crate::base::identity::LocalHash;
-use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::wire::KindId;
 
 /// By name, each with the Unix time of its next tick in milliseconds.
-pub(crate) type Schedules = OrderedMap<String, (Job, u64)>;
+pub(crate) type Schedules = BTreeMap<String, (Job, u64)>;
 
 /// The grains that the schedules with one method call.
 #[derive(Serialize, Deserialize)]

@@ -7,6 +7,7 @@
 //! that is slow to stop exchanges the shard's lock for a lock on its grain alone. The shard is then
 //! *split*: its next owner locks each grain that it activates, until it can acquire the whole shard.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -20,7 +21,6 @@ use super::state::{Op, Outcome, Rejection};
 use super::{NoQuorum, RETRY, Session, Sessions, Shard};
 use crate::actor::grant::Grant;
 use crate::base::backoff::Backoff;
-use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 
 /// The delays between attempts to acquire what another session holds.
@@ -100,9 +100,9 @@ enum Slot {
 }
 
 pub(super) struct Shards {
-    slots: Mutex<OrderedMap<Shard, Slot>>,
+    slots: Mutex<BTreeMap<Shard, Slot>>,
     /// The number of kept locks per shard. A new epoch of such a shard would fence their messages.
-    kept: Mutex<OrderedMap<Shard, usize>>,
+    kept: Mutex<BTreeMap<Shard, usize>>,
     grain_locks: Arc<Semaphore>,
     has_new: AtomicBool,
 }

@@ -3,6 +3,7 @@
 //! A session is one generation of a node's lease. Closing it frees everything that it holds.
 //! These types are stored and sent as CBOR, so their field and variant names are part of the format.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
@@ -12,7 +13,6 @@ use super::LeaseLength;
 use super::ids::{Grain, SessionId, Shard, TermNumber};
 use crate::actor::grant::Epoch;
 use crate::base::limits;
-use crate::base::ordered::OrderedMap;
 use crate::remote::NodeId;
 use crate::wire::KindId;
 
@@ -162,9 +162,9 @@ pub(crate) enum Timing {
 /// The entries that outlive sessions.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Catalog {
-    pub(crate) names: OrderedMap<String, NameSpec>,
+    pub(crate) names: BTreeMap<String, NameSpec>,
     /// Each with the Unix time of its next tick, in milliseconds.
-    pub(crate) schedules: OrderedMap<String, (Job, u64)>,
+    pub(crate) schedules: BTreeMap<String, (Job, u64)>,
 }
 
 impl NameSpec {
@@ -266,11 +266,11 @@ impl From<GrainLocks> for (SessionId, u32) {
 pub(crate) struct State {
     /// Added to log indexes to form epochs, so that they increase from one log to the next.
     pub(super) base: Option<Epoch>,
-    pub(super) sessions: OrderedMap<SessionId, SessionRecord>,
-    shards: OrderedMap<Shard, Holder>,
+    pub(super) sessions: BTreeMap<SessionId, SessionRecord>,
+    shards: BTreeMap<Shard, Holder>,
     #[serde(default)]
-    grains: OrderedMap<Grain, GrainLocks>,
-    hosts: OrderedMap<String, Holder>,
+    grains: BTreeMap<Grain, GrainLocks>,
+    hosts: BTreeMap<String, Holder>,
     pub(crate) catalog: Catalog,
 }
 

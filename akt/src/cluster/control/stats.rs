@@ -2,8 +2,9 @@
 
 #![cfg_attr(not(feature = "metrics"), allow(dead_code))]
 
+use std::collections::BTreeMap;
+
 use super::Control;
-use crate::base::ordered::OrderedMap;
 use crate::cluster::member::{Member, MemberStatus};
 
 pub(crate) struct ClusterStats {
@@ -13,7 +14,7 @@ pub(crate) struct ClusterStats {
     /// 0 unless this node is the leader.
     pub(crate) missing_voters: usize,
     pub(crate) has_disk_failed: bool,
-    pub(crate) events: OrderedMap<&'static str, u64>,
+    pub(crate) events: BTreeMap<&'static str, u64>,
     pub(crate) app_version: Option<String>,
 }
 

@@ -2,6 +2,7 @@
 //!
 //! The state machine is stored only as a snapshot, and the log is replayed onto it after a restart.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::RangeBounds;
 use std::sync::Arc;
@@ -18,7 +19,6 @@ use tokio::sync::watch;
 use super::ids::TermNumber;
 use super::raft::Types;
 use super::state::State;
-use crate::base::ordered::OrderedMap;
 use crate::cluster::control::state::Outcome;
 use crate::cluster::disk::{Change, Disk, DiskError};
 use crate::remote::cbor;
@@ -39,7 +39,7 @@ pub(super) fn erase() -> Vec<Change> {
 struct Log {
     vote: Option<VoteOf<Types>>,
     purged: Option<LogIdOf<Types>>,
-    entries: OrderedMap<u64, EntryOf<Types>>,
+    entries: BTreeMap<u64, EntryOf<Types>>,
 }
 
 #[derive(Clone)]

@@ -14,7 +14,6 @@ use super::founding::Status;
 use super::leader::Leader;
 use super::{Control, RETRY, Term};
 use crate::base::backoff::Backoff;
-use crate::base::ordered::CompactSort;
 use crate::base::{limits, time};
 use crate::cluster::disk::VoterId;
 use crate::cluster::member::MemberStatus;
@@ -201,7 +200,7 @@ impl Leader {
                 ))
             })
             .collect();
-        ranked.compact_sort_by_key(|rank| Reverse(*rank));
+        ranked.sort_by_key(|rank| Reverse(*rank));
         ranked.into_iter().map(|(.., id)| id).collect()
     }
 

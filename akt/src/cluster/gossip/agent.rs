@@ -1,5 +1,6 @@
 //! A chitchat instance that publishes this node's state and collects the state of the others.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,6 @@ use tracing::{debug, warn};
 
 use super::Wire;
 use crate::base::is_simulated;
-use crate::base::ordered::OrderedMap;
 use crate::base::{limits, time};
 use crate::cluster::member::Metadata;
 use crate::cluster::proto::{Founding, Health, Heartbeat, Observation, Phase};
@@ -52,7 +52,7 @@ pub(in crate::cluster) struct AgentConfig {
 }
 
 /// The parsed metadata of other nodes, which never changes.
-type Known = OrderedMap<ChitchatId, Metadata>;
+type Known = BTreeMap<ChitchatId, Metadata>;
 
 /// A running chitchat.
 pub(in crate::cluster) struct Agent {
@@ -246,7 +246,7 @@ fn observations(chitchat: &Chitchat, me: SocketAddr, known: &mut Known) -> Vec<O
     if known.len() > chitchat.node_states().len() {
         known.clear();
     }
-    let mut newest: OrderedMap<NodeId, Observation> = OrderedMap::new();
+    let mut newest: BTreeMap<NodeId, Observation> = BTreeMap::new();
     for (id, state) in chitchat.node_states() {
         if id.gossip_advertise_addr == me {
             continue;

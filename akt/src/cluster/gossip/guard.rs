@@ -18,7 +18,7 @@
 //! message is accepted, so a cluster at its limit keeps working.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chitchat::{ChitchatId, Deserializable, NodeState, Serializable};
 use parking_lot::Mutex;
@@ -27,7 +27,6 @@ use zstd::bulk::Decompressor;
 use zstd::zstd_safe;
 
 use crate::base::limits;
-use crate::base::ordered::OrderedSet;
 
 /// Magic number and version.
 const PREFIX: [u8; 3] = [83, 176, 0];
@@ -80,7 +79,7 @@ pub(super) struct Guard {
 #[derive(Debug, Default)]
 struct Known {
     me: Option<ChitchatId>,
-    nodes: OrderedSet<ChitchatId>,
+    nodes: BTreeSet<ChitchatId>,
     digest_bytes: usize,
     state_bytes: usize,
     /// The nodes in the last admitted message, which chitchat may not have processed yet.

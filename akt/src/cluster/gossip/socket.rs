@@ -4,6 +4,7 @@
 //! sent or decoded are dropped, and the next round compensates. Sending never waits, even for a
 //! connection, because chitchat calls `send` from its only loop.
 
+use std::collections::BTreeSet;
 use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -20,7 +21,6 @@ use tracing::debug;
 use super::guard::Guard;
 use super::rounds::Rounds;
 use crate::base::is_simulated;
-use crate::base::ordered::OrderedSet;
 use crate::remote::{Evidence, NodeId};
 
 type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -72,7 +72,7 @@ pub(in crate::cluster) struct Wire {
     pub(super) guard: Arc<Guard>,
     pub(super) rounds: Arc<Mutex<Rounds>>,
     /// The senders of the messages since the driver last looked.
-    heard: Arc<Mutex<OrderedSet<SocketAddr>>>,
+    heard: Arc<Mutex<BTreeSet<SocketAddr>>>,
 }
 
 /// A notice sent directly, because gossip rounds would be too slow.
@@ -123,7 +123,7 @@ impl Wire {
         self.carrier.send(to, notice(TAG_PING, 0));
     }
 
-    pub(in crate::cluster) fn take_heard(&self) -> OrderedSet<SocketAddr> {
+    pub(in crate::cluster) fn take_heard(&self) -> BTreeSet<SocketAddr> {
         std::mem::take(&mut self.heard.lock())
     }
 

@@ -13,11 +13,11 @@
 //! A member that reports nothing, such as an earlier release, leaves all to the timeout. Grains
 //! could not move before it agrees anyway.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::detector::Detection;
 use super::health::Neighbor;
-use crate::base::ordered::OrderedMap;
 use crate::remote::{Evidence, NodeId};
 
 /// Long enough for a running node to retransmit a packet, and for a retraction to arrive.
@@ -41,7 +41,7 @@ pub(crate) struct Crashes {
     detection: Detection,
     last_tick: Duration,
     /// An entry outlasts its member, because the other members still need the report.
-    refusals: OrderedMap<NodeId, Refusal>,
+    refusals: BTreeMap<NodeId, Refusal>,
 }
 
 impl Crashes {
@@ -49,7 +49,7 @@ impl Crashes {
         Self {
             detection,
             last_tick: Duration::ZERO,
-            refusals: OrderedMap::new(),
+            refusals: BTreeMap::new(),
         }
     }
 

@@ -12,6 +12,7 @@
 //!
 //! An earlier release would not follow these, so nothing is concluded while one is a member.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,7 +23,6 @@ use super::detector::Detection;
 use super::origins::Origins;
 use super::starvation::{Lag, Starvation};
 use crate::base::limits::{DOWN_AFTER, STORE_SILENCE};
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::cluster::member::Exclusion;
 use crate::remote::NodeId;
 use crate::wire::KindId;
@@ -187,11 +187,11 @@ pub(crate) struct Monitor {
     link_timeout: Duration,
     pause_limit: Duration,
     last_tick: Duration,
-    links: OrderedMap<NodeId, Link>,
+    links: BTreeMap<NodeId, Link>,
     /// When a message last came from each address. A node is often heard before it counts as live.
-    heard: OrderedMap<SocketAddr, Duration>,
+    heard: BTreeMap<SocketAddr, Duration>,
     /// The members whose links a joining node must prove. Later ones prove the link themselves.
-    to_prove: Option<OrderedSet<NodeId>>,
+    to_prove: Option<BTreeSet<NodeId>>,
     /// When they were chosen.
     proof_began: Duration,
     is_withdrawn: Debounced,
@@ -208,8 +208,8 @@ impl Monitor {
             link_timeout: detection.down_after.max(DOWN_AFTER),
             pause_limit: detection.pause_limit,
             last_tick: Duration::ZERO,
-            links: OrderedMap::new(),
-            heard: OrderedMap::new(),
+            links: BTreeMap::new(),
+            heard: BTreeMap::new(),
             to_prove: None,
             proof_began: Duration::ZERO,
             is_withdrawn: Debounced::default(),
@@ -232,7 +232,7 @@ impl Monitor {
         &mut self,
         now: Duration,
         neighbors: &[Neighbor<'_>],
-        heard: &OrderedSet<SocketAddr>,
+        heard: &BTreeSet<SocketAddr>,
         workload: &Workload,
     ) {
         let gap = now.saturating_sub(self.last_tick);
@@ -386,9 +386,9 @@ impl Monitor {
 /// A node with the only link of another is part of some smallest cover, so it goes first. The result
 /// is a smallest one unless the broken links form cycles. Every node computes it from the same
 /// reports, and a tie goes to a node that has already withdrawn, which keeps the choice stable.
-fn withdrawals(reports: &OrderedMap<NodeId, &Health>) -> OrderedSet<NodeId> {
-    let by_addr: OrderedMap<_, _> = reports.keys().map(|node| (node.addr, *node)).collect();
-    let mut broken = OrderedMap::<NodeId, OrderedSet<NodeId>>::new();
+fn withdrawals(reports: &BTreeMap<NodeId, &Health>) -> BTreeSet<NodeId> {
+    let by_addr: BTreeMap<_, _> = reports.keys().map(|node| (node.addr, *node)).collect();
+    let mut broken = BTreeMap::<NodeId, BTreeSet<NodeId>>::new();
     for (node, health) in reports {
         let ends = health
             .unreachable
@@ -399,10 +399,10 @@ fn withdrawals(reports: &OrderedMap<NodeId, &Health>) -> OrderedSet<NodeId> {
             broken.entry(*other).or_default().insert(*node);
         }
     }
-    let mut chosen = OrderedSet::new();
+    let mut chosen = BTreeSet::new();
     loop {
         let is_leaf = |node: &NodeId| broken.get(node).is_some_and(|links| links.len() == 1);
-        let rank = |(node, links): &(&NodeId, &OrderedSet<NodeId>)| {
+        let rank = |(node, links): &(&NodeId, &BTreeSet<NodeId>)| {
             let health = reports.get(node);
             (
                 links.iter().any(is_leaf),

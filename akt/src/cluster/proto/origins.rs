@@ -8,7 +8,6 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::health::Health;
-use crate::base::ordered::CompactSort;
 use crate::remote::NodeId;
 
 /// Keeps a report small. Only a merge adds an origin.
@@ -40,7 +39,7 @@ impl Origins {
                 None => all.push(UNKNOWN_FOUNDER),
             }
         }
-        all.compact_sort();
+        all.sort();
         all.dedup();
         all.truncate(ORIGINS_MAX);
         Self(all.into())

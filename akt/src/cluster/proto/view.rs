@@ -13,12 +13,11 @@
 //! the state of nodes that died minutes ago. `Left` is final for an incarnation. A newer
 //! incarnation immediately marks the older one at its address down.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::cluster::event::MemberEvent;
 use crate::cluster::member::{Exclusion, Member, MemberStatus, Metadata, VOTER_ID};
 use crate::cluster::proto::detector::{Detection, Judgement, Silence};
@@ -148,7 +147,7 @@ pub(crate) struct View {
     exclusion: Exclusion,
     origins: Origins,
     detection: Detection,
-    peers: OrderedMap<NodeId, Peer>,
+    peers: BTreeMap<NodeId, Peer>,
     last_tick: Duration,
     events: VecDeque<MemberEvent>,
     changed: bool,
@@ -162,7 +161,7 @@ impl View {
             name,
             phase: Phase::Joining,
             detection,
-            peers: OrderedMap::new(),
+            peers: BTreeMap::new(),
             metadata: Arc::default(),
             exclusion: Exclusion::default(),
             origins: Origins::default(),
@@ -314,7 +313,7 @@ impl View {
                 self.observe(now, observation);
             }
         }
-        let shown: OrderedSet<NodeId> = observations
+        let shown: BTreeSet<NodeId> = observations
             .iter()
             .map(|observation| observation.node)
             .collect();

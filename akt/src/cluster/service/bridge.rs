@@ -6,7 +6,6 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::base::ordered::CompactSort;
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::remote::{Remote, Request};
@@ -71,7 +70,7 @@ impl Bridge {
     ) -> Option<(SocketAddr, R::Response)> {
         let mut members = (self.members)();
         let me = remote.local_addr();
-        members.compact_sort_by_cached_key(|addr| {
+        members.sort_by_cached_key(|addr| {
             xxhash_rust::xxh3::xxh3_64(format!("{me} {addr}").as_bytes())
         });
         for addr in members {

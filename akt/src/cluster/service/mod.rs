@@ -7,13 +7,13 @@ pub(crate) mod bridge;
 pub(crate) mod framing;
 mod link;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
 use crate::actor::SpawnError;
-use crate::base::ordered::OrderedMap;
 use crate::cluster::{Cluster, Member, MemberEvent};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::remote::NodeId;
@@ -58,7 +58,7 @@ struct Links {
     /// The membership version that `tasks` reflects.
     version: u64,
     /// Keyed by the member and whether it is a client.
-    tasks: OrderedMap<(NodeId, bool), TaskHandle>,
+    tasks: BTreeMap<(NodeId, bool), TaskHandle>,
 }
 
 impl Host {

@@ -24,7 +24,6 @@
 
 use std::borrow::Cow;
 
-use crate::base::ordered::CompactSort;
 use crate::crdt::proto::message::{Message, Purpose};
 use crate::crdt::proto::replica::{Event, Replica};
 use crate::crdt::proto::state::{EMPTY, Origin, State};
@@ -98,7 +97,7 @@ impl Replica {
         if self.store.discardable > kept.saturating_add(kept / 4) {
             let states = self.store.all().map(|(_, state)| state);
             let mut all: Vec<_> = states.filter(|state| state.is_discardable()).collect();
-            all.compact_sort_by_key(|state| (state.deleted_at, state.origins.first().copied()));
+            all.sort_by_key(|state| (state.deleted_at, state.origins.first().copied()));
             all.truncate(all.len().saturating_sub(kept));
             old.append(&mut all);
         }

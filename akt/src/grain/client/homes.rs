@@ -4,7 +4,7 @@
 //! have activated any of the grains that it activated last. It sends hashes, because a key may be
 //! personal data that must stay in its home. It keeps asking about a disputed grain until they agree.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,6 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::Links;
 use crate::base::join::join_all;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::Misconfigurations;
 use crate::remote::{Permissions, Request};
@@ -26,7 +25,7 @@ use crate::wire::KindId;
 const SAMPLE_KEYS: usize = 1024;
 
 #[derive(Default)]
-pub(super) struct Samples(Mutex<OrderedMap<KindId, Sample>>);
+pub(super) struct Samples(Mutex<BTreeMap<KindId, Sample>>);
 
 #[derive(Clone)]
 struct Sample {
@@ -37,7 +36,7 @@ struct Sample {
 #[derive(Serialize, Deserialize)]
 struct FindShared {
     kind: KindId,
-    hashes: OrderedSet<u64>,
+    hashes: BTreeSet<u64>,
 }
 
 impl Request for FindShared {
@@ -80,7 +79,7 @@ impl Links {
         });
     }
 
-    fn find_shared(&self, kind: KindId, hashes: &OrderedSet<u64>) -> Option<u64> {
+    fn find_shared(&self, kind: KindId, hashes: &BTreeSet<u64>) -> Option<u64> {
         let Sample { kind_name, keys } = self.samples.0.lock().get(&kind)?.clone();
         let is_local = |key: &[u8]| {
             self.home(kind, key)
@@ -138,7 +137,7 @@ impl Links {
     /// Returns `None` if the datacenter is unreachable or does not serve the request.
     async fn is_disputed(&self, datacenter: &str, kind: KindId, sample: &Sample) -> Option<bool> {
         let other = self.others.get(datacenter)?;
-        let mut by_host = OrderedMap::<_, OrderedSet<u64>>::new();
+        let mut by_host = BTreeMap::<_, BTreeSet<u64>>::new();
         for key in &sample.keys {
             by_host
                 .entry(other.route(kind, key)?)

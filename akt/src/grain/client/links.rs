@@ -4,13 +4,13 @@
     allow(dead_code, reason = "configured only by `datacenter`")
 )]
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::{ClientTarget, Leaving, Members};
 use crate::actor::{ActorPath, ActorRef, SendFault, TypedRef, WireProtocol};
-use crate::base::ordered::OrderedMap;
 use crate::base::panic::contain;
 use crate::grain::spec::kind_of;
 use crate::grain::{Grain, GrainExt};
@@ -24,8 +24,8 @@ pub(crate) struct Links {
     pub(super) remote: Remote,
     pub(crate) local: Arc<str>,
     /// One for each trusted datacenter.
-    pub(crate) others: OrderedMap<Arc<str>, Arc<Members>>,
-    pub(super) homes: OrderedMap<KindId, Home>,
+    pub(crate) others: BTreeMap<Arc<str>, Arc<Members>>,
+    pub(super) homes: BTreeMap<KindId, Home>,
     #[cfg(feature = "datacenter")]
     pub(super) samples: super::homes::Samples,
 }
@@ -41,7 +41,7 @@ impl Links {
     /// Returns `None` if the node is not in a datacenter.
     pub(in crate::grain) fn start(
         remote: &Remote,
-        homes: OrderedMap<KindId, Home>,
+        homes: BTreeMap<KindId, Home>,
     ) -> Option<Arc<Self>> {
         let boundary = remote.boundary()?;
         let others = boundary.trusted.iter().map(|trust| {

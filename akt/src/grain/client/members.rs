@@ -1,6 +1,8 @@
 //! A view of a cluster's members from a client or from another datacenter. It connects to each
 //! member, and long-polls it for changes.
 
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +17,6 @@ use super::routes::{Agreed, Routes};
 use super::{FlushForwarded, Gateway, Leaving, REFRESH, Relayed, WatchTopology};
 use crate::actor::{AskFault, InboundCall, SendFault};
 use crate::base::join::join_all;
-use crate::base::ordered::{Entry, OrderedMap, OrderedSet};
 use crate::base::{limits, time};
 use crate::cluster::Hosts;
 use crate::dispatch::task;
@@ -49,7 +50,7 @@ pub(crate) struct Members {
     pub(super) is_stale: AtomicBool,
     /// Why a contact point last could not be used.
     pub(super) failure: Mutex<Option<String>>,
-    reachable: Mutex<OrderedMap<SocketAddr, Report>>,
+    reachable: Mutex<BTreeMap<SocketAddr, Report>>,
     /// The members in the latest report, which are still dialed when none is reachable.
     last_reported: Mutex<Vec<NodeId>>,
     /// Follows the reports, one change at a time.
@@ -284,7 +285,7 @@ impl Members {
         }
     }
 
-    fn known(&self) -> OrderedSet<SocketAddr> {
+    fn known(&self) -> BTreeSet<SocketAddr> {
         let reachable = self.reachable.lock();
         reachable
             .values()
@@ -338,7 +339,7 @@ impl Members {
     }
 
     async fn follow_all(self: Arc<Self>) {
-        let mut tasks = OrderedMap::new();
+        let mut tasks = BTreeMap::new();
         loop {
             let known = self.known();
             tasks.retain(|addr, _| known.contains(addr));

@@ -1,8 +1,8 @@
 //! The table that selects the member for each of a client's grain calls.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use crate::base::ordered::OrderedSet;
 use crate::cluster::{Hosts, Placements};
 use crate::remote::hash_of;
 use crate::wire::KindId;
@@ -19,7 +19,7 @@ pub(super) struct Routes {
     agreed: Agreed,
     placements: Placements,
     /// The members that are reachable and not leaving.
-    pub(super) usable: OrderedSet<SocketAddr>,
+    pub(super) usable: BTreeSet<SocketAddr>,
 }
 
 impl Routes {
@@ -45,8 +45,8 @@ impl Routes {
     pub(super) fn update(
         &mut self,
         agreed: Option<Agreed>,
-        usable: OrderedSet<SocketAddr>,
-        reachable: &OrderedSet<SocketAddr>,
+        usable: BTreeSet<SocketAddr>,
+        reachable: &BTreeSet<SocketAddr>,
     ) -> bool {
         let agreed = agreed.filter(|agreed| *agreed != self.agreed);
         let diverts = agreed.is_some() || usable != &self.usable & reachable;

@@ -3,13 +3,13 @@
 //! A node asks each peer for its store's ID once. On a mismatch, the node that has not served yet
 //! stops hosting. If both or neither have, the one that started later does.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::DurableService;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::join::join_all;
 use crate::base::limits::{REMINDER_POLL_INTERVAL, STORE_RETRY};
-use crate::base::ordered::OrderedSet;
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::grain::handoff;
@@ -90,7 +90,7 @@ impl Check<'_> {
     }
 }
 
-fn peers(cluster: &Cluster) -> OrderedSet<NodeId> {
+fn peers(cluster: &Cluster) -> BTreeSet<NodeId> {
     cluster
         .members()
         .iter()
@@ -146,7 +146,7 @@ pub(super) async fn monitor(service: Arc<Service>, durable: Arc<DurableService>)
         id,
         is_serving: false,
     };
-    let mut agreed = OrderedSet::new();
+    let mut agreed = BTreeSet::new();
     let mut changes = cluster.changes();
     loop {
         let peers = peers(cluster);

@@ -14,7 +14,6 @@ use tokio::sync::watch;
 use super::store_clock::StoreClock;
 use crate::actor::{AskFault, SendFault};
 use crate::base::join::join_all;
-use crate::base::ordered::CompactSort;
 use crate::base::time::{self, Anchor, WallClock};
 use crate::cluster::Cluster;
 use crate::persistence::journal::{millis, unix_millis};
@@ -235,7 +234,7 @@ fn compared_nodes(cluster: &Cluster) -> Vec<SocketAddr> {
         .iter()
         .filter(|member| member.is_at_least_0_1_3 && member.node.addr != me);
     let mut nodes: Vec<_> = peers.map(|member| member.node.addr).chain([me]).collect();
-    nodes.compact_sort_by_key(|addr| (*addr < me, *addr));
+    nodes.sort_by_key(|addr| (*addr < me, *addr));
     nodes
 }
 

@@ -18,6 +18,7 @@ mod store_clock;
 mod stored;
 pub(crate) mod upgrade;
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
@@ -39,7 +40,6 @@ use super::transaction::Transactions;
 use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::base::join::join_all;
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
-use crate::base::ordered::OrderedSet;
 use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle};
 use crate::persistence::data::StoredKind;
@@ -65,7 +65,7 @@ struct DurableService {
     next_scan: AtomicU64,
     rescheduled: Notify,
     /// The grains to wake. One commit often has many records for the same grain.
-    waking: Mutex<OrderedSet<EntityId>>,
+    waking: Mutex<BTreeSet<EntityId>>,
     transactions: Arc<Transactions>,
 }
 

@@ -1,5 +1,6 @@
 //! Reports stored grains whose home is another datacenter, as a changed `home` function leaves them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +10,6 @@ use super::hosts;
 use crate::actor::StoreError;
 use crate::base::join::join_all;
 use crate::base::limits::STORE_TIMEOUT;
-use crate::base::ordered::OrderedSet;
 use crate::base::time;
 use crate::grain::client::Links;
 use crate::grain::service::Service;
@@ -42,7 +42,7 @@ async fn check_kind(system: &ActorSystem, links: &Links, kind: &StoredKind) {
         if !homes.is_empty() {
             return tracing::warn!(
                 kind = kind.types.name(),
-                homes = ?OrderedSet::from_iter(homes),
+                homes = ?BTreeSet::from_iter(homes),
                 "the store has grains whose home is another datacenter; unless that datacenter \
                  shares this store, move their data there or restore the `home` function"
             );

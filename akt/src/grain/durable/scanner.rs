@@ -15,7 +15,6 @@ use super::{DurableService, now, wake};
 use crate::actor::StoreError;
 use crate::base::join::join_all;
 use crate::base::limits::{REMINDER_POLL_INTERVAL, REMINDER_RETRY, STORE_PAGE};
-use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::format::OnDone;
@@ -126,7 +125,7 @@ async fn scan(service: &Service, journal: &Journal, kind: &str) -> Result<u64, S
     let mut claimed =
         bounded(store.claim(kind, now, now + millis(REMINDER_RETRY), STORE_PAGE)).await?;
     let has_backlog = claimed.keys.len() >= STORE_PAGE;
-    claimed.keys.compact_sort();
+    claimed.keys.sort();
     claimed.keys.dedup();
     let (waking, mut woken) = mpsc::channel::<()>(1);
     for key in claimed.keys {

@@ -3,6 +3,7 @@
 //! A mismatch normally fails the start. If the store does not respond in time, the node starts, and
 //! its durable grains wait for the check.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -13,7 +14,6 @@ use super::DurableService;
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{STORE_RETRY, STORE_TIMEOUT};
-use crate::base::ordered::{CompactSort, OrderedSet};
 use crate::base::time;
 use crate::grain::GrainsBuilder;
 use crate::grain::kind::Registration;
@@ -33,7 +33,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Default)]
 struct SchemaCheck {
     /// The kinds that are not checked.
-    accepted: Mutex<OrderedSet<String>>,
+    accepted: Mutex<BTreeSet<String>>,
     /// The kinds that the program registers, but that only nodes with another role host.
     of_other_roles: Mutex<Vec<&'static str>>,
     has_passed: AtomicBool,
@@ -110,7 +110,7 @@ pub(super) async fn record(service: Arc<Service>, durable: Arc<DurableService>) 
     }
     let mut kinds = super::stored_kinds(&service);
     // A simulation must repeat the order of the store's operations.
-    kinds.compact_sort_by_key(|kind| kind.types.name());
+    kinds.sort_by_key(|kind| kind.types.name());
     let backoff = Backoff::exponential(STORE_RETRY, STORE_TIMEOUT);
     let mut delays = backoff.jitter(1.0).delays();
     while let Err(error) = record_once(system, &kinds).await {

@@ -11,8 +11,6 @@ use futures_util::{StreamExt, TryStreamExt, future};
 use super::upgrade::{self, Command, DroppedField};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::{Durability, StoredSchema, StoredState};
-#[cfg(feature = "metrics")]
-use crate::base::ordered::CompactSort;
 use crate::grain::kind::{Registration, unbox};
 use crate::grain::spec::{Shown, kind_of};
 use crate::grain::{Grain, Grains};
@@ -273,7 +271,7 @@ impl Grains {
     #[cfg(feature = "metrics")]
     pub(crate) fn hosted_stored_kinds(&self) -> Vec<StoredKind> {
         let mut kinds = super::stored_kinds(&self.service);
-        kinds.compact_sort_by_key(|kind| kind.types.name());
+        kinds.sort_by_key(|kind| kind.types.name());
         kinds
     }
 }

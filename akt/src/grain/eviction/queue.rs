@@ -4,7 +4,7 @@
 //! since when it reaches the front, it is queued again under the tick of that use. So the order is
 //! exact to a tick, and an entry is moved at most once per use.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 
@@ -12,7 +12,6 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::actor::AnyRef;
-use crate::base::ordered::OrderedMap;
 use crate::grain::entry::Entry;
 
 /// A value of the evictor's clock.
@@ -107,7 +106,7 @@ impl Tracker {
 #[derive(Default)]
 pub(super) struct Queue {
     /// None of the lists is empty.
-    by_tick: OrderedMap<Tick, VecDeque<WeakEntry>>,
+    by_tick: BTreeMap<Tick, VecDeque<WeakEntry>>,
     len: usize,
 }
 

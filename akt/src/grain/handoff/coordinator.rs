@@ -10,7 +10,6 @@ use slab::Slab;
 use tokio::sync::{Notify, watch};
 
 use crate::actor::{SendFault, WireName};
-use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::cluster::control::Sessions;
 use crate::cluster::{
@@ -114,7 +113,7 @@ impl Hosting {
         kinds.extend(&self.storage_markers);
         let groups = self.groups.iter();
         kinds.extend(groups.map(|group| group_marker(group.kind.kind_id(), group.field)));
-        kinds.compact_sort();
+        kinds.sort();
         kinds
     }
 

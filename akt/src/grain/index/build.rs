@@ -6,13 +6,14 @@
 //! A duplicate may be due to an outdated entry that the scan has yet to reach. So the grains that cannot
 //! be added are tried again after the scan, and only then block the build.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt};
 use serde::{Deserialize, Serialize};
 
 use super::{HostedIndex, IndexProblem};
 use crate::actor::StoreError;
-use crate::base::ordered::OrderedMap;
 use crate::persistence::data::DataError;
 use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::store::{FillOutcome, FillValue, IndexFill, ListedEntity, StoredIndex};
@@ -50,7 +51,7 @@ pub(super) enum Step {
 }
 
 /// By the key of the grain.
-type Problems = OrderedMap<Bytes, IndexProblem>;
+type Problems = BTreeMap<Bytes, IndexProblem>;
 
 /// A running build, as it was read from the store.
 pub(super) struct Build<'a> {

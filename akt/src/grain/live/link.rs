@@ -2,6 +2,7 @@
 //!
 //! A link never retries. After any failure it closes its inboxes, whose holders subscribe again.
 
+use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,7 +22,6 @@ use super::target::Via;
 use super::{Payload, Target};
 use crate::actor::remoting::transport::SUBSCRIBE;
 use crate::actor::{AskFault, Caller};
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::remote::{NodeId, Remote, Request, cbor};
@@ -35,9 +35,9 @@ struct Links {
     process: ProcessId,
     next_id: AtomicU64,
     /// An inbox is listed before its call is sent, because its first event can overtake the reply.
-    opening: Mutex<OrderedMap<SubscriptionId, Arc<Inbox>>>,
+    opening: Mutex<BTreeMap<SubscriptionId, Arc<Inbox>>>,
     /// Each value is set when its link ends.
-    running: Mutex<OrderedMap<SessionId, Arc<SetOnce<()>>>>,
+    running: Mutex<BTreeMap<SessionId, Arc<SetOnce<()>>>>,
 }
 
 impl Links {
@@ -76,7 +76,7 @@ impl Links {
         let link = Link {
             links: Arc::clone(self),
             session,
-            feeds: OrderedMap::new(),
+            feeds: BTreeMap::new(),
             unsubscribe,
         };
         task::spawn_on(
@@ -181,7 +181,7 @@ async fn send<R: Request>(remote: &Remote, session: SessionId, request: R) -> Op
 struct Link {
     links: Arc<Links>,
     session: SessionId,
-    feeds: OrderedMap<FeedId, OrderedMap<SubscriptionId, Arc<Inbox>>>,
+    feeds: BTreeMap<FeedId, BTreeMap<SubscriptionId, Arc<Inbox>>>,
     unsubscribe: UnboundedSender<SubscriptionId>,
 }
 
@@ -249,10 +249,7 @@ impl Link {
     }
 
     fn inboxes(&self, feed: FeedId) -> impl Iterator<Item = &Arc<Inbox>> {
-        self.feeds
-            .get(&feed)
-            .into_iter()
-            .flat_map(OrderedMap::values)
+        self.feeds.get(&feed).into_iter().flat_map(BTreeMap::values)
     }
 }
 
@@ -262,7 +259,7 @@ impl Drop for Link {
         if let Some(ended) = ended {
             let _ = ended.set(());
         }
-        for inbox in self.feeds.values().flat_map(OrderedMap::values) {
+        for inbox in self.feeds.values().flat_map(BTreeMap::values) {
             inbox.close(Ending::Interrupted);
         }
     }

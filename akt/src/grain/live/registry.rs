@@ -1,6 +1,6 @@
 //! The subscriptions to the grains of one kind, on the node that hosts them.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -16,7 +16,6 @@ use crate::actor::cell::subscribers::{Permits, Subscribers};
 #[cfg(feature = "persistence")]
 use crate::actor::durable::{output::Output, ticket::Ticket};
 use crate::actor::{AskFault, CallInfo, Caller, InboundCall, SendFault};
-use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::grain::entry::Entry;
@@ -197,7 +196,7 @@ struct Feed {
     id: FeedId,
     session: Arc<Session>,
     method: String,
-    members: OrderedMap<SubscriptionId, Member>,
+    members: BTreeMap<SubscriptionId, Member>,
 }
 
 struct Member {
@@ -253,7 +252,7 @@ impl Feeds {
                 id: FeedId(id),
                 session: Arc::clone(session),
                 method,
-                members: OrderedMap::from([(id, member)]),
+                members: BTreeMap::from([(id, member)]),
             }),
         }
         Ok(())
@@ -428,7 +427,7 @@ impl Subscribers for Feeds {
         let mut callers: Vec<_> = confirmed
             .map(|member| member.call.caller().clone())
             .collect();
-        callers.compact_sort_by(|left, right| left.credentials().cmp(&right.credentials()));
+        callers.sort_by(|left, right| left.credentials().cmp(&right.credentials()));
         callers.dedup();
         state.viewers = Some(callers.clone());
         callers

@@ -1,6 +1,6 @@
 //! What a grain's node keeps for each subscribing process: a queue of events, and a lease.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -12,7 +12,6 @@ use super::proto::{
 };
 use super::registry::Feeds;
 use crate::actor::{Caller, SendFault};
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::grain::handoff::Coordinator;
@@ -76,7 +75,7 @@ impl Incidents {
 
 /// The sessions of one node.
 #[derive(Default)]
-pub(super) struct Sessions(Mutex<OrderedMap<SessionKey, Arc<Session>>>);
+pub(super) struct Sessions(Mutex<BTreeMap<SessionKey, Arc<Session>>>);
 
 impl Sessions {
     pub(super) fn of(system: &ActorSystem) -> Arc<Self> {
@@ -192,11 +191,11 @@ pub(super) struct Session {
 }
 
 struct State {
-    subscriptions: OrderedMap<SubscriptionId, Weak<Feeds>>,
+    subscriptions: BTreeMap<SubscriptionId, Weak<Feeds>>,
     queue: VecDeque<Event>,
     queued_bytes: usize,
     /// The feeds with an [`Event::Changed`] in the queue, which covers later changes too.
-    changed: OrderedSet<FeedId>,
+    changed: BTreeSet<FeedId>,
     polls: u64,
     last_poll: Instant,
     has_ended: bool,
@@ -214,10 +213,10 @@ impl Session {
         Self {
             id,
             state: Mutex::new(State {
-                subscriptions: OrderedMap::new(),
+                subscriptions: BTreeMap::new(),
                 queue: VecDeque::new(),
                 queued_bytes: 0,
-                changed: OrderedSet::new(),
+                changed: BTreeSet::new(),
                 polls: 0,
                 last_poll: time::now(),
                 has_ended: false,

@@ -1,5 +1,6 @@
 //! Runs a named actor on this node, from taking its name to giving it up.
 
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +15,6 @@ use super::{Directory, RelocationEvent, actor_kind};
 use crate::actor::grant::{Epoch, Grant};
 use crate::actor::protocol::facet::method_name;
 use crate::actor::{AnyRef, AskFault, StopKind, TypedRef, WireProtocol};
-use crate::base::ordered::OrderedMap;
 use crate::base::panic::contain;
 use crate::base::{limits, time};
 use crate::cluster::control::Session;
@@ -33,7 +33,7 @@ type Start = dyn Fn(&Directory, &[u8], Option<(&str, Arc<Grant>)>) -> Result<Sta
     + Sync;
 
 #[derive(Default)]
-pub(in crate::grain) struct ActorKinds(OrderedMap<&'static str, Kind>);
+pub(in crate::grain) struct ActorKinds(BTreeMap<&'static str, Kind>);
 
 struct Kind {
     start: Box<Start>,

@@ -9,6 +9,7 @@ mod routing;
 mod spawn;
 mod target;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
@@ -19,7 +20,6 @@ use tokio::sync::watch;
 use self::host::Hosted;
 use self::routing::Route;
 use crate::actor::AnyRef;
-use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::{limits, time};
 use crate::grain::handoff::Coordinator;
 use crate::grain::router::Router;
@@ -53,7 +53,7 @@ pub(super) struct Directory {
     leaving: watch::Sender<bool>,
     turn: AtomicUsize,
     /// Each start that this node is waiting for holds a clone.
-    starting: Mutex<OrderedMap<NodeId, Arc<()>>>,
+    starting: Mutex<BTreeMap<NodeId, Arc<()>>>,
 }
 
 impl Directory {
@@ -106,7 +106,7 @@ impl Directory {
             .map(|hosted| (hosted.grant.scope, hosted.actor.clone()))
             .collect();
         // A simulation needs a repeatable order.
-        actors.compact_sort_by_key(|(scope, _)| *scope);
+        actors.sort_by_key(|(scope, _)| *scope);
         actors.iter().for_each(|(_, actor)| actor.wake());
     }
 

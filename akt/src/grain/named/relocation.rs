@@ -1,5 +1,6 @@
 //! Finds new hosts for relocatable actors. Runs on the control log's leader.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +11,6 @@ use super::host::HostActor;
 use super::{Directory, Placement};
 use crate::actor::meter::Measure;
 use crate::base::backoff::Backoff;
-use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::cluster::MemberStatus;
@@ -95,7 +95,7 @@ impl Directory {
         let member = members.iter().find(|member| {
             member.node.addr == preferred.addr && member.status != MemberStatus::Suspected
         });
-        nodes.compact_sort_by_key(|node| member.is_none_or(|member| member.node != *node));
+        nodes.sort_by_key(|node| member.is_none_or(|member| member.node != *node));
         nodes
     }
 }
@@ -109,7 +109,7 @@ pub(in crate::grain) async fn relocate(directory: Arc<Directory>) {
         .control()
         .while_leading(|mut applied| async move {
             // Each name has its own task, so one that keeps failing does not delay the others.
-            let mut tasks = OrderedMap::<String, TaskHandle>::new();
+            let mut tasks = BTreeMap::<String, TaskHandle>::new();
             loop {
                 tasks.retain(|_, task| !task.is_over());
                 let watcher = applied.clone();

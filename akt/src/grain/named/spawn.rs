@@ -1,5 +1,6 @@
 //! Spawning an actor on a node that a placement strategy selects.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::atomic::Ordering;
@@ -13,7 +14,6 @@ use super::host::HostActor;
 use super::{Directory, actor_kind};
 use crate::actor::{ActorPath, SpawnError, TypedRef, WireProtocol};
 use crate::base::join::join_all;
-use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::{limits, time};
 use crate::cluster::MemberStatus;
 use crate::cluster::control::state::{NameSpec, Placement};
@@ -329,12 +329,10 @@ impl Directory {
                 let start = self.turn.fetch_add(1, Ordering::Relaxed) % nodes.len().max(1);
                 nodes.rotate_left(start);
             }
-            Placement::Random => {
-                nodes.compact_sort_by_cached_key(|_| self.router.system().random())
-            }
+            Placement::Random => nodes.sort_by_cached_key(|_| self.router.system().random()),
             Placement::Local => nodes.retain(|node| *node == coordinator.me),
             Placement::Node(wanted) => nodes.retain(|node| *node == wanted),
-            Placement::NameHash => nodes.compact_sort_by_key(|node| {
+            Placement::NameHash => nodes.sort_by_key(|node| {
                 xxhash_rust::xxh3::xxh3_64_with_seed(
                     name.as_bytes(),
                     crate::cluster::Placement::seed(*node),
@@ -348,17 +346,17 @@ impl Directory {
                             .map(|node| time::within(LOAD_TIMEOUT, remote.describe(node.addr))),
                     )
                     .await;
-                    let loads: OrderedMap<_, _> = reports
+                    let loads: BTreeMap<_, _> = reports
                         .into_iter()
                         .flatten()
                         .flatten()
                         .map(|info| (info.node, info.load + self.starting_on(info.node)))
                         .collect();
-                    nodes.compact_sort_by_key(|node| loads.get(node).copied().unwrap_or(u64::MAX));
+                    nodes.sort_by_key(|node| loads.get(node).copied().unwrap_or(u64::MAX));
                 }
             }
         }
-        nodes.compact_sort_by_key(|node| {
+        nodes.sort_by_key(|node| {
             find(node).is_some_and(|member| member.status == MemberStatus::Suspected)
         });
         nodes

@@ -1,10 +1,10 @@
 //! The assignment of grains to nodes, kind by kind.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::cluster::{Exclusion, Hosts, Placement, Placements, reads_markers, reads_slice_markers};
 use crate::grain::proto::Status;
 use crate::remote::{NodeId, hash_of};
@@ -19,14 +19,14 @@ pub(in crate::grain) struct Layout {
     /// The placement of every kind while a legacy node is a member.
     legacy: Option<Placement>,
     /// The stateless worker kinds that this node serves itself.
-    pub(in crate::grain) local: OrderedMap<KindId, NodeId>,
+    pub(in crate::grain) local: BTreeMap<KindId, NodeId>,
 }
 
 impl Layout {
     /// Places each kind on the nodes that are ready for it.
     pub(super) fn new(
-        participants: &OrderedMap<NodeId, &Status>,
-        exclusions: &OrderedMap<NodeId, Exclusion>,
+        participants: &BTreeMap<NodeId, &Status>,
+        exclusions: &BTreeMap<NodeId, Exclusion>,
     ) -> Self {
         let is_ready = |status: &Status| matches!(status, Status::Ready(_));
         let any_ready = participants.values().any(|status| is_ready(status));
@@ -59,14 +59,14 @@ impl Layout {
             digest: Self::digest_of(participants, exclusions),
             placements: Arc::new(placements),
             legacy: None,
-            local: OrderedMap::new(),
+            local: BTreeMap::new(),
         }
     }
 
     /// Returns the digest that [`new`](Self::new) would give a layout, without placing anything.
     pub(super) fn digest_of(
-        participants: &OrderedMap<NodeId, &Status>,
-        exclusions: &OrderedMap<NodeId, Exclusion>,
+        participants: &BTreeMap<NodeId, &Status>,
+        exclusions: &BTreeMap<NodeId, Exclusion>,
     ) -> u64 {
         // An incarnation's durable kinds never change either. Without exclusions, this is the digest
         // of version 0.1.1.
@@ -83,7 +83,7 @@ impl Layout {
         Self {
             digest: digest(members.iter().map(|node| (*node, 2))),
             placements: Arc::default(),
-            local: OrderedMap::new(),
+            local: BTreeMap::new(),
             legacy: Some(Placement::new(members.iter().copied(), me)),
         }
     }
@@ -94,7 +94,7 @@ impl Layout {
     }
 
     /// Returns every node that can own a grain.
-    pub(in crate::grain) fn nodes(&self) -> OrderedSet<NodeId> {
+    pub(in crate::grain) fn nodes(&self) -> BTreeSet<NodeId> {
         match &self.legacy {
             Some(placement) => placement.nodes().collect(),
             None => self.hosts().into_values().flatten().collect(),

@@ -5,10 +5,10 @@
 //! in one round trip.
 
 use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::base::limits::CONTEST_INTERVAL;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::cluster::Exclusion;
 use crate::grain::proto::{Layout, Status};
 use crate::remote::NodeId;
@@ -61,9 +61,9 @@ pub(in crate::grain) struct Roster {
     pub(in crate::grain) is_discarded: bool,
     down_after: Duration,
     members: Vec<NodeId>,
-    peers: OrderedMap<NodeId, Peer>,
+    peers: BTreeMap<NodeId, Peer>,
     /// The members that have stopped hosting something, possibly including this node.
-    pub(in crate::grain) exclusions: OrderedMap<NodeId, Exclusion>,
+    pub(in crate::grain) exclusions: BTreeMap<NodeId, Exclusion>,
     has_contest_ended: bool,
     /// When to report [`Contest::Ongoing`] next.
     next_contest: Duration,
@@ -86,8 +86,8 @@ impl Roster {
             is_discarded: false,
             down_after,
             members: Vec::new(),
-            peers: OrderedMap::new(),
-            exclusions: OrderedMap::new(),
+            peers: BTreeMap::new(),
+            exclusions: BTreeMap::new(),
             has_contest_ended: false,
             next_contest: Duration::ZERO,
         }
@@ -245,20 +245,20 @@ impl Roster {
     }
 
     /// Returns the hosts on this node's side of a partition, or none if it has nothing to keep.
-    pub(in crate::grain) fn side(&self) -> OrderedSet<NodeId> {
+    pub(in crate::grain) fn side(&self) -> BTreeSet<NodeId> {
         let hosts = self.hosts().into_iter();
         hosts.filter(|_| !self.is_discarded).collect()
     }
 
     /// Returns `true` if this node keeps its activations after a partition from `theirs`: its side
     /// has more hosts or, in a tie, the lowest ID.
-    pub(in crate::grain) fn outranks(&self, theirs: &OrderedSet<NodeId>) -> bool {
-        let rank = |side: &OrderedSet<NodeId>| (side.len(), side.first().copied().map(Reverse));
+    pub(in crate::grain) fn outranks(&self, theirs: &BTreeSet<NodeId>) -> bool {
+        let rank = |side: &BTreeSet<NodeId>| (side.len(), side.first().copied().map(Reverse));
         rank(&(&self.side() - theirs)) >= rank(theirs)
     }
 
     /// Returns the nodes that take part in handoffs, including this one.
-    pub(in crate::grain) fn participants(&self) -> OrderedMap<NodeId, &Status> {
+    pub(in crate::grain) fn participants(&self) -> BTreeMap<NodeId, &Status> {
         self.present()
             .filter(|(_, peer)| !peer.was_down)
             .filter_map(|(node, peer)| Some((node, peer.status.as_ref()?)))

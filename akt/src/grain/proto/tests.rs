@@ -1,11 +1,11 @@
 //! Tests of the roster, the layout and the message format.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Request, Response, Roster, Status};
-use crate::base::ordered::OrderedSet;
 use crate::cluster::{
     Placement, Placements, READS_SLICE_MARKERS, group_marker, shard_of, slice_marker, strict_kind,
     weight_marker,
@@ -40,7 +40,7 @@ fn roster(me: u16, members: &[u16]) -> Roster {
 fn owners(roster: &Roster) -> Vec<u16> {
     let layout = roster.layout();
     let owners = (0..=255).filter_map(|key| layout.owner(KIND, &[key]));
-    let ports: OrderedSet<_> = owners.map(|owner| owner.addr.port()).collect();
+    let ports: BTreeSet<_> = owners.map(|owner| owner.addr.port()).collect();
     ports.into_iter().collect()
 }
 

@@ -1,6 +1,7 @@
 //! A node's task types and attempts, and how they are drained on shutdown.
 
 use std::any::TypeId;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +16,6 @@ use super::protocol::{Job, Location};
 use super::runner::Runner;
 use super::scan;
 use crate::base::limits::TASK_RESULT_GRACE;
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::dispatch::task::TaskHandle;
 use crate::grain::service::Service;
@@ -35,7 +35,7 @@ pub(super) struct Spawned {
 pub(super) struct Registry {
     pub(super) kinds: RwLock<Vec<Arc<Kind>>>,
     /// The attempts that have yet to commit their outcome. Removing one aborts it.
-    pub(super) jobs: Mutex<OrderedMap<Job, Spawned>>,
+    pub(super) jobs: Mutex<BTreeMap<Job, Spawned>>,
     pub(super) is_stopping: watch::Sender<bool>,
     /// Set while the node runs a task that may be crashing its nodes.
     pub(super) is_isolating: watch::Sender<bool>,
@@ -43,7 +43,7 @@ pub(super) struct Registry {
 
 /// Returns the attempts of one grain's tasks with one name, whatever their types.
 pub(super) fn attempts_at<'a>(
-    jobs: &'a OrderedMap<Job, Spawned>,
+    jobs: &'a BTreeMap<Job, Spawned>,
     location: &'a Location,
 ) -> impl Iterator<Item = &'a Attempt> {
     let first = Job {

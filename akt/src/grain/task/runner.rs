@@ -18,7 +18,6 @@ use super::protocol::{
 use super::registry::{Registry, Spawned, attempts_at};
 use super::{scan, scheduler};
 use crate::base::limits::{TASK_COMMIT_TIMEOUT, TASK_SCANNED_CHECK_INTERVAL, TASK_WATCH_TIME};
-use crate::base::ordered::CompactSort;
 use crate::base::panic::discard;
 use crate::base::time;
 use crate::cluster::Cluster;
@@ -265,7 +264,7 @@ impl Runner {
             .hosts_of(owner)
             .collect();
         // This spreads the tasks, and sends a repeated offer to the same host.
-        hosts.compact_sort_by_cached_key(|host| stable_id(&format!("{} {}", host.addr, job.key)));
+        hosts.sort_by_cached_key(|host| stable_id(&format!("{} {}", host.addr, job.key)));
         for host in hosts {
             if let Ok(true) = self.ask(host.addr, TaskRequest::Offer(job.clone())).await {
                 return;

@@ -9,6 +9,7 @@
 //! round has reached it. Since all first rounds precede the second, it is the same one on every member. So
 //! the later one knows every attempt that the earlier one has started or can still start.
 
+use std::collections::BTreeMap;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,7 +29,6 @@ use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::join::join_all;
 use crate::base::limits::TASK_LOCAL_QUEUE;
-use crate::base::ordered::OrderedMap;
 use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::persistence::data::dropped::Activations;
@@ -84,7 +84,7 @@ struct Term<'a> {
     kind: &'a Arc<Kind>,
     /// Set if the type has cluster-wide limits.
     id: Option<TermId>,
-    hosts: OrderedMap<SocketAddr, Host>,
+    hosts: BTreeMap<SocketAddr, Host>,
     /// One request for each attempt that the queue counts. None is sent before it is polled.
     requests: FuturesUnordered<BoxFuture<'a, Observed>>,
     log: Option<StartLog>,
@@ -129,7 +129,7 @@ impl<'a> Term<'a> {
                 .limits
                 .is_any_set()
                 .then(|| TermId(Rng::fresh().next_u64())),
-            hosts: OrderedMap::new(),
+            hosts: BTreeMap::new(),
             requests: FuturesUnordered::new(),
             log: None,
             began: time::now(),

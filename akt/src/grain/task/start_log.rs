@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use super::limit::LimitKey;
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
-use crate::base::ordered::CompactSort;
 use crate::persistence::format::TASK_STARTS_KIND;
 use crate::persistence::journal::{bounded, millis, unavailable};
 use crate::persistence::record_kind::RecordKind;
@@ -67,7 +66,7 @@ impl StartLog {
         let entity = EntityId::new(TASK_STARTS_KIND, key);
         let mut rows = bounded(store.activate(vec![entity.clone()])).await?;
         let mut row = rows.pop().unwrap_or_default();
-        row.records.compact_sort_by(|a, b| a.name.cmp(&b.name));
+        row.records.sort_by(|a, b| a.name.cmp(&b.name));
         let mut log = Self {
             store,
             next_write: Write::new(entity, row.epoch, row.sequence),

@@ -2,10 +2,11 @@
 //!
 //! Messages are in the namespace `types`, so that one named `Error` or `Response` hides nothing from the runtime.
 
+use std::collections::BTreeMap;
+
 use super::names::{Scope, documented, pascal_case, property, quoted};
 use super::routes::{ClientKind, Mode, Route};
 use super::serde_types;
-use crate::base::ordered::OrderedMap;
 use crate::http::operation::{Input, Operation};
 use crate::wire::json::{Body, Direction, Field, Fields, NamedType, Shape, Shapes, Variant};
 
@@ -13,8 +14,8 @@ pub(super) fn write(shapes: &Shapes, kinds: &[ClientKind<'_>]) -> String {
     let mut writer = Writer {
         shapes,
         scope: Scope::default(),
-        names: OrderedMap::new(),
-        serde_names: OrderedMap::new(),
+        names: BTreeMap::new(),
+        serde_names: BTreeMap::new(),
         types: Vec::new(),
     };
     let mut scope = Scope::default();
@@ -60,9 +61,9 @@ struct MessageType {
 struct Writer<'a> {
     shapes: &'a Shapes,
     scope: Scope,
-    names: OrderedMap<MessageType, String>,
+    names: BTreeMap<MessageType, String>,
     /// The types of the messages that serde converts, by Rust name.
-    serde_names: OrderedMap<(&'static str, Direction), String>,
+    serde_names: BTreeMap<(&'static str, Direction), String>,
     types: Vec<String>,
 }
 

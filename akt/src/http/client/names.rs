@@ -1,12 +1,12 @@
 //! Turns names and doc comments into valid TypeScript.
 
-use serde_json::Value;
+use std::collections::BTreeSet;
 
-use crate::base::ordered::OrderedSet;
+use serde_json::Value;
 
 /// The names that are taken in one scope.
 #[derive(Default)]
-pub(super) struct Scope(OrderedSet<String>);
+pub(super) struct Scope(BTreeSet<String>);
 
 impl Scope {
     /// Takes `wanted`, with a number appended if it is in use.

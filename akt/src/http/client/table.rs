@@ -1,10 +1,11 @@
 //! Writes the `Schema` of `runtime.ts`, which tells the client how to convert values and when to retry.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 
 use super::routes::{ClientKind, Mode, Route};
 use super::serde_types;
-use crate::base::ordered::OrderedMap;
 use crate::http::Api;
 use crate::http::operation::{Input, KeyUse};
 use crate::wire::json::{Body, Direction, Fields, NamedType, Shape, Shapes, Variant};
@@ -68,7 +69,7 @@ struct Table<'a> {
     /// The direction of the shapes that are being written.
     direction: Direction,
     /// Maps each message to its position in `messages`.
-    positions: OrderedMap<MessageForm, usize>,
+    positions: BTreeMap<MessageForm, usize>,
     messages: Vec<Value>,
 }
 
@@ -77,7 +78,7 @@ impl<'a> Table<'a> {
         Self {
             api,
             direction: Direction::Input,
-            positions: OrderedMap::new(),
+            positions: BTreeMap::new(),
             messages: Vec::new(),
         }
     }

@@ -3,6 +3,8 @@
 mod schema;
 mod serde_schema;
 
+use std::collections::BTreeSet;
+
 use serde_json::{Map, Value, json};
 
 use self::schema::{Schemas, described, integer_text};
@@ -13,7 +15,6 @@ use super::problem::{Class, PROBLEM_JSON};
 use super::query::parameter_shape;
 use super::request::{IDEMPOTENCY_KEY, LAST_EVENT_ID_HEADER};
 use crate::base::limits::{GRAIN_KEY_BYTES, HTTP_IDEMPOTENCY_KEY_BYTES};
-use crate::base::ordered::OrderedSet;
 use crate::wire::json::{Direction, Field, Integer, Shape};
 
 type Object = Map<String, Value>;
@@ -276,7 +277,7 @@ impl Writer<'_> {
     /// Adds a response for each status that the handler's error can have.
     fn add_handler_errors(&mut self, error: &Shape, responses: &mut Object) {
         let variants = self.api.shapes.variants(error).iter();
-        let mut statuses: OrderedSet<_> = variants
+        let mut statuses: BTreeSet<_> = variants
             .map(|variant| Class::of_variant(variant).status)
             .collect();
         if statuses.is_empty() {

@@ -1,9 +1,10 @@
 //! JSON Schemas for shapes. They state the ranges that the server checks.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 
 use super::{Object, serde_schema};
-use crate::base::ordered::OrderedMap;
 use crate::wire::json::{
     Body, Direction, Field, Fields, Integer, NamedType, SAFE_INTEGER, Shape, Shapes, Variant,
 };
@@ -18,9 +19,9 @@ const F32_OVERFLOW: f64 = 3.402_823_567_797_336_6e38;
 /// a number, and a response may have fields that a later version adds.
 pub(super) struct Schemas<'a> {
     shapes: &'a Shapes,
-    names: OrderedMap<(usize, Direction), String>,
+    names: BTreeMap<(usize, Direction), String>,
     /// The schemas of the messages that serde converts, by Rust name.
-    serde_names: OrderedMap<(&'static str, Direction), String>,
+    serde_names: BTreeMap<(&'static str, Direction), String>,
     components: Object,
 }
 
@@ -40,8 +41,8 @@ impl<'a> Schemas<'a> {
         });
         Self {
             shapes,
-            names: OrderedMap::new(),
-            serde_names: OrderedMap::new(),
+            names: BTreeMap::new(),
+            serde_names: BTreeMap::new(),
             components: Object::from_iter([(PROBLEM.to_owned(), problem)]),
         }
     }

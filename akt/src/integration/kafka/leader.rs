@@ -4,7 +4,7 @@
 //! and says in its response how long it will ignore the connection. The task waits that long before
 //! the next request, so that a throttled request never times out and is never repeated.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use rskafka::protocol::error::Error as ErrorCode;
@@ -19,7 +19,6 @@ use rskafka::protocol::record::{
 use tokio::sync::{mpsc, oneshot};
 
 use super::connector::{Channel, Connector};
-use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::integration::client::broker::{in_time, unavailable};
@@ -56,7 +55,7 @@ struct Pending {
 }
 
 /// The messages of one request, by partition.
-type Batches = OrderedMap<i32, Vec<Pending>>;
+type Batches = BTreeMap<i32, Vec<Pending>>;
 
 struct Writer {
     connector: Connector,

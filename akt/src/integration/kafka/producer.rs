@@ -1,5 +1,6 @@
 //! Routes each message to the leader of its partition.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::select_ok;
@@ -11,7 +12,6 @@ use rskafka::protocol::primitives::{Boolean, String_};
 use super::KafkaConfig;
 use super::connector::Connector;
 use super::leader::Leader;
-use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::integration::client::broker::{in_time, unavailable};
 use crate::integration::client::check_no_credentials;
 use crate::projection::{BoxError, BrokerMessage, PublishError};
@@ -59,7 +59,7 @@ impl Producer {
             Some(error) => Err(format!("the topic {name:?} is not available: {error}"))?,
             None => {}
         }
-        let mut leaders = OrderedMap::new();
+        let mut leaders = BTreeMap::new();
         let mut partitions = Vec::new();
         for partition in &topic.partitions {
             let mut brokers = metadata.brokers.iter();
@@ -75,7 +75,7 @@ impl Producer {
                 leader,
             });
         }
-        partitions.compact_sort_by_key(|partition| partition.id);
+        partitions.sort_by_key(|partition| partition.id);
         Ok(Self { partitions })
     }
 

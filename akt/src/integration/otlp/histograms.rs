@@ -15,7 +15,6 @@ use opentelemetry_proto::tonic::metrics::v1::{
 };
 use prost::{DecodeError, Message};
 
-use crate::base::ordered::CompactSort;
 use crate::telemetry::{Kind, catalog};
 
 /// The attribute that holds a bucket's inclusive upper bound.
@@ -96,7 +95,7 @@ fn bucket(mut point: NumberDataPoint) -> Option<Bucket> {
 }
 
 fn data_point(mut buckets: Vec<Bucket>, sum: Option<f64>) -> Option<HistogramDataPoint> {
-    buckets.compact_sort_by(|a, b| a.bound.total_cmp(&b.bound));
+    buckets.sort_by(|a, b| a.bound.total_cmp(&b.bound));
     // Unlike in Prometheus, a bucket excludes the lower ones, and the infinite bound is implied.
     let mut below = 0;
     let mut bucket_counts = Vec::new();

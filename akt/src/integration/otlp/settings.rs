@@ -3,6 +3,7 @@
 //! As the specification requires, names of options are case-insensitive, and an invalid value is
 //! ignored with a warning.
 
+use std::collections::BTreeSet;
 use std::env;
 use std::io::Write;
 use std::sync::LazyLock;
@@ -18,7 +19,6 @@ use tracing::dispatcher;
 use tracing::subscriber::NoSubscriber;
 
 use super::OtlpError;
-use crate::base::ordered::OrderedSet;
 use crate::base::rng::Rng;
 use crate::integration::Tls;
 
@@ -69,7 +69,7 @@ impl Variable {
 
 /// Logs each message once, although both signals and all systems read the same variables.
 fn warn(message: String) {
-    static LOGGED: Mutex<OrderedSet<String>> = Mutex::new(OrderedSet::new());
+    static LOGGED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if !LOGGED.lock().insert(message.clone()) {
         return;
     }

@@ -1,8 +1,9 @@
 //! The rows of projections' own tables, whose columns are known only at run time.
 
+use std::collections::BTreeSet;
+
 use super::BackupError;
 use super::tables::Row;
-use crate::base::ordered::OrderedSet;
 use crate::persistence::store::manifest::{Manifest, quote, quote_table};
 use crate::persistence::{StoreError, StoreErrorKind};
 
@@ -33,7 +34,7 @@ pub(in crate::persistence) fn current(rows: &[Row], projections: &[String]) -> V
 }
 
 /// Returns each table once, since projections may share one.
-pub(in crate::persistence) fn table_names(manifests: &[Manifest]) -> OrderedSet<String> {
+pub(in crate::persistence) fn table_names(manifests: &[Manifest]) -> BTreeSet<String> {
     let names = manifests.iter().flat_map(|manifest| &manifest.tables);
     names.cloned().collect()
 }

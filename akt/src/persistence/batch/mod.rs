@@ -10,7 +10,7 @@
 mod schedule;
 
 use std::collections::hash_map::Entry;
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,6 @@ use super::store::{DueBy, EntityId, RecordId, Store, StoreFuture, Write};
 use super::{StoreError, StoreErrorKind};
 use crate::actor::admission::{Admission, Stall};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_RETRY, STORE_TIMEOUT};
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant, Pulse};
 use crate::dispatch::{Handle, Linger, LingerLimit, task};
@@ -400,7 +399,7 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
         if batch.iter().all(|request| group_of(request) == 0) {
             return vec![batch];
         }
-        let mut groups = OrderedMap::<u64, Vec<_>>::new();
+        let mut groups = BTreeMap::<u64, Vec<_>>::new();
         for request in batch {
             groups.entry(group_of(&request)).or_default().push(request);
         }
@@ -478,7 +477,7 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
             let Some(batch) = self.state.lock().aside.take() else {
                 return;
             };
-            let mut ended: OrderedSet<_> =
+            let mut ended: BTreeSet<_> =
                 batch.iter().map(|request| request.entity.clone()).collect();
             let result = self.attempt(batch).await;
             for request in result.as_ref().err().into_iter().flatten() {

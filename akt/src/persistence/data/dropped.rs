@@ -13,7 +13,6 @@ use super::schema::removal::DeclaredFields;
 use super::{DataError, StoredEntity, read};
 use crate::actor::StoredSchema;
 use crate::base::limits::{DROPPED_FIELDS_ATTEMPTS, DROPPED_FIELDS_PAUSE_FACTOR};
-use crate::base::ordered::CompactSort;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::collections::{mark_if_in_use, prefixes_in};
@@ -104,7 +103,7 @@ fn dropped_in(root: WireType) -> Vec<String> {
 pub(crate) fn dropped_fields(schema: &StoredSchema) -> Vec<String> {
     let mut names = qualified("Self", &schema.dropped);
     names.extend(schema.types.iter().flat_map(|(_, ty)| dropped_in(*ty)));
-    names.compact_sort();
+    names.sort();
     names.dedup();
     names
 }

@@ -10,6 +10,7 @@
 //!
 //! Only the empty row tells a new subscriber that the grain was deleted, so each load restarts its lifetime.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -18,7 +19,6 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 use super::deletion::RETIRED_UNTIL;
 use super::{DataError, StoredEntity, StoredKind, read};
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
-use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::persistence::format::{self, ERASED_EPOCH, SWEEP_KIND as KIND};
@@ -222,7 +222,7 @@ impl StoredKind {
         let ids = ids.collect();
         let notes = read(self.indexed().await?.find(ids)).await?;
         let notes = notes.into_iter().map(|note| (note.name, note.data));
-        let notes: OrderedMap<_, _> = notes.collect();
+        let notes: BTreeMap<_, _> = notes.collect();
         let is_written = |row: &&ListedEntity| {
             let note = notes
                 .get(&note_name(&row.key))
@@ -287,9 +287,9 @@ impl StoredKind {
     }
 
     /// Returns the latest writes that did not change these entities, by key.
-    async fn unchanged(&self, keys: Vec<Bytes>) -> Result<OrderedMap<Bytes, Unchanged>, DataError> {
+    async fn unchanged(&self, keys: Vec<Bytes>) -> Result<BTreeMap<Bytes, Unchanged>, DataError> {
         if keys.is_empty() {
-            return Ok(OrderedMap::new());
+            return Ok(BTreeMap::new());
         }
         let ids = keys
             .into_iter()

@@ -1,5 +1,7 @@
 //! The schema check of indexes. A complete index must match the code, and any other must be buildable.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 
 use super::index_comparison::{IndexComparison, Verdict};
@@ -8,7 +10,6 @@ use super::{DataError, StoredKind};
 use crate::actor::StoreError;
 use crate::base::identity::Identity;
 use crate::base::limits::{INDEX_CHECK_BYTES, INDEX_PROBLEMS};
-use crate::base::ordered::OrderedMap;
 use crate::persistence::index::IndexSpec;
 use crate::persistence::store::ListedEntity;
 
@@ -115,7 +116,7 @@ impl StoredKind {
 
 /// The key that has each value. If they do not all fit, each pass over the grains covers one range of hashes.
 struct Holders {
-    keys: OrderedMap<Identity, Bytes>,
+    keys: BTreeMap<Identity, Bytes>,
     bytes: usize,
     capacity: usize,
     start: Identity,
@@ -129,7 +130,7 @@ impl Holders {
 
     fn new(capacity: usize) -> Self {
         Self {
-            keys: OrderedMap::new(),
+            keys: BTreeMap::new(),
             bytes: 0,
             capacity,
             start: Identity(0),

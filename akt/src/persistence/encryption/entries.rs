@@ -1,8 +1,9 @@
 //! The encrypted store's operations on ranges of records.
 
+use std::collections::BTreeSet;
+
 use super::indexed::decrypt_with;
 use super::store::{EPOCH_BITS, Encrypted, key_of};
-use crate::base::ordered::OrderedSet;
 use crate::persistence::generations::entry_store;
 use crate::persistence::store::{EntryStore, RangeRemoval, RecordPage, RecordRange, StoreFuture};
 
@@ -12,7 +13,7 @@ impl EntryStore for Encrypted {
             let entity = range.entity.clone();
             let mut page = entry_store(&*self.inner)?.range(range).await?;
             // The key is read second, so the epoch shows any erasure that has affected the page.
-            let owners = OrderedSet::from([entity.clone()]);
+            let owners = BTreeSet::from([entity.clone()]);
             let keys = self.encryption.load(&owners).await?;
             if page.epoch > 0
                 && let Ok(key) = key_of(&keys, &entity)

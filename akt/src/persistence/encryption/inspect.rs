@@ -1,12 +1,11 @@
 //! The encrypted store's reads for operators.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use bytes::Bytes;
 
 use super::cipher::Place;
 use super::store::{EPOCH_BITS, Encrypted, GENERATION, Reader, or_reason, stored_generation};
-use crate::base::ordered::OrderedSet;
 use crate::persistence::StoreError;
 use crate::persistence::journal::{indexed, inspectable};
 use crate::persistence::store::{
@@ -70,7 +69,7 @@ impl InspectableStore for Encrypted {
             let Some(state) = &found.snapshot.state else {
                 return Ok(Some(found));
             };
-            let entities = OrderedSet::from([entity.clone()]);
+            let entities = BTreeSet::from([entity.clone()]);
             let reader = Reader::new(&self.encryption.load(&entities).await?, entity);
             let is_damaged = state.is_empty();
             let state = or_reason(reader.decrypt(Place::State(found.snapshot.event), state));

@@ -3,12 +3,13 @@
 //! An entity that has an encrypted state, event or pending call but no key gets none, except in a repair.
 //! A new key would hide the loss, and keep the right key from being saved again.
 
+use std::collections::BTreeSet;
+
 use super::cipher::is_encrypted;
 use super::keyring::Keys;
 use super::store::{Encrypted, MISSING_KEY};
 use crate::base::join::try_join_all;
 use crate::base::limits::{STORE_PAGE, STORE_TIMEOUT};
-use crate::base::ordered::OrderedSet;
 use crate::base::time;
 use crate::persistence::StoreError;
 use crate::persistence::format::is_internal_kind;
@@ -20,7 +21,7 @@ const CONCURRENT_READS: usize = 16;
 const ALWAYS: u64 = i64::MAX.cast_unsigned();
 
 impl Encrypted {
-    async fn load_keys(&self, entities: &OrderedSet<EntityId>) -> Result<Keys, StoreError> {
+    async fn load_keys(&self, entities: &BTreeSet<EntityId>) -> Result<Keys, StoreError> {
         let keys = self.encryption.load(entities).await;
         if keys.as_ref().is_err_and(|it| it.as_partial().is_some()) {
             *self.key_outage.lock() = Some(time::now());
@@ -61,7 +62,7 @@ impl Encrypted {
     pub(super) async fn recipients_without_keys(
         &self,
         entities: Vec<&EntityId>,
-    ) -> Result<OrderedSet<EntityId>, StoreError> {
+    ) -> Result<BTreeSet<EntityId>, StoreError> {
         let mut recipients = self.with_encrypted_calls(entities).await?;
         // The keys are read second, because a sender saves the key before it commits the call.
         let keys = self.load_keys(&recipients).await?;
@@ -74,11 +75,11 @@ impl Encrypted {
     async fn with_encrypted_calls(
         &self,
         mut entities: Vec<&EntityId>,
-    ) -> Result<OrderedSet<EntityId>, StoreError> {
+    ) -> Result<BTreeSet<EntityId>, StoreError> {
         // All grains of a kind write records to akt's own entities, so refusing those a key would block
         // healthy grains. The records are not calls, and their names say what they are about.
         entities.retain(|entity| !is_internal_kind(&entity.kind));
-        let mut encrypted = OrderedSet::new();
+        let mut encrypted = BTreeSet::new();
         let store = self.inner.indexed().filter(|_| !entities.is_empty());
         if let Some(store) = store {
             // One read settles all entities but those whose oldest calls predate the encryption.
@@ -88,7 +89,7 @@ impl Encrypted {
             };
             let queries = entities.iter().map(query).collect();
             let pages = store.due_pages(queries, PageLimit::of_count(1)).await?;
-            let mut plaintext = OrderedSet::new();
+            let mut plaintext = BTreeSet::new();
             for call in pages.into_iter().flat_map(|page| page.records) {
                 if is_encrypted(&call.data) {
                     encrypted.insert(call.entity);
@@ -141,13 +142,13 @@ impl Encrypted {
         &self,
         writes: impl IntoIterator<Item = &'a Write> + Clone,
     ) -> Result<Keys, StoreError> {
-        let needed: OrderedSet<_> = writes
+        let needed: BTreeSet<_> = writes
             .clone()
             .into_iter()
             .flat_map(key_owners)
             .cloned()
             .collect();
-        let mut repaired = OrderedSet::new();
+        let mut repaired = BTreeSet::new();
         for write in writes.clone().into_iter().filter(|write| is_repair(write)) {
             repaired.insert(write.entity.clone());
         }
@@ -169,8 +170,8 @@ impl Encrypted {
     /// Returns the keys of `entities`, without those that were lost.
     async fn keys_to_write(
         &self,
-        mut entities: OrderedSet<EntityId>,
-        repaired: OrderedSet<EntityId>,
+        mut entities: BTreeSet<EntityId>,
+        repaired: BTreeSet<EntityId>,
     ) -> Result<Keys, StoreError> {
         let mut keys = self.encryption.load(&entities).await?;
         entities.retain(|entity| !keys.contains_key(entity));

@@ -1,12 +1,12 @@
 //! The [`KeyStore`] trait, and its implementation in memory.
 
+use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::base::ordered::OrderedMap;
 use crate::persistence::store::{EntityId, StoreFuture};
 
 /// A table of wrapped data keys, one per entity.
@@ -44,7 +44,7 @@ pub struct StoredKey {
 
 /// A key store for tests, which keeps its keys in memory. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub struct MemoryKeyStore(Arc<Mutex<OrderedMap<EntityId, StoredKey>>>);
+pub struct MemoryKeyStore(Arc<Mutex<BTreeMap<EntityId, StoredKey>>>);
 
 impl MemoryKeyStore {
     /// Creates an empty key store.

@@ -3,12 +3,11 @@
 //! Every change saves the revision after the one that it read, so of two concurrent changes only
 //! one takes effect. In particular, a rotation cannot restore a key that was just destroyed.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use super::cipher::{DataKey, KeyHeader};
 use super::{Encryption, StoredKey};
 use crate::base::limits::{ERASURES_MAX, STORE_BATCH};
-use crate::base::ordered::OrderedSet;
 use crate::persistence::format::rejected;
 use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::store::EntityId;
@@ -53,7 +52,7 @@ impl Encryption {
     }
 
     /// Reads the keys of those `entities` that have one.
-    pub(super) async fn load(&self, entities: &OrderedSet<EntityId>) -> Result<Keys, StoreError> {
+    pub(super) async fn load(&self, entities: &BTreeSet<EntityId>) -> Result<Keys, StoreError> {
         if entities.is_empty() {
             return Ok(Keys::new());
         }
@@ -65,7 +64,7 @@ impl Encryption {
     #[cfg(feature = "cluster")]
     pub(super) async fn load_or_create(
         &self,
-        entities: OrderedSet<EntityId>,
+        entities: BTreeSet<EntityId>,
     ) -> Result<Keys, StoreError> {
         let keys = self.load(&entities).await?;
         self.create_missing(entities, keys).await
@@ -73,7 +72,7 @@ impl Encryption {
 
     pub(super) async fn create_missing(
         &self,
-        mut entities: OrderedSet<EntityId>,
+        mut entities: BTreeSet<EntityId>,
         mut keys: Keys,
     ) -> Result<Keys, StoreError> {
         entities.retain(|entity| !keys.contains_key(entity));

@@ -1,6 +1,6 @@
 //! Moves data keys and edits encrypted values, for a [`KindRename`](crate::persistence::KindRename).
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use bytes::Bytes;
 
@@ -9,7 +9,6 @@ use super::keyring::Keys;
 use super::store::Reader;
 use super::{Encryption, StoredKey};
 use crate::base::limits::STORE_PAGE;
-use crate::base::ordered::{CompactSort, OrderedSet};
 use crate::persistence::format::KEYED_BY_KIND;
 use crate::persistence::journal::bounded;
 use crate::persistence::store::EntityId;
@@ -90,7 +89,7 @@ impl Encryption {
     /// Fails if a key cannot be unwrapped, since a node with another master key may still use it.
     pub(in crate::persistence) async fn editor(
         &self,
-        entities: OrderedSet<EntityId>,
+        entities: BTreeSet<EntityId>,
     ) -> Result<Editor, StoreError> {
         let keys = bounded(self.load(&entities)).await?;
         for (entity, key) in &keys {
@@ -179,7 +178,7 @@ impl Encryption {
         if rows.is_empty() {
             return Ok(());
         }
-        rows.compact_sort_by(|a, b| a.entity.cmp(&b.entity));
+        rows.sort_by(|a, b| a.entity.cmp(&b.entity));
         bounded(self.keys.save(rows)).await
     }
 }

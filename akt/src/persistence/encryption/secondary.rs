@@ -3,13 +3,13 @@
 //! The HMAC key is derived from the data key of the store's marker, so rotating the master key changes
 //! no hash. A hash also covers its kind and index, so equal values in different indexes look unrelated.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ring::hmac;
 
 use super::store::{EPOCH_BITS, Encrypted, key_of};
-use crate::base::ordered::{CompactSort, OrderedSet};
 use crate::persistence::index::hashed_name;
 use crate::persistence::store::{
     EntityId, FillOutcome, IndexChange, IndexFill, IndexId, IndexRow, IndexScan, ScannedIndex,
@@ -54,7 +54,7 @@ impl Encrypted {
     /// Deletes the data of the entities in `rows` whose keys were destroyed, and returns `true` if there
     /// were any. A restore or an interrupted erasure leaves such entries behind.
     async fn finish_erasures(&self, kind: &str, rows: &[IndexRow]) -> Result<bool, StoreError> {
-        let entities: OrderedSet<_> = rows
+        let entities: BTreeSet<_> = rows
             .iter()
             .map(|row| EntityId::new(kind, row.key.clone()))
             .collect();
@@ -96,7 +96,7 @@ impl SecondaryIndexStore for Encrypted {
             for index in &mut indexes {
                 index.name = convert_name(&index.name);
             }
-            indexes.compact_sort_by(|a, b| a.name.cmp(&b.name));
+            indexes.sort_by(|a, b| a.name.cmp(&b.name));
             Ok(indexes)
         })
     }

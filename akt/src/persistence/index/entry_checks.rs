@@ -5,6 +5,7 @@
 
 #![cfg_attr(not(feature = "cluster"), allow(dead_code))]
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,13 +13,12 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::base::limits::{INDEX_CHECK_PERIOD, INDEX_CHECKS_PER_SECOND};
-use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::persistence::store::IndexId;
 use crate::system::ActorSystem;
 
 #[derive(Default)]
-struct ByIndex(Mutex<OrderedMap<IndexId, Arc<EntryChecks>>>);
+struct ByIndex(Mutex<BTreeMap<IndexId, Arc<EntryChecks>>>);
 
 /// The lookups of one node in one index.
 #[derive(Default)]

@@ -3,6 +3,7 @@
 mod claims;
 mod entry_checks;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -21,7 +22,6 @@ use super::store::{
 };
 use super::{DurableOptions, OrderedKey, StoreError, StoreErrorKind};
 use crate::actor::StoredState;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::panic::{catch, discard};
 use crate::system::ActorSystem;
 
@@ -167,7 +167,7 @@ impl DurableOptions {
 
 /// The kinds whose optional indexes are known to exist in the store.
 #[derive(Default)]
-struct OptionalIndexes(Mutex<OrderedSet<String>>);
+struct OptionalIndexes(Mutex<BTreeSet<String>>);
 
 /// Makes this node's activations maintain the optional indexes of `kind`. Until then they omit them,
 /// because a store that could not create its index tables would look for them in each commit.
@@ -182,7 +182,7 @@ pub(super) fn maintains_optional(system: &ActorSystem, kind: &str) -> bool {
 }
 
 #[derive(Default)]
-struct BuildRequests(Mutex<OrderedMap<IndexId, Arc<Notify>>>);
+struct BuildRequests(Mutex<BTreeMap<IndexId, Arc<Notify>>>);
 
 /// Returns the signal that makes this node check an index, and build it if it is incomplete.
 pub(crate) fn build_request(system: &ActorSystem, index: IndexId) -> Arc<Notify> {

@@ -2,13 +2,11 @@
 //!
 //! A layout lists the scalars of a key, as in `Open=1|Held=2, u16`. It is stored, and must never change.
 
-use crate::base::ordered::CompactSort;
-
 pub(super) const SEPARATOR: &str = ", ";
 
 /// Returns the layout of an enum with these discriminants and names.
 pub fn enum_key_layout(variants: &mut [(i128, &str)]) -> String {
-    variants.compact_sort();
+    variants.sort();
     let variants = variants
         .iter()
         .map(|(number, name)| format!("{name}={number}"));

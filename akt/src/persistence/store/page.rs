@@ -1,8 +1,9 @@
 //! Reads that are limited by size as well as by count.
 
+use std::collections::BTreeMap;
+
 use super::{DueBy, Record};
 use crate::base::limits::{STORE_PAGE, STORE_PAGE_BYTES};
-use crate::base::ordered::OrderedMap;
 
 /// The limits of one read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,7 +60,7 @@ pub struct DuePage {
 impl DuePage {
     /// Groups the records that were read with `limit` into one page for each query.
     pub(super) fn split(records: Vec<Record>, queries: &[DueBy], limit: PageLimit) -> Vec<Self> {
-        let mut found = OrderedMap::<_, Vec<_>>::new();
+        let mut found = BTreeMap::<_, Vec<_>>::new();
         for record in records {
             found.entry(record.entity.clone()).or_default().push(record);
         }

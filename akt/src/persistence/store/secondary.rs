@@ -1,12 +1,12 @@
 //! The [`SecondaryIndexStore`] trait, which finds entities by value.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
 use super::{StoreFuture, Write};
-use crate::base::ordered::OrderedSet;
 
 /// The longest indexed value. Together with a key, it fits an entry of a PostgreSQL B-tree.
 pub(crate) const INDEX_VALUE_BYTES: usize = 1024;
@@ -328,7 +328,7 @@ pub(super) fn may_claim<E>(
     is_complete: impl Fn(Claim<'_>) -> Result<bool, E>,
     holder: impl Fn(Claim<'_>) -> Result<Option<Bytes>, E>,
 ) -> Result<bool, E> {
-    let mut seen = OrderedSet::new();
+    let mut seen = BTreeSet::new();
     for claim in writes.iter().flat_map(Write::unique_claims) {
         let is_released = |key: Bytes| {
             writes

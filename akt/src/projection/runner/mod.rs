@@ -17,6 +17,7 @@ mod ownership;
 mod retry;
 mod versions;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -35,7 +36,6 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{
     PROJECTION_BACKOFF_MIN, PROJECTION_BATCH, PROJECTION_ERROR_BYTES, PROJECTION_STORE_BACKOFF_MAX,
 };
-use crate::base::ordered::OrderedMap;
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
@@ -65,10 +65,10 @@ pub(super) struct Runner {
     /// Changes when this node has changed a projection's record, or is shutting down.
     signal: watch::Receiver<()>,
     /// Since when each runner in the record has not been a member.
-    absent: OrderedMap<String, Instant>,
+    absent: BTreeMap<String, Instant>,
     /// Set while the setup waits for a version pin. From this time on, an older version may be pinned.
     pin_deadline: Option<Instant>,
-    retries: OrderedMap<u16, Retry>,
+    retries: BTreeMap<u16, Retry>,
     /// The last error, until it is in the record.
     error: Option<StoredError>,
     /// The last handled event of each page of a batch whose commit failed. The store may have lost them.
@@ -99,9 +99,9 @@ impl Runner {
             was_suspended: true,
             heads,
             signal,
-            absent: OrderedMap::new(),
+            absent: BTreeMap::new(),
             pin_deadline: None,
-            retries: OrderedMap::new(),
+            retries: BTreeMap::new(),
             error: None,
             unconfirmed: Vec::new(),
             prefetched: Vec::new(),

@@ -4,10 +4,10 @@
 //! runners, so slices are assigned by the same rule in every release.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Runner;
-use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::base::time;
 use crate::cluster::Member;
 use crate::persistence::journal::{bounded, unix_millis};
@@ -29,13 +29,13 @@ fn version(member: &Member) -> AppVersion {
 /// Returns the members' versions, newest first. Versions have no order of their own, so the newest is
 /// the one whose oldest member started last.
 fn deployed_versions(members: &[Member]) -> Vec<AppVersion> {
-    let mut deployed = OrderedMap::<AppVersion, u64>::new();
+    let mut deployed = BTreeMap::<AppVersion, u64>::new();
     for member in members {
         let since = deployed.entry(version(member)).or_insert(u64::MAX);
         *since = member.node.incarnation.min(*since);
     }
     let mut versions: Vec<_> = deployed.keys().copied().collect();
-    versions.compact_sort_by_key(|version| Reverse(deployed.get(version).copied()));
+    versions.sort_by_key(|version| Reverse(deployed.get(version).copied()));
     versions
 }
 

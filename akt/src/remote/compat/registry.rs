@@ -1,12 +1,12 @@
 //! The registry of protocols that this node serves or has looked up.
 
+use std::collections::BTreeMap;
 use std::iter;
 
 use parking_lot::RwLock;
 
 use crate::actor::MethodInfo;
 use crate::base::limits;
-use crate::base::ordered::OrderedMap;
 use crate::remote::proto::protocols::{Announced, Method, fingerprint};
 use crate::wire::stable_id;
 
@@ -30,7 +30,7 @@ impl Known {
 /// An append-only registry of protocol versions.
 #[derive(Debug, Default)]
 pub(crate) struct Protocols {
-    known: RwLock<OrderedMap<u64, Known>>,
+    known: RwLock<BTreeMap<u64, Known>>,
 }
 
 impl Protocols {

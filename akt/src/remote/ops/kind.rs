@@ -1,5 +1,6 @@
 //! The actor kinds that other nodes can spawn on this one.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -13,7 +14,6 @@ use crate::actor::TypedRef;
 use crate::actor::WireProtocol;
 use crate::actor::cell::SystemMessage;
 use crate::actor::{Actor, AnyRef, Ctx, Factory, RemoteYes, Spawn, SpawnError};
-use crate::base::ordered::OrderedMap;
 use crate::remote::Remote;
 use crate::remote::ops::OperationError;
 use crate::system::ActorSystem;
@@ -98,7 +98,7 @@ type Start = dyn Fn(&Remote, Option<&mut Ctx>, Option<String>, &[u8]) -> Result<
     + Sync;
 
 #[derive(Default)]
-pub(in crate::remote) struct Kinds(Mutex<OrderedMap<&'static str, Arc<Start>>>);
+pub(in crate::remote) struct Kinds(Mutex<BTreeMap<&'static str, Arc<Start>>>);
 
 impl Kinds {
     pub(super) fn names(&self) -> Vec<String> {

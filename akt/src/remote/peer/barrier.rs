@@ -4,13 +4,13 @@
 //! client holds new calls in its lanes until each member has read the earlier ones, and has
 //! confirmed that those it forwarded have arrived.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::join_all;
 
-use crate::base::ordered::OrderedSet;
 use crate::remote::node_id::is_client;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::{Header, Kind};
@@ -63,7 +63,7 @@ impl Remote {
     /// may exist at a time.
     pub(crate) fn barrier<R: Request + Default>(
         &self,
-        members: &OrderedSet<SocketAddr>,
+        members: &BTreeSet<SocketAddr>,
     ) -> impl Future<Output = ()> + Send + use<R> {
         let mut holds = Vec::new();
         let mut confirmations = Vec::new();

@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 use dashmap::DashMap;
 
 use crate::base::limits;
-use crate::base::ordered::CompactSort;
 use crate::remote::peer::Peer;
 
 /// The peers of one node.
@@ -34,7 +33,7 @@ impl Peers {
         let known = self.known.iter();
         let mut all: Vec<_> = known.map(|peer| (*peer.key(), Arc::clone(&peer))).collect();
         // A simulation needs a repeatable order.
-        all.compact_sort_by_key(|(addr, _)| *addr);
+        all.sort_by_key(|(addr, _)| *addr);
         all.into_iter().map(|(_, peer)| peer).collect()
     }
 

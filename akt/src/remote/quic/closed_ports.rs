@@ -1,15 +1,15 @@
 //! Records the addresses whose hosts have refused a packet of an established connection.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use parking_lot::Mutex;
 
 use crate::base::limits;
-use crate::base::ordered::OrderedSet;
 
 /// By the address at which quinn knows the peer.
 #[derive(Debug, Default)]
-pub(crate) struct ClosedPorts(Mutex<OrderedSet<SocketAddr>>);
+pub(crate) struct ClosedPorts(Mutex<BTreeSet<SocketAddr>>);
 
 impl ClosedPorts {
     pub(crate) fn insert(&self, addr: SocketAddr) {

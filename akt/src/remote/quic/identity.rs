@@ -24,7 +24,6 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{CipherSuite, RootCertStore, SignatureScheme};
 
-use crate::base::ordered::CompactSort;
 use crate::remote::PeerCertificate;
 
 /// The name that the certificate of every node carries, unless [`Identity::server_name`] says
@@ -414,7 +413,7 @@ fn provider() -> Arc<CryptoProvider> {
     // AES-128 is faster than rustls's first choice, and as strong as the key exchange.
     provider
         .cipher_suites
-        .compact_sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
+        .sort_by_key(|suite| suite.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
     Arc::new(provider)
 }
 

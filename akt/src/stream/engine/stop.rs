@@ -7,13 +7,13 @@
 //! So must a stream whose source another stream has stopped. A fan-out marks the end of its queues if a
 //! request has ended its source, and each task that reads up to such an end passes the mark on.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::task::{Context, Poll};
 
 use futures_util::task::AtomicWaker;
 
-use crate::base::ordered::OrderedMap;
 use crate::stream::engine::operator::{Cooperative, Input, Next, Operator};
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::source::{Elements, Links};
@@ -83,7 +83,7 @@ impl StopSignal {
 
 /// A set of signals, keyed by address because the branches of a fan-out can rejoin.
 #[derive(Clone, Default)]
-pub(crate) struct StopSignals(OrderedMap<usize, Arc<StopSignal>>);
+pub(crate) struct StopSignals(BTreeMap<usize, Arc<StopSignal>>);
 
 impl StopSignals {
     pub(crate) fn extend(&mut self, other: Self) {

@@ -1,6 +1,6 @@
 //! Substreams by key. One task routes the elements to a queue per key, and the flows read those.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::future::{poll_fn, ready};
 use std::hash::Hash;
 use std::sync::{Arc, OnceLock};
@@ -10,7 +10,6 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 
 use crate::base::limits::STREAM_ENDED_KEYS;
-use crate::base::ordered::OrderedMap;
 use crate::stream::engine::operator::Cooperative;
 use crate::stream::engine::producer::with_output;
 use crate::stream::engine::queue::{Capacity, Receiver, Routed, Sender, queue};
@@ -94,7 +93,7 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     ) -> Source<(K, Receiver<T>)> {
         let keyed = self.map(move |element| (key(&element), element)).boxed();
         let groups = Groups {
-            open: OrderedMap::new(),
+            open: BTreeMap::new(),
             numbers: HashMap::new(),
             next_number: 0,
             max_keys,
@@ -133,7 +132,7 @@ impl InputFailure {
 
 struct Groups<K, T> {
     /// Numbered, so that substreams end in a reproducible order. Some may have ended.
-    open: OrderedMap<u64, (K, Sender<T>)>,
+    open: BTreeMap<u64, (K, Sender<T>)>,
     numbers: HashMap<K, u64>,
     next_number: u64,
     max_keys: usize,

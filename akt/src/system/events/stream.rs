@@ -7,7 +7,6 @@ use std::sync::Arc;
 use dashmap::DashMap;
 
 use crate::actor::Recipient;
-use crate::base::ordered::CompactSort;
 use crate::base::sync::wide::{AtomicBool, AtomicUsize, Ordering};
 use crate::dispatch::task;
 use crate::system::events::channel::{ActorSubscription, Channel};
@@ -164,7 +163,7 @@ impl EventStream {
             .map(|entry| (*entry.key(), Arc::clone(entry.value())))
             .collect();
         // Closing wakes subscribers, so use a deterministic order.
-        channels.compact_sort_by_key(|(of, _)| *of);
+        channels.sort_by_key(|(of, _)| *of);
         for (_, channel) in channels {
             channel.close();
         }

@@ -6,7 +6,6 @@ use dashmap::DashMap;
 use dashmap::mapref::entry::Entry as Place;
 
 use super::schedule::Entry;
-use crate::base::ordered::CompactSort;
 use crate::base::sync::wide::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use crate::base::time::WallClock;
 use crate::system::scheduler::ScheduleError;
@@ -115,7 +114,7 @@ impl Schedules {
             .iter()
             .map(|entry| Arc::clone(entry.value()))
             .collect();
-        all.compact_sort_by_key(|entry| entry.id);
+        all.sort_by_key(|entry| entry.id);
         all
     }
 }

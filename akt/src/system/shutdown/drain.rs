@@ -9,13 +9,14 @@
 //! an earlier round are busy again, they feed each other or are fed from outside. They get one more
 //! round, for the follow-ups of their backlog, and are then no longer waited for.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::actor::AnyRef;
 use crate::actor::cell::progress::Progress;
 use crate::base::limits::SHUTDOWN_DRAIN_ROUNDS;
-use crate::base::ordered::{OrderedMap, OrderedSet};
+
 use crate::base::time;
 use crate::dispatch::task;
 use crate::system::ActorSystem;
@@ -93,7 +94,7 @@ struct Busy {
 struct Round {
     /// In the order of the pass, which a simulation can repeat.
     busy: Vec<Busy>,
-    ids: OrderedSet<QueueId>,
+    ids: BTreeSet<QueueId>,
     /// The sum of [`Progress::finished`] over all queues.
     finished: u64,
 }
@@ -107,7 +108,7 @@ impl Round {
 
 /// How often each queue was busy again, together with all the others of an earlier round.
 #[derive(Default)]
-struct Repeats(OrderedMap<QueueId, u32>);
+struct Repeats(BTreeMap<QueueId, u32>);
 
 impl Repeats {
     fn is_endless(&self, queue: &Queue) -> bool {

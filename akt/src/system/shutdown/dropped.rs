@@ -1,12 +1,13 @@
 //! Counts the accepted work that a shutdown has not finished.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
 use crate::base::limits::SHUTDOWN_LISTED;
-use crate::base::ordered::OrderedSet;
+
 use crate::base::text::Sanitized;
 use crate::system::ActorSystem;
 
@@ -21,7 +22,7 @@ pub(crate) struct Dropped {
 struct Counted {
     total: u64,
     /// The first actors, producers and peers that lost work.
-    owners: OrderedSet<String>,
+    owners: BTreeSet<String>,
 }
 
 impl Dropped {

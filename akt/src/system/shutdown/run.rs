@@ -1,5 +1,6 @@
 //! Runs the shutdown phases in order and enforces their timeouts.
 
+use std::collections::BTreeSet;
 use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,7 +14,6 @@ use tokio::sync::watch;
 use crate::actor::{ActorPath, AnyRef, StopKind};
 use crate::base::join::join_all;
 use crate::base::limits::{SHUTDOWN_KILL_GRACE, SHUTDOWN_LISTED, SHUTDOWN_PHASE_FACTOR};
-use crate::base::ordered::OrderedSet;
 use crate::base::panic::{catch, contain, discard};
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
@@ -358,7 +358,7 @@ pub(super) fn left(core: &Core) -> Vec<ActorPath> {
         .iter()
         .chain(&named)
         .filter(|actor| !actor.is_stopped());
-    let paths: OrderedSet<ActorPath> = alive.map(AnyRef::path).collect();
+    let paths: BTreeSet<ActorPath> = alive.map(AnyRef::path).collect();
     paths.into_iter().take(SHUTDOWN_LISTED).collect()
 }
 

@@ -1,5 +1,6 @@
 //! A simulated disk, which can fill up.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -8,8 +9,6 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use redb::StorageBackend;
 
-use crate::base::ordered::OrderedMap;
-
 type Contents = Arc<Mutex<Vec<u8>>>;
 
 #[derive(Debug, Clone, Default)]
@@ -17,7 +16,7 @@ pub(super) struct Disk(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    files: OrderedMap<PathBuf, Contents>,
+    files: BTreeMap<PathBuf, Contents>,
     is_full: bool,
     /// The number of processes that have ended on this machine.
     crashes: u64,

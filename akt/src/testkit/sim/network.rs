@@ -3,7 +3,7 @@
 //! Loss and delay are hashes of the seed, the link and the time. They therefore do not depend on
 //! how many packets a node sends in one step, or in which order.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::io::IoSliceMut;
 use std::net::{IpAddr, SocketAddr};
@@ -17,7 +17,6 @@ use parking_lot::Mutex;
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
 
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::rng::Rng;
 use crate::base::sim::OnRefusal;
 
@@ -43,14 +42,14 @@ pub(super) struct Network {
     pub(super) loss: f64,
     pub(super) delay: Range<Duration>,
     /// The directed links that drop everything.
-    pub(super) cut: OrderedSet<(IpAddr, IpAddr)>,
+    pub(super) cut: BTreeSet<(IpAddr, IpAddr)>,
     /// The directed links that refuse everything.
-    pub(super) rejecting: OrderedSet<(IpAddr, IpAddr)>,
+    pub(super) rejecting: BTreeSet<(IpAddr, IpAddr)>,
     /// The machines that run without their process.
-    pub(super) killed: OrderedSet<IpAddr>,
-    sockets: OrderedMap<SocketAddr, Inbox>,
+    pub(super) killed: BTreeSet<IpAddr>,
+    sockets: BTreeMap<SocketAddr, Inbox>,
     /// By arrival time, source and destination.
-    in_flight: OrderedMap<(Duration, SocketAddr, SocketAddr), Vec<Vec<u8>>>,
+    in_flight: BTreeMap<(Duration, SocketAddr, SocketAddr), Vec<Vec<u8>>>,
     pub(super) bytes: u64,
 }
 
@@ -61,11 +60,11 @@ impl Network {
             now: Duration::ZERO,
             loss: 0.0,
             delay: Duration::ZERO..Duration::ZERO,
-            cut: OrderedSet::new(),
-            rejecting: OrderedSet::new(),
-            killed: OrderedSet::new(),
-            sockets: OrderedMap::new(),
-            in_flight: OrderedMap::new(),
+            cut: BTreeSet::new(),
+            rejecting: BTreeSet::new(),
+            killed: BTreeSet::new(),
+            sockets: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             bytes: 0,
         }
     }

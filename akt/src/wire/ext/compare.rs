@@ -7,7 +7,6 @@ use core::fmt::Display;
 
 use serde::ser::{self, Serialize, Serializer};
 
-use crate::base::ordered::CompactSort;
 use crate::wire::{CodecError, CodedOrder, NamedWriter, Purpose};
 
 pub(super) fn put_comparable<T: Serialize>(
@@ -313,7 +312,7 @@ macro_rules! fields {
             }
 
             fn end(mut self) -> Result<Value, Error> {
-                self.named.compact_sort_by_key(|field| field.name);
+                self.named.sort_by_key(|field| field.name);
                 Ok(Value::Fields(self))
             }
         }

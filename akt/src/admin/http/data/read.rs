@@ -1,5 +1,6 @@
 //! The routes that list, show and check stored grains.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::Json;
@@ -14,7 +15,6 @@ use crate::admin::http::lookup::{cursor_bytes, find_entity, find_kind, grains};
 use crate::admin::rows::{Column, Format};
 use crate::admin::state::Shared;
 use crate::base::limits::{ADMIN_PAGE_ROWS, ADMIN_RECENT_ROWS};
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::persistence::FailedCall;
 use crate::persistence::data::tasks::TaskState;
@@ -143,7 +143,7 @@ pub(super) async fn kinds(state: Shared) -> Reply {
     let notes = usage.as_ref().err();
     let notes = notes.map(|error| json!({ "text": format!("cannot count the rows: {error}") }));
     let zero = usage.is_ok().then_some(0);
-    let mut rows = OrderedMap::new();
+    let mut rows = BTreeMap::new();
     for name in hosted.iter().map(|kind| kind.types.name()) {
         let row = json!({
             "kind": name, "is_hosted": true,

@@ -7,11 +7,12 @@
 //! Version 0.1.4 lists itself without updating the state. The state therefore names the sequence that
 //! its write has given the row, and counts as empty at any other.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 
 use super::list::{self, ATTEMPTS, BACKOFF, HostRecord};
 use crate::actor::StoreError;
-use crate::base::ordered::OrderedMap;
 use crate::base::time;
 use crate::persistence::format;
 use crate::persistence::journal::inspectable;
@@ -35,7 +36,7 @@ pub(crate) struct Backfill {
 type Stored = (u64, u64, Option<Bytes>, u64, Option<String>);
 
 #[derive(Default)]
-pub(super) struct Backfills(OrderedMap<KindId, Backfill>);
+pub(super) struct Backfills(BTreeMap<KindId, Backfill>);
 
 impl Backfills {
     /// A damaged state counts as empty too, which only repeats the passes.

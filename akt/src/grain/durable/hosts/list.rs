@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use super::backfills::Backfills;
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
-use crate::base::ordered::CompactSort;
 use crate::base::time;
 use crate::persistence::data::StoredKind;
 use crate::persistence::format::HOSTS_KIND;
@@ -94,7 +93,7 @@ impl HostRecord {
     pub(super) fn set_seeds(&mut self, mut seeds: Vec<SocketAddr>) {
         // Nodes on different machines can name the same loopback address, and never meet.
         seeds.retain(|seed| !seed.ip().is_loopback());
-        seeds.compact_sort();
+        seeds.sort();
         let kept = seeds.iter().take(SEEDS_MAX);
         self.seeds = kept.map(SocketAddr::to_string).collect();
     }

@@ -15,6 +15,7 @@ mod exclusion;
 mod list;
 mod monitor;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +28,6 @@ pub(in crate::grain) use self::exclusion::StartCheck;
 use self::list::{HostRecord, HostedSchema};
 use self::monitor::Monitor;
 use crate::actor::StoreError;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
@@ -117,7 +117,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
         start: system.extension::<StartCheck>(),
         possible_writers: 0,
         written: time::now(),
-        others: OrderedMap::new(),
+        others: BTreeMap::new(),
         findings,
     };
     let running = TaskHandle::new(&task::spawn_on(system.runtime(), monitor.run()));
@@ -135,7 +135,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
 }
 
 /// Returns the datacenters that have a listed host. One whose nodes have all shut down has none.
-pub(super) async fn datacenters(system: &ActorSystem) -> Result<OrderedSet<String>, StoreError> {
+pub(super) async fn datacenters(system: &ActorSystem) -> Result<BTreeSet<String>, StoreError> {
     let journal = Journal::of(system);
     let connection = journal.connect().await?;
     let records = bounded(list::read(&*connection.unencrypted)).await?;
@@ -157,7 +157,7 @@ pub(super) async fn others(
     }
     let own = system.extension::<OwnName>();
     let id = KindId::of(kind);
-    let mut schemas = OrderedSet::new();
+    let mut schemas = BTreeSet::new();
     for record in bounded(list::read(store)).await? {
         let is_own = own.as_ref().is_some_and(|own| own.0 == record.name);
         let host = HostRecord::decode(&record.data);

@@ -1,5 +1,6 @@
 //! Keeps this node in the list of hosts, and follows the other records.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +12,6 @@ use super::list::{self, HostRecord};
 use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT, READ_INTERVAL};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_RETRY;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::journal::{Journal, bounded, indexed};
@@ -44,7 +44,7 @@ pub(super) struct Monitor {
     pub(super) possible_writers: usize,
     pub(super) written: Instant,
     /// By the names of their records.
-    pub(super) others: OrderedMap<Bytes, Other>,
+    pub(super) others: BTreeMap<Bytes, Other>,
     pub(super) findings: watch::Sender<Option<Findings>>,
 }
 
@@ -204,7 +204,7 @@ impl Monitor {
     fn observe(&mut self, mut records: Vec<Record>) {
         let now = time::now();
         let members = self.cluster.members();
-        let members: OrderedSet<_> = members
+        let members: BTreeSet<_> = members
             .iter()
             .map(|member| member.node.to_string())
             .collect();

@@ -9,13 +9,12 @@
 //! An attempt can begin long after it has left the queue, so it counts toward the rates from then until a
 //! period after it has begun.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::limit::{LimitKey, Limits, TaskLimit};
 use super::protocol::{Entry, Location};
 use crate::base::identity::Identity;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 
 /// After an overflow, a scan is needed once the tasks have shrunk by this factor.
 const REFILL_FACTOR: usize = 4;
@@ -23,13 +22,13 @@ const REFILL_FACTOR: usize = 4;
 pub(super) struct Queue {
     limits: Limits,
     capacity: usize,
-    waiting: OrderedMap<Position, Box<Entry>>,
+    waiting: BTreeMap<Position, Box<Entry>>,
     /// By the identity of the task's record.
-    positions: OrderedMap<Identity, Position>,
+    positions: BTreeMap<Identity, Position>,
     /// Only [`Self::update`] changes their counts, and keeps the two indexes current.
-    keys: OrderedMap<LimitKey, Key>,
-    ready: OrderedSet<Rank>,
-    lengths: OrderedSet<Length>,
+    keys: BTreeMap<LimitKey, Key>,
+    ready: BTreeSet<Rank>,
+    lengths: BTreeSet<Length>,
     total: Usage,
     /// The starts that count toward each of the two rates, oldest first.
     total_starts: VecDeque<Start>,
@@ -102,11 +101,11 @@ impl Queue {
         Self {
             limits,
             capacity,
-            waiting: OrderedMap::new(),
-            positions: OrderedMap::new(),
-            keys: OrderedMap::new(),
-            ready: OrderedSet::new(),
-            lengths: OrderedSet::new(),
+            waiting: BTreeMap::new(),
+            positions: BTreeMap::new(),
+            keys: BTreeMap::new(),
+            ready: BTreeSet::new(),
+            lengths: BTreeSet::new(),
             total: Usage::default(),
             total_starts: VecDeque::new(),
             key_starts: VecDeque::new(),

@@ -1,5 +1,6 @@
 //! Tests for recovery from I/O errors, which are injected between redb and a real file.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
 use std::marker::PhantomData;
@@ -13,7 +14,6 @@ use parking_lot::Mutex;
 
 use super::migration::{LOG, archived, write_format_1};
 use super::{Folder, numbered, run};
-use crate::base::ordered::OrderedSet;
 use crate::integration::redb::queue::HEADS;
 use crate::integration::redb::record::FORMAT_2;
 use crate::integration::redb::store::SharedDatabase;
@@ -101,7 +101,7 @@ fn head(queue: &FileQueue<String>) -> (u64, u64) {
 #[test]
 fn write_can_be_retried_after_a_failure_at_any_step() {
     run(async {
-        let mut outcomes = OrderedSet::new();
+        let mut outcomes = BTreeSet::new();
         for step in 0.. {
             let folder = Folder::new();
             let ([mut queue, mut other], budget) = faulty(&folder.file("a"));
@@ -119,7 +119,7 @@ fn write_can_be_retried_after_a_failure_at_any_step() {
             assert_eq!((loaded.unconfirmed, loaded.next), (numbered(2..=5), 6));
         }
         // Some failed commits were rolled back, and some took effect.
-        assert_eq!(outcomes, OrderedSet::from([4, 6]));
+        assert_eq!(outcomes, BTreeSet::from([4, 6]));
     });
 }
 
@@ -127,7 +127,7 @@ fn write_can_be_retried_after_a_failure_at_any_step() {
 #[test]
 fn migration_can_be_interrupted_at_any_step() {
     run(async {
-        let mut migrated = OrderedSet::new();
+        let mut migrated = BTreeSet::new();
         for step in 0.. {
             let folder = Folder::new();
             let ([mut queue, _], budget) = faulty(&folder.file("a"));
@@ -140,7 +140,7 @@ fn migration_can_be_interrupted_at_any_step() {
             assert_eq!((loaded.log, loaded.next), (LOG, 4));
             assert_eq!(loaded.unconfirmed, numbered(1..=3), "step {step}");
         }
-        assert_eq!(migrated, OrderedSet::from([false, true]));
+        assert_eq!(migrated, BTreeSet::from([false, true]));
     });
 }
 

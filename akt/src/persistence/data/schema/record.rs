@@ -9,7 +9,6 @@ use super::RunningSchema;
 use super::names::{Evidence, FieldNames, PossibleRename, owner_name};
 use super::removal::DeclaredFields;
 use crate::actor::StoreError;
-use crate::base::ordered::CompactSort;
 use crate::persistence::data::StoredKind;
 use crate::persistence::format;
 use crate::wire::{Arguments, WireType, stable_id};
@@ -343,7 +342,7 @@ impl SchemaRecord {
 fn add_handlers(kind: &StoredKind, fields: &mut FieldNames) -> Vec<u64> {
     let table = kind.types.methods();
     let mut methods = table.all();
-    methods.compact_sort_by_key(|method| method.id.0);
+    methods.sort_by_key(|method| method.id.0);
     let mut numbers = Vec::new();
     for method in methods {
         numbers.extend([method.id.0, method.fingerprint].map(u64::from));

@@ -1,8 +1,9 @@
 //! The task types of each kind, which are part of its schema.
 
+use std::collections::BTreeMap;
+
 use parking_lot::Mutex;
 
-use crate::base::ordered::OrderedMap;
 use crate::persistence::data::StoredKind;
 use crate::system::ActorSystem;
 use crate::wire::{NamedError, NamedReader, Wire, WireType, fingerprint};
@@ -16,11 +17,11 @@ pub(crate) struct TaskType {
 }
 
 /// The task types of one kind, by `NAME`.
-pub(super) type TaskTypes = OrderedMap<&'static str, TaskType>;
+pub(super) type TaskTypes = BTreeMap<&'static str, TaskType>;
 
 /// A system extension with the task types of each kind.
 #[derive(Default)]
-struct Registered(Mutex<OrderedMap<&'static str, TaskTypes>>);
+struct Registered(Mutex<BTreeMap<&'static str, TaskTypes>>);
 
 impl TaskType {
     pub(crate) fn of<T: Wire>() -> Self {

@@ -14,7 +14,6 @@ use crate::actor::StoreError;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::methods::{Handler, MethodTable};
 use crate::base::limits::{IDEMPOTENCY_HASHES, IDEMPOTENCY_UNINDEXED_KEYS};
-use crate::base::ordered::CompactSort;
 use crate::persistence::format::TRANSACTION_METHOD;
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::record_kind::RecordKind;
@@ -169,7 +168,7 @@ impl Keys {
             let key = Key::new(handler, record.name.slice_ref(text));
             found.push((key, KeyRecord::decode(&record.data)?));
         }
-        found.compact_sort_by_key(|(_, record)| record.number);
+        found.sort_by_key(|(_, record)| record.number);
         keys.counted(found.last().map_or(0, |(_, record)| record.number + 1));
         keys.rest = Rest::Loaded(VecDeque::new());
         for (key, record) in found {

@@ -12,6 +12,7 @@
 //! replacing the task still removes it. At first it is only put in the inbox, since the step that handles it
 //! deletes the task's record. If that takes long or fails, the attempt has it stored.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,7 +20,6 @@ use bytes::Bytes;
 use super::{Context, Core, DueToken};
 use crate::actor::{AskFault, InboundCall, StoreError};
 use crate::base::limits::TASK_CHECK_INTERVAL;
-use crate::base::ordered::OrderedMap;
 use crate::persistence::format::named_call;
 use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
@@ -30,9 +30,9 @@ use crate::persistence::task_failure::Failure;
 /// What an activation knows of its tasks, by the names of their records.
 #[derive(Default)]
 pub(super) struct Tasks {
-    known: OrderedMap<Bytes, StoredTask>,
+    known: BTreeMap<Bytes, StoredTask>,
     /// The keys of the tasks that uncommitted steps have started and claimed.
-    starting: OrderedMap<Bytes, String>,
+    starting: BTreeMap<Bytes, String>,
     /// The task that the next report waits for.
     pub(super) wanted: Option<Bytes>,
     /// That task, if it does not exist or could not be read. One report is then refused.

@@ -120,7 +120,7 @@ async fn positions_follow_commit_order(store: &dyn Store, other: &dyn Store) -> 
     });
     let reader = async {
         let mut position = 0;
-        let mut numbers = crate::base::ordered::OrderedMap::new();
+        let mut numbers = std::collections::BTreeMap::new();
         while position < 4 * 10 * 2 * 2 {
             let ranges = [SliceRange {
                 slice: 7,

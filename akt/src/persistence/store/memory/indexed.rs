@@ -3,7 +3,6 @@
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{MemoryStore, StoredRecord};
-use crate::base::ordered::CompactSort;
 use crate::persistence::store::{
     Activation, DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId,
     StoreFuture,
@@ -84,7 +83,7 @@ impl IndexedStore for MemoryStore {
                 let is_due =
                     |stored: &&StoredRecord| stored.record.due.is_some_and(|due| due <= *now);
                 let mut due: Vec<_> = data.records(entity).filter(is_due).collect();
-                due.compact_sort_by_key(|stored| (stored.record.due, stored.ordinal));
+                due.sort_by_key(|stored| (stored.record.due, stored.ordinal));
                 let (untimed, timed) =
                     due.split_at(due.partition_point(|stored| stored.record.is_immediate()));
                 for group in [untimed, timed] {

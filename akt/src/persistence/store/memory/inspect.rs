@@ -1,9 +1,10 @@
 //! The memory store's reads for operators.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 
 use super::{MemoryStore, Stored};
-use crate::base::ordered::OrderedMap;
 use crate::persistence::store::{
     Activation, EntityId, FIRST_NAME, InspectableStore, KindUsage, ListedEntity, Record, RecordId,
     StoreFuture,
@@ -30,7 +31,7 @@ fn size(value: &Bytes) -> u64 {
 impl InspectableStore for MemoryStore {
     fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>> {
         self.query(|data| {
-            let mut kinds = OrderedMap::<_, KindUsage>::new();
+            let mut kinds = BTreeMap::<_, KindUsage>::new();
             for (id, stored) in &data.entities {
                 let usage = kinds.entry(&id.kind).or_default();
                 let entity = listed(id, stored);

@@ -6,6 +6,7 @@ mod inspect;
 mod projections;
 mod secondary;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
@@ -22,7 +23,6 @@ use super::{
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{POSTGRES_POOL_SIZE, STORE_BATCH_BYTES};
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::epochs;
@@ -62,11 +62,11 @@ pub enum Fault {
 
 #[derive(Default, Clone)]
 struct Data {
-    entities: OrderedMap<EntityId, Stored>,
-    slices: OrderedMap<(Arc<str>, u16), Slice>,
-    projections: OrderedMap<String, StoredProjection>,
+    entities: BTreeMap<EntityId, Stored>,
+    slices: BTreeMap<(Arc<str>, u16), Slice>,
+    projections: BTreeMap<String, StoredProjection>,
     /// Kind, wake time, entity key and record name.
-    wakes: OrderedSet<(Arc<str>, u64, Bytes, Bytes)>,
+    wakes: BTreeSet<(Arc<str>, u64, Bytes, Bytes)>,
     indexes: secondary::Indexes,
     commits: u64,
     /// The number of restores so far.
@@ -79,15 +79,15 @@ struct Data {
 #[derive(Default, Clone)]
 struct Slice {
     head: u64,
-    events: OrderedMap<u64, Event>,
-    expired: OrderedSet<u64>,
+    events: BTreeMap<u64, Event>,
+    expired: BTreeSet<u64>,
 }
 
 #[derive(Default, Clone)]
 struct Stored {
     row: Activation,
-    events: OrderedMap<u64, Event>,
-    records: OrderedMap<Bytes, StoredRecord>,
+    events: BTreeMap<u64, Event>,
+    records: BTreeMap<Bytes, StoredRecord>,
     summary: Option<Bytes>,
 }
 
@@ -373,7 +373,7 @@ impl Data {
     }
 }
 
-fn page(events: &OrderedMap<u64, Event>, after: u64, limit: usize) -> impl Iterator<Item = Event> {
+fn page(events: &BTreeMap<u64, Event>, after: u64, limit: usize) -> impl Iterator<Item = Event> {
     let later = events.range((Excluded(after), Unbounded));
     later.take(limit).map(|(_, event)| event.clone())
 }

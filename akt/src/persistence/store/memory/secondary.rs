@@ -1,12 +1,12 @@
 //! The memory store's secondary indexes.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
 use super::MemoryStore;
-use crate::base::ordered::{OrderedMap, OrderedSet};
 use crate::persistence::store::secondary::{Claim, may_claim};
 use crate::persistence::store::{
     EntityId, FillOutcome, FillValue, IndexChange, IndexFill, IndexId, IndexRow, IndexScan,
@@ -14,15 +14,15 @@ use crate::persistence::store::{
 };
 
 #[derive(Default, Clone)]
-pub(super) struct Indexes(OrderedMap<IndexId, Index>);
+pub(super) struct Indexes(BTreeMap<IndexId, Index>);
 
 #[derive(Default, Clone)]
 struct Index {
     state: IndexState,
     build: u64,
     cursor: Bytes,
-    by_key: OrderedMap<Bytes, StoredValue>,
-    rows: OrderedSet<IndexRow>,
+    by_key: BTreeMap<Bytes, StoredValue>,
+    rows: BTreeSet<IndexRow>,
 }
 
 #[derive(Clone)]

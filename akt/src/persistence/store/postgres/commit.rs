@@ -3,6 +3,7 @@
 //! Values are bound as one array per column. The text depends only on which kinds of change the
 //! batch contains, so a connection prepares a bounded number of variants.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio_postgres::types::ToSql;
@@ -11,7 +12,6 @@ use super::objects::{self, INSTANCE};
 use super::pool::Pool;
 use super::slices::LockedSlices;
 use crate::actor::StoreError;
-use crate::base::ordered::{CompactSort, OrderedMap, OrderedSet};
 use crate::base::time;
 use crate::persistence::batch;
 use crate::persistence::journal::unavailable;
@@ -72,7 +72,7 @@ struct RowVersion<'a> {
 /// Two activations share an epoch if the server has [lost](crate::persistence::epochs) the first's. One
 /// statement would find both transactions complete, but update the row for only one of them.
 fn refuse_duplicates(transactions: &[Vec<Write>]) -> Vec<WriteOutcome> {
-    let mut seen = OrderedSet::new();
+    let mut seen = BTreeSet::new();
     let mut outcomes = Vec::with_capacity(transactions.len());
     for writes in transactions {
         let is_first = writes.iter().all(|write| {
@@ -109,7 +109,7 @@ pub(super) async fn commit_transactions(
         rows.extend(writes.into_iter().map(|write| (write, group)));
     }
     // All statements lock rows in this order, so that they cannot deadlock.
-    rows.compact_sort_by(|(a, _), (b, _)| a.entity.cmp(&b.entity));
+    rows.sort_by(|(a, _), (b, _)| a.entity.cmp(&b.entity));
     let (writes, groups): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
     let written = commit(pool, locked, &writes, &groups).await?;
     for (group, written) in groups.iter().zip(written) {
@@ -217,7 +217,7 @@ async fn run_statement(
         return Ok(None);
     }
     let mut accepted: Vec<i32> = rows.first().map(|row| row.get(0)).unwrap_or_default();
-    accepted.compact_sort();
+    accepted.sort();
     let outcome = |(index, _)| match accepted.binary_search(&index) {
         Ok(_) => WriteOutcome::Committed,
         Err(_) => WriteOutcome::Conflict,
@@ -328,8 +328,8 @@ impl<'a> Statement<'a> {
         // The statement cannot see its own rows, so only one claim of each value may proceed. Choosing it
         // by transaction keeps two transactions from refusing each other.
         let mut ranked: Vec<_> = each(writes, Write::unique_claims).collect();
-        ranked.compact_sort_by_key(|(index, _, _)| transaction_of(*index));
-        let mut first_writers = OrderedMap::new();
+        ranked.sort_by_key(|(index, _, _)| transaction_of(*index));
+        let mut first_writers = BTreeMap::new();
         for (index, _, claim) in ranked {
             first_writers.entry(claim).or_insert(index);
         }

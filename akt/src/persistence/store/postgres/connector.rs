@@ -23,7 +23,6 @@ use super::liveness::{CONNECT_TIMEOUT, LAST_CONNECT_TIMEOUT};
 use super::pooler;
 use super::settings::{Host, Settings, Target};
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::ordered::CompactSort;
 use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task::{self, TaskHandle};
@@ -172,7 +171,7 @@ impl Connector {
     fn shuffle<T>(&self, items: &mut [T]) {
         if self.settings.is_order_random {
             let mut rng = Rng::fresh();
-            items.compact_sort_by_cached_key(|_| rng.next_u64());
+            items.sort_by_cached_key(|_| rng.next_u64());
         }
     }
 

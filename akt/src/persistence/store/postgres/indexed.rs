@@ -1,9 +1,10 @@
 //! The PostgreSQL store's operations on single records.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 
 use super::{PostgresStore, activation, entity, polls, record};
-use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::persistence::store::{
     DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, StoreFuture, int,
 };
@@ -28,19 +29,19 @@ impl IndexedStore for PostgresStore {
         Box::pin(async move {
             // Every statement locks entities in this order.
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
-            sorted.compact_sort();
+            sorted.sort();
             let (kinds, keys): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
             let raised = self.readers.query(RAISE, &[&kinds, &keys]).await?;
             let column = |index| -> Vec<i64> {
                 let values = raised.first().and_then(|row| row.get(index));
                 values.unwrap_or_default()
             };
-            let raised: OrderedMap<i64, i64> = column(0).into_iter().zip(column(1)).collect();
+            let raised: BTreeMap<i64, i64> = column(0).into_iter().zip(column(1)).collect();
             if raised.is_empty() {
                 return Ok(vec![None; entities.len()]);
             }
             let epochs: Vec<_> = (1..=int(keys.len())).map(|i| raised.get(&i)).collect();
-            let mut found = OrderedMap::new();
+            let mut found = BTreeMap::new();
             for row in self.readers.query(READ, &[&kinds, &keys, &epochs]).await? {
                 let loaded = Loaded {
                     activation: activation(&row),

@@ -5,6 +5,7 @@
 //! the locks only if all of those end within its lock timeout. `NOWAIT` would never succeed between
 //! overlapping commits.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -16,7 +17,6 @@ use super::pool::{Database, Pool};
 use super::warning::Warning;
 use crate::actor::StoreError;
 use crate::base::limits::{POSTGRES_LOCK_POLL, POSTGRES_LOCK_TIMEOUT, POSTGRES_MAINTENANCE_WAIT};
-use crate::base::ordered::OrderedMap;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::store::IndexId;
@@ -195,7 +195,7 @@ async fn interrupt_autovacuum(database: Arc<Database>, table: String) {
 
 /// The jobs that were blocked at their last attempt.
 #[derive(Default)]
-pub(super) struct BlockedJobs(Mutex<OrderedMap<String, Blocked>>);
+pub(super) struct BlockedJobs(Mutex<BTreeMap<String, Blocked>>);
 
 struct Blocked {
     transaction: String,

@@ -39,6 +39,7 @@ mod transaction;
 mod vacuum;
 mod warning;
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::fmt;
 use std::sync::Arc;
@@ -60,7 +61,6 @@ use super::{
 };
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
-use crate::base::ordered::{CompactSort, OrderedMap};
 use crate::dispatch::task;
 use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::{epochs, startup};
@@ -326,13 +326,13 @@ impl Store for PostgresStore {
             JOIN akt_records USING (kind, key) WHERE name < decode('fe', 'hex') AND due IS NULL";
         Box::pin(async move {
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
-            sorted.compact_sort();
+            sorted.sort();
             let (kinds, keys): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
             let defers = epochs::may_defer();
             let raised = self.readers.query(RAISE, &[&kinds, &keys, &defers]).await?;
             let epochs: Option<Vec<i64>> = raised.first().and_then(|row| row.get(0));
             let rows = self.readers.query(READ, &[&kinds, &keys, &epochs]).await?;
-            let mut found: OrderedMap<_, _> = rows
+            let mut found: BTreeMap<_, _> = rows
                 .iter()
                 .map(|row| (entity(row), activation(row)))
                 .collect();

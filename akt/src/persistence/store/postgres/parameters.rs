@@ -2,17 +2,17 @@
 //!
 //! Errors never quote a value, which may be a password.
 
+use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use percent_encoding::percent_decode_str;
 
 use super::error::invalid;
 use crate::actor::StoreError;
-use crate::base::ordered::OrderedMap;
 
 /// Connection parameters by name. An empty value is the same as none.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(super) struct Parameters(OrderedMap<String, Vec<u8>>);
+pub(super) struct Parameters(BTreeMap<String, Vec<u8>>);
 
 impl Parameters {
     pub(super) fn parse(text: &str) -> Result<Self, StoreError> {

@@ -4,13 +4,13 @@
 //! fault. Once a row is known to be locked, batches that need it fail without waiting, which lets
 //! the batcher separate the writers of that slice from all others.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 
 use super::pool::Pool;
 use crate::actor::StoreError;
-use crate::base::ordered::OrderedSet;
 use crate::persistence::store::Write;
 
 /// Selects the given rows that are locked, unless the holder is running a commit statement, or
@@ -35,7 +35,7 @@ struct Slice {
 
 /// The slices that were locked when they were last checked, at most 64 for each kind.
 #[derive(Default)]
-pub(super) struct LockedSlices(Mutex<OrderedSet<Slice>>);
+pub(super) struct LockedSlices(Mutex<BTreeSet<Slice>>);
 
 impl LockedSlices {
     /// Fails if `writes` need a slice that was found locked, and still is.
@@ -55,7 +55,7 @@ impl LockedSlices {
         self.probe(pool, slices(writes)).await
     }
 
-    async fn probe(&self, pool: &Pool, slices: OrderedSet<Slice>) -> Result<(), StoreError> {
+    async fn probe(&self, pool: &Pool, slices: BTreeSet<Slice>) -> Result<(), StoreError> {
         if slices.is_empty() {
             return Ok(());
         }
@@ -78,7 +78,7 @@ impl LockedSlices {
 }
 
 /// Returns the slices that `writes` append to.
-fn slices(writes: &[Write]) -> OrderedSet<Slice> {
+fn slices(writes: &[Write]) -> BTreeSet<Slice> {
     let appending = writes.iter().filter(|write| !write.events.is_empty());
     appending
         .map(|write| Slice {

@@ -1,5 +1,6 @@
 //! The SQL statements of the embedded store.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -7,7 +8,6 @@ use rusqlite::{Connection, OptionalExtension, Result, Row};
 
 use super::secondary;
 use crate::base::limits::STORE_BATCH_BYTES;
-use crate::base::ordered::OrderedMap;
 use crate::persistence::store::{
     Activation, Claimed, EntityId, Event, PageLimit, Record, SliceRange, Snapshot, Write,
     WriteOutcome, int,
@@ -109,7 +109,7 @@ fn write_entities(
          WHERE kind = ?1 AND key = ?2 AND epoch = ?3 AND sequence = ?4"
     ))?;
     let mut outcomes = Vec::new();
-    let mut slices = OrderedMap::<_, Vec<_>>::new();
+    let mut slices = BTreeMap::<_, Vec<_>>::new();
     for write in writes {
         if !has_required_records(db, write)? {
             outcomes.push(WriteOutcome::Conflict);
