@@ -15,7 +15,7 @@
 //! price: 103
 //! the server has closed the connection
 //! ```
-#![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
+#![expect(clippy::print_stdout, reason = "example program")]
 
 use std::error::Error;
 use std::io;

@@ -154,6 +154,10 @@ impl Owner for Entry {
         self.is_passivating.store(true, Ordering::Relaxed);
     }
 
+    fn is_moving(&self) -> bool {
+        Self::is_moving(self)
+    }
+
     fn is_passivating(&self) -> bool {
         self.is_passivating.load(Ordering::Relaxed)
     }

@@ -324,8 +324,8 @@ impl Services for Core {
         self.top_failure
     }
 
-    fn ends_setup_with_instance(&self) -> bool {
-        self.switches.ends_setup_with_instance
+    fn has_stopped_ticks(&self) -> bool {
+        self.shutdown.has_stopped_ticks()
     }
 
     fn spawn_task(&self, task: Pin<Box<dyn Future<Output = ()> + Send>>) -> TaskHandle {

@@ -116,6 +116,29 @@ impl Worker {
     }
 }
 
+/// Has a pipe that never ends.
+#[actor]
+struct Listener;
+
+#[handlers]
+impl Listener {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.pipe(std::future::pending::<()>()).then(|_, _, _| ());
+    }
+
+    /// Each tick takes a second.
+    #[handler]
+    pub fn tick_slowly(&self, ctx: &mut Ctx<Self>) {
+        ctx.timer("tick").every(100 * SECOND, |me| me.slow());
+    }
+
+    #[handler]
+    pub async fn slow(&self) {
+        sleep(SECOND).await;
+    }
+}
+
 #[grain(key = u64)]
 #[derive(Default)]
 struct Counter;
@@ -125,6 +148,11 @@ impl Counter {
     #[handler]
     pub async fn work(&self, ctx: &mut Ctx<Self>) {
         Done::of(&ctx.system()).after(STEP).await;
+    }
+
+    #[handler]
+    pub async fn listen(&self, ctx: &mut Ctx<Self>) {
+        ctx.spawn(Listener).await.unwrap();
     }
 
     #[handler]
@@ -180,7 +208,7 @@ enum Work {
     Stash,
     LocalPublish,
     Producer,
-    WorkPool,
+    Pool,
     Grain,
     GrainToItself,
     DurableGrain,
@@ -200,7 +228,7 @@ const WITHOUT_NODE: [Work; 10] = [
     Work::Stash,
     Work::LocalPublish,
     Work::Producer,
-    Work::WorkPool,
+    Work::Pool,
 ];
 
 const WITH_NODE: [Work; 7] = [
@@ -230,7 +258,7 @@ impl Case {
         match self.work {
             Work::Stash => false,
             Work::Producer
-            | Work::WorkPool
+            | Work::Pool
             | Work::Grain
             | Work::GrainToItself
             | Work::DurableGrain
@@ -297,7 +325,7 @@ async fn submit(work: Work, system: &ActorSystem, node: Option<&Node>) -> Worker
             Work::Stash => top.stashed().tell().unwrap(),
             Work::LocalPublish => assert_eq!(local.publish(item).taken, 1),
             Work::Producer => drop(producer.send(item).await.unwrap()),
-            Work::WorkPool => drop(jobs.send(item).await.unwrap()),
+            Work::Pool => drop(jobs.send(item).await.unwrap()),
             Work::Grain => counter().work().tell().unwrap(),
             Work::GrainToItself => counter().work_later().tell().unwrap(),
             Work::DurableGrain => ledger(3).add().tell().unwrap(),
@@ -536,7 +564,7 @@ fn timers_and_suspended_actors_do_not_hold_up_the_shutdown() {
     on_latest_node(|node| async move {
         worker(node.system()).await.tick().await.unwrap();
         let suspended = worker(node.system()).await;
-        suspended.suspend();
+        suspended.suspend().unwrap();
         pass(SECOND).await;
         // Its caller gets an error, so it is not counted.
         let ask = tokio::spawn(suspended.work(0).into_future());
@@ -549,6 +577,60 @@ fn timers_and_suspended_actors_do_not_hold_up_the_shutdown() {
         );
         assert_eq!(ask.await.unwrap(), Err(AskError::Stopped));
     });
+}
+
+#[test]
+fn staggered_timers_and_schedules_do_not_hold_up_the_shutdown() {
+    for uses_schedules in [false, true] {
+        on_latest_node(|node| async move {
+            let system = node.system();
+            for _ in 0..1000 {
+                let listener = system.spawn(Listener).await.unwrap();
+                if uses_schedules {
+                    let scheduler = system.scheduler();
+                    let ticks = scheduler.every(100 * SECOND, &listener, |it| it.slow());
+                    ticks.start().unwrap();
+                } else {
+                    listener.tick_slowly().await.unwrap();
+                }
+                pass(SECOND / 10).await;
+            }
+            pass(5 * SECOND).await;
+
+            let report = node.shutdown().await;
+            assert!(report.is_clean(), "{report}");
+            assert!(stopping_time(&report) < 3 * SECOND, "{report}");
+        });
+    }
+}
+
+#[test]
+fn pipe_of_a_start_hook_is_not_accepted_work() {
+    for defaults in [Defaults::V1, Defaults::V2] {
+        virtual_time().wait(async {
+            let system = ActorSystem::builder("test").defaults(defaults);
+            let system = system.start().unwrap();
+            system.spawn(Listener).await.unwrap();
+            let report = system.shutdown().await;
+            assert!(report.is_clean(), "{report}");
+            assert!(stopping_time(&report) < STEP, "{report}");
+        });
+    }
+}
+
+#[test]
+fn pipe_of_a_child_does_not_hold_up_a_move() {
+    let mut sim = Simulation::new(seed(), 2, |_, node| {
+        node.defaults(Defaults::V2).grain::<Counter>()
+    });
+    sim.start_all();
+    let report = sim.run_on(0, |node| async move {
+        for key in 0..20 {
+            node.grain::<Counter>(key).listen().await.unwrap();
+        }
+        node.shutdown().await
+    });
+    assert!(report.is_clean() && report.took < 5 * SECOND, "{report}");
 }
 
 #[test]

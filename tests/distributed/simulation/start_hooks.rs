@@ -522,6 +522,10 @@ fn check(end: End, defaults: Defaults) {
     if defaults == Defaults::V1 && !matches!(end, End::Panic | End::Abort) {
         things.retain(|thing| !thing.outlives_its_actor_in_v1());
     }
+    if defaults == Defaults::V1 {
+        // `restart_keeps_an_earlier_delayed_message_under_v1` covers it.
+        things.retain(|thing| *thing != Thing::DelayedMessage);
+    }
     let mut scenario = Scenario::new(end, defaults, things);
     scenario.assert_one_of_each(0);
     for node in 0..NODES {
@@ -558,6 +562,75 @@ table! {
     one_of_each_after_lost_leases: LostLease,
     one_of_each_after_stops: Stop,
     one_of_each_after_kills: Kill,
+}
+
+#[test]
+fn restart_keeps_an_earlier_delayed_message_under_v1() {
+    let mut scenario = Scenario::new(End::Panic, Defaults::V1, vec![Thing::DelayedMessage]);
+    scenario.end_instances(0);
+    scenario.assert_live(|_| 2);
+}
+
+/// Adds up a log of ten entries, from the position in its state.
+#[grain(key = u64, durable)]
+#[derive(Default)]
+struct Reader {
+    position: u64,
+    sum: u64,
+}
+
+#[handlers]
+impl Reader {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        let entries = Source::tick(SECOND).take(10 - usize::try_from(self.position).unwrap());
+        let mut entry = self.position;
+        ctx.attach_stream("log", entries, move |me, _| {
+            entry += 1;
+            me.read(entry)
+        });
+    }
+
+    #[handler]
+    fn read(&mut self, entry: u64) {
+        self.position = entry;
+        self.sum += entry;
+    }
+
+    #[handler]
+    pub fn decline(&mut self) -> Result<(), ()> {
+        self.sum = 0;
+        Err(())
+    }
+
+    #[handler]
+    pub fn crash(&self) {
+        panic!("planned");
+    }
+
+    #[handler]
+    pub fn sum(&self) -> u64 {
+        self.sum
+    }
+}
+
+#[test]
+fn stream_resumes_from_a_stored_position() {
+    quiet_planned_panics();
+    let mut sim = Simulation::new(seed(), 1, |_, node| node.grain::<Reader>());
+    sim.start_all();
+    let sum = sim.run_on(0, |node| async move {
+        let reader = node.grain::<Reader>(1);
+        reader.sum().await.unwrap();
+        tokio::time::sleep(3 * SECOND + SECOND / 2).await;
+        node.transaction(reader.decline()).await.unwrap_err();
+        tokio::time::sleep(3 * SECOND + SECOND / 2).await;
+        reader.crash().await.unwrap_err();
+        reader.sum().await.unwrap();
+        tokio::time::sleep(10 * SECOND).await;
+        reader.sum().await.unwrap()
+    });
+    assert_eq!(sum, (1..=10).sum::<u64>());
 }
 
 #[test]

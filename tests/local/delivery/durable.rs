@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use akt::integration::redb::DeliveryStore;
 use akt::pattern::delivery::{
@@ -146,6 +147,23 @@ fn a_shutdown_waits_until_confirmations_are_written() {
         assert_eq!(queue.len(), 1, "the confirmation waits for another write");
         soon(system.shutdown()).await;
         assert!(queue.is_empty());
+    });
+}
+
+#[test]
+fn shutdown_does_not_wait_for_a_consumer_whose_messages_are_stored() {
+    in_virtual_time(|system| async move {
+        let depot = depot(&system, &Plan::new()).await;
+        let queue = MemoryQueue::new();
+        let parcels = Delivery::to(&depot).durable(queue.clone());
+        let parcels = parcels.start(&system).await.unwrap();
+        depot.suspend().unwrap();
+        drop(parcels.send(parcel(1)).await.unwrap());
+
+        let report = system.shutdown().await;
+        assert!(report.took < Duration::from_secs(1), "{report}");
+        assert!(report.is_clean(), "{report}");
+        assert_eq!(queue.len(), 1);
     });
 }
 

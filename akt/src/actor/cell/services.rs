@@ -63,6 +63,9 @@ pub(crate) trait Owner: Activations {
     /// Returns `true` if the activation has been marked as passivating.
     fn is_passivating(&self) -> bool;
 
+    /// Returns `true` if the activation ends because the grain moves to another node.
+    fn is_moving(&self) -> bool;
+
     /// Makes the current activation [stale](Self::is_stale).
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn mark_stale(&self);
@@ -326,7 +329,6 @@ pub(crate) trait Services: Send + Sync + 'static {
     }
 
     /// Returns the default behaviors that the program has selected.
-    #[allow(dead_code, reason = "only optional features have switches")]
     fn switches(&self) -> Switches {
         Defaults::default().switches()
     }
@@ -434,8 +436,8 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Returns the policy for failures escalated by top-level actors.
     fn top_failure(&self) -> RootFailurePolicy;
 
-    /// Returns the switch of this name.
-    fn ends_setup_with_instance(&self) -> bool {
+    /// Returns `true` once a shutdown has stopped the timers and attached streams.
+    fn has_stopped_ticks(&self) -> bool {
         false
     }
 

@@ -69,6 +69,11 @@ fn with_setup<R>(access: impl FnOnce(&mut Setup) -> R) -> Option<R> {
     result.ok().flatten()
 }
 
+/// Returns `true` if a start hook is running.
+pub(crate) fn is_starting() -> bool {
+    with_setup(|_| ()).is_some()
+}
+
 /// If a start hook is running, gives its instance the result of `owned`, which must run no user code.
 pub(crate) fn own<T: Owned>(owned: impl FnOnce() -> T) {
     with_setup(|setup| setup.current.push(Box::new(owned())));
@@ -99,7 +104,7 @@ impl Turn<'_> {
     }
 
     fn ends_setup(&self) -> bool {
-        self.base().services().ends_setup_with_instance()
+        self.base().services().switches().ends_setup_with_instance
     }
 
     /// Polls the current hook or handler. If it is a start hook, the instance owns what it sets up.

@@ -18,7 +18,7 @@ use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::progress::Background;
 use crate::actor::cell::services::TimerEvent;
-use crate::actor::cell::{Parts, SystemMessage, Wait};
+use crate::actor::cell::{Parts, SystemMessage, Wait, setup};
 use crate::actor::context::Ctx;
 use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::{AskError, AskFault};
@@ -180,6 +180,7 @@ impl<A: Actor> Ctx<A> {
             callback,
             exclusive,
             is_interruptible: false,
+            is_accepted_work: false,
             only_tells: false,
             timer_id,
             task: None,
@@ -315,8 +316,9 @@ where
         } = self;
         let is_full = ctx.is_full();
         let until = limit.map(|limit| time::later(time::now(), limit));
-        // Whoever starts an uninterrupted pipe repeats it after a shutdown.
-        let background = is_interruptible.then(|| Background::begin(ctx.to_any_ref()));
+        // The next start repeats a start hook's pipe, and whoever starts an uninterrupted one repeats that.
+        let is_accepted_work = is_interruptible && !setup::is_starting();
+        let background = is_accepted_work.then(|| Background::begin(ctx.to_any_ref()));
         let id = ctx.wait_for(until, false, move |actor, ctx, outcome| {
             let _background = background;
             let outcome = match outcome.map(|outcome| outcome.downcast::<Result<T, PipeError>>()) {
@@ -328,6 +330,7 @@ where
         });
         if let Some(wait) = ctx.work().waits.get_mut(id) {
             wait.is_interruptible = is_interruptible;
+            wait.is_accepted_work = is_accepted_work;
         }
         if is_full {
             let outcome: Result<T, PipeError> = Err(PipeError::TooMany);

@@ -59,7 +59,8 @@ mod resolve;
 mod round;
 mod server;
 mod strict;
-#[cfg(all(test, feature = "full"))]
+#[cfg(test)]
+#[cfg(feature = "full")]
 mod tests;
 
 pub(super) use coordinator::{Coordinator, Grouping, Hosting, View, ViewEpoch};

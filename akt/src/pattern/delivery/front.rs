@@ -144,7 +144,10 @@ pub(super) struct Front<M> {
 
 impl<M: Send + Sync + 'static> Front<M> {
     pub(super) fn new(hub: &Hub, parts: FrontParts<M>) -> Self {
-        hub.drain_on_shutdown(&parts.shared);
+        // A durable queue loses nothing, so a consumer that is down must not delay the shutdown.
+        if parts.ledger.is_none() {
+            hub.drain_on_shutdown(&parts.shared);
+        }
         if !parts.kept.is_empty() {
             tracing::warn!(
                 producer = %parts.shared.name, count = parts.kept.len(),

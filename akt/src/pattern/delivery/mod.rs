@@ -13,7 +13,7 @@
 //! | Handler error, panic or restart | The message is retried before later ones | Same |
 //! | Consumer terminates | [`DeliveryFault::ConsumerStopped`]; unconfirmed messages are lost | They stay queued for the next producer |
 //! | Producer stops or crashes | Unconfirmed messages are lost | The next producer delivers them at least once, in order |
-//! | System shuts down | It waits for the accepted messages, and counts those left at its timeout | It waits, and the queue keeps those left |
+//! | System shuts down | It waits for the accepted messages, and counts those left at its timeout | The queue keeps them for the next producer |
 //! | Consumer's process crashes | Unconfirmed messages are redelivered | Same |
 //! | Two instances of a producer | The older gets [`DeliveryFault::Fenced`] | Same, and it cannot write to the queue |
 //!

@@ -109,8 +109,12 @@ impl<W> Scheduling<W> {
             kind: &kind,
             timing,
         };
+        // Two delayed messages without names may differ in their contents, which cannot be compared.
+        let is_identified = successor.name.is_some() || kind != ScheduleKind::Once;
         // This comes first, because it frees the name.
-        successor.take_over(&mut course);
+        if is_identified || core.switches.ends_setup_with_instance {
+            successor.take_over(&mut course);
+        }
         let id = core.schedules.reserve(options.name.as_deref())?;
         let parts = Parts {
             id,

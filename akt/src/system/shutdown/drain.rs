@@ -8,15 +8,18 @@
 //! Work that only flows onward leaves its first queue empty after a round. If instead all queues of
 //! an earlier round are busy again, they feed each other or are fed from outside. They get one more
 //! round, for the follow-ups of their backlog, and are then no longer waited for.
+//!
+//! Timers, schedules and attached streams run during the first round, because a backlog may wait for a tick. Then they stop,
+//! since among many actors that tick at different times, each round would find another one busy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::actor::AnyRef;
 use crate::actor::cell::progress::Progress;
 use crate::base::limits::SHUTDOWN_DRAIN_ROUNDS;
-
 use crate::base::time;
 use crate::dispatch::task;
 use crate::system::ActorSystem;
@@ -147,8 +150,18 @@ pub(super) async fn finish_accepted_work(core: &Core) {
                 wait_for(core, busy).await;
             }
         }
+        if earlier.is_empty() {
+            stop_ticks(core);
+        }
         earlier.push(round);
     }
+}
+
+/// Handlers and start hooks can still set schedules, which they may not expect to fail.
+fn stop_ticks(core: &Core) {
+    let has_stopped = &core.shutdown.has_stopped_ticks;
+    has_stopped.store(true, Ordering::Relaxed);
+    core.schedules.cancel_all();
 }
 
 fn scan(core: &Core, repeats: &Repeats) -> Round {

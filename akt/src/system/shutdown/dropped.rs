@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 
 use crate::base::limits::SHUTDOWN_LISTED;
-
 use crate::base::text::Sanitized;
 use crate::system::ActorSystem;
 

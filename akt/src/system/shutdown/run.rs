@@ -35,6 +35,7 @@ pub(in crate::system) struct Shutdown {
     hurry: watch::Sender<bool>,
     report: watch::Sender<Option<Arc<ShutdownReport>>>,
     is_signaled: AtomicBool,
+    pub(super) has_stopped_ticks: AtomicBool,
     /// One for each service that has queues to drain.
     pub(super) sources: Mutex<Vec<Source>>,
     pub(in crate::system) dropped: Arc<Dropped>,
@@ -50,6 +51,7 @@ impl Shutdown {
             hurry: watch::Sender::new(false),
             report: watch::Sender::new(None),
             is_signaled: AtomicBool::new(false),
+            has_stopped_ticks: AtomicBool::new(false),
             sources: Mutex::default(),
             dropped: Arc::default(),
             monitor: OnceLock::new(),
@@ -105,6 +107,10 @@ impl Shutdown {
 
     pub(super) fn subscribe(&self) -> watch::Receiver<bool> {
         self.begun.subscribe()
+    }
+
+    pub(in crate::system) fn has_stopped_ticks(&self) -> bool {
+        self.has_stopped_ticks.load(Ordering::Relaxed)
     }
 
     fn begin(&self) -> bool {

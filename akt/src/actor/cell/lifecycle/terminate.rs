@@ -108,7 +108,7 @@ impl Turn<'_> {
     fn note_canceled_work(&mut self) {
         let pipes = self.work_if_any().map_or(0, |work| {
             let waits = work.waits.values();
-            waits.filter(|wait| wait.is_interruptible).count()
+            waits.filter(|wait| wait.is_accepted_work).count()
         });
         let canceled = (pipes + self.claim.ctx().count_later()) as u64;
         if canceled > 0 {

@@ -48,6 +48,8 @@ pub(crate) struct Wait {
     /// It is a pipe that a moving grain need not finish.
     #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) is_interruptible: bool,
+    /// It is a pipe that a shutdown waits for, and counts if it cannot.
+    pub(crate) is_accepted_work: bool,
     /// The callback only queues a message, so a durable actor has nothing to commit for it.
     pub(crate) only_tells: bool,
     /// The timer for the timeout.
@@ -446,6 +448,7 @@ impl Turn<'_> {
             callback: None,
             exclusive: false,
             is_interruptible: false,
+            is_accepted_work: false,
             only_tells: false,
             timer_id: None,
             task: None,

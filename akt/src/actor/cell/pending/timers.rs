@@ -381,6 +381,10 @@ impl Turn<'_> {
         else {
             return;
         };
+        if self.base().services().has_stopped_ticks() {
+            return self.keep_timer(number, key, timer);
+        }
+
         let ticks = match &mut timer.trigger {
             Trigger::Once => return self.fire_once(number, key, timer),
             Trigger::Stream(_) => return self.poll_stream(number, key, timer),
