@@ -33,7 +33,7 @@ mod watchdog;
 mod worker;
 
 pub(crate) use budget::{consume_budget, with_own_budget};
-pub(crate) use inline::{InlineTicket, NextActor, help, release_ticket, send_with_ticket};
+pub(crate) use inline::{InlineTicket, NextActor, TicketWatch, help, release_ticket};
 #[cfg(any(feature = "remote", feature = "persistence"))]
 pub(crate) use linger::{Linger, LingerLimit};
 pub(crate) use pool::{Dispatcher, Handle, Owner};

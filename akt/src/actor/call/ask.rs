@@ -22,7 +22,7 @@ use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
 use crate::base::time;
-use crate::dispatch::{self, InlineTicket};
+use crate::dispatch::{self, InlineTicket, TicketWatch};
 
 /// A message that is ready to be sent. Await it to ask, or [`tell`](Call::tell) it.
 ///
@@ -150,18 +150,17 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     #[cfg_attr(not(debug_assertions), inline(always))]
     fn ask(self, limit: TimeLimit) -> Ask<T, E> {
         // An actor run inline would inherit the caller's message context.
-        if const { P::INLINE } && self.message.is_inline() && !is_set() {
-            let target = self.target;
-            let (mut ask, ticket) = dispatch::send_with_ticket(|| self.ask_within(limit));
-            match ticket {
-                Some(ticket) if target.is_taken_by(ticket) => ask.state.ticket = Some(ticket),
-                // The caller must not run any other actor that the delivery scheduled.
-                Some(ticket) => dispatch::release_ticket(ticket),
-                None => {}
-            }
-            return ask;
+        let may_run_inline = const { P::INLINE } && self.message.is_inline() && !is_set();
+        let target = self.target;
+        let watch = may_run_inline.then(TicketWatch::begin);
+        let mut ask = self.ask_within(limit);
+        match watch.and_then(TicketWatch::end) {
+            Some(ticket) if target.is_taken_by(ticket) => ask.state.ticket = Some(ticket),
+            // The caller must not run any other actor that the delivery scheduled.
+            Some(ticket) => dispatch::release_ticket(ticket),
+            None => {}
         }
-        self.ask_within(limit)
+        ask
     }
 
     /// Sends the ask. Inlined, so that `limit` is a constant and the future is built in place.

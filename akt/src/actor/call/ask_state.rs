@@ -239,6 +239,7 @@ impl AskState {
     }
 
     /// The ask was made in a handler, or in the scope of a context.
+    #[inline]
     fn made_inside<P: Protocol>(&mut self, target: &ActorRef<P>, reentrant: bool) {
         if is_set() {
             self.inherit_context();

@@ -167,10 +167,16 @@ impl Turn<'_> {
     }
 
     /// Sets the context of the message that is handled, if it carries one.
+    #[inline]
     pub(super) fn scope(&mut self) -> Option<Scope> {
         if !self.engine().has_context {
             return None;
         }
+        self.enter_context()
+    }
+
+    #[inline(never)]
+    fn enter_context(&mut self) -> Option<Scope> {
         let context = self
             .extras_if_any()
             .and_then(|extras| extras.context.clone());

@@ -349,25 +349,41 @@ impl NextActor {
     }
 }
 
-/// Calls `send`. If that schedules an actor, also returns a ticket to [run](help) it inline.
-pub(crate) fn send_with_ticket<R>(send: impl FnOnce() -> R) -> (R, Option<InlineTicket>) {
-    struct Reset;
-    impl Drop for Reset {
-        fn drop(&mut self) {
+/// Lasts for one send, and finds out whether that schedules an actor.
+pub(crate) struct TicketWatch {
+    /// `None` outside a worker, where the actor goes to this thread's inline slot.
+    before: Option<NextActor>,
+}
+
+impl TicketWatch {
+    #[inline]
+    pub(crate) fn begin() -> Self {
+        let before = NextActor::check();
+        if before.is_none() {
+            LENT.set(0);
+            LENDS.set(true);
+        }
+        Self { before }
+    }
+
+    /// Returns a ticket to [run](help) the scheduled actor inline.
+    #[inline]
+    pub(crate) fn end(self) -> Option<InlineTicket> {
+        if let Some(before) = self.before {
+            return before.replacement();
+        }
+        let ticket = LENT.get();
+        (ticket != 0).then_some(InlineTicket(ticket))
+    }
+}
+
+impl Drop for TicketWatch {
+    #[inline]
+    fn drop(&mut self) {
+        if self.before.is_none() {
             LENDS.set(false);
         }
     }
-    if let Some(before) = NextActor::check() {
-        let sent = send();
-        return (sent, before.replacement());
-    }
-    LENT.set(0);
-    LENDS.set(true);
-    let reset = Reset;
-    let sent = send();
-    drop(reset);
-    let ticket = LENT.get();
-    (sent, (ticket != 0).then_some(InlineTicket(ticket)))
 }
 
 /// Puts a claim scheduled outside a worker in this thread's inline slot if an ask requested that.

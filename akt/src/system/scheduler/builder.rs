@@ -111,8 +111,9 @@ impl<W> Scheduling<W> {
         };
         // Two delayed messages without names may differ in their contents, which cannot be compared.
         let is_identified = successor.name.is_some() || kind != ScheduleKind::Once;
+        let is_in_start_hook = setup::is_starting();
         // This comes first, because it frees the name.
-        if is_identified || core.switches.ends_setup_with_instance {
+        if is_in_start_hook && (is_identified || core.switches.ends_setup_with_instance) {
             successor.take_over(&mut course);
         }
         let id = core.schedules.reserve(options.name.as_deref())?;
@@ -132,7 +133,9 @@ impl<W> Scheduling<W> {
             entry.end();
             return Err(ScheduleError::Stopping);
         }
-        setup::own(|| OwnedSchedule::new(&entry, timing));
+        if is_in_start_hook {
+            setup::own(|| OwnedSchedule::new(&entry, timing));
+        }
         Ok(Schedule { entry })
     }
 }

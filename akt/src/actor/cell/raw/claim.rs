@@ -108,7 +108,7 @@ impl<'t> Claim<'t> {
     }
 
     /// Polls the parked future, and drops it if it is ready. Without one, the result is ready.
-    #[inline]
+    #[cfg_attr(not(debug_assertions), inline(always))]
     pub(in crate::actor::cell) fn poll_parked(&mut self) -> Poll<Outcome> {
         // SAFETY: as in `base`.
         let waker = unsafe { waker(self.cell) };

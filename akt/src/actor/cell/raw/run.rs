@@ -132,8 +132,7 @@ unsafe fn messages<A: Actor>(turn: &mut Turn<'_>) -> Option<Exit> {
     loop {
         // SAFETY: no future is parked at the start of an iteration.
         let has_request = unsafe { &(*body).ctx }.has_request();
-        // One branch for all conditions takes fewer instructions.
-        if has_request | turn.needs_checks::<A>() {
+        if has_request || turn.needs_checks::<A>() {
             match turn.before_message::<A>() {
                 Next::Message => turn.claim.assert_not_parked(),
                 Next::Again => {
