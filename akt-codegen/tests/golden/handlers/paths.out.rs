@@ -218,6 +218,14 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn inner_reference(
+            __reference: &dyn ::core::any::Any,
+        ) -> ::core::option::Option<&dyn ::core::any::Any> {
+            ::core::option::Option::Some(
+                &**__reference.downcast_ref::<super::bank::AccountRef>()?,
+            )
+        }
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl super::bank::AccountRef {

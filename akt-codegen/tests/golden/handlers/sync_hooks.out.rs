@@ -192,6 +192,12 @@ const _: () = {
                 _ => false,
             }
         }
+        #[inline]
+        fn inner_reference(
+            __reference: &dyn ::core::any::Any,
+        ) -> ::core::option::Option<&dyn ::core::any::Any> {
+            ::core::option::Option::Some(&**__reference.downcast_ref::<WatcherRef>()?)
+        }
     }
     #[allow(clippy::all, clippy::pedantic)]
     impl WatcherRef {

@@ -266,6 +266,12 @@ const _: () = {
                 _ => ::core::option::Option::None,
             }
         }
+        #[inline]
+        fn inner_reference(
+            __reference: &dyn ::core::any::Any,
+        ) -> ::core::option::Option<&dyn ::core::any::Any> {
+            ::core::option::Option::Some(&**__reference.downcast_ref::<DeskRef>()?)
+        }
         fn show(
             &self,
             __formatter: &mut ::core::fmt::Formatter<'_>,

@@ -193,6 +193,12 @@ impl facade::__private::Protocol for __matchProtocol {
             _ => ::core::option::Option::None,
         }
     }
+    #[inline]
+    fn inner_reference(
+        __reference: &dyn ::core::any::Any,
+    ) -> ::core::option::Option<&dyn ::core::any::Any> {
+        ::core::option::Option::Some(&**__reference.downcast_ref::<matchRef>()?)
+    }
     fn show(&self, __formatter: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
         use facade::__private::NoSchema as _;
         match self {

@@ -204,6 +204,12 @@ impl ::akt::__private::Protocol for __LedgerProtocol {
             _ => ::core::option::Option::None,
         }
     }
+    #[inline]
+    fn inner_reference(
+        __reference: &dyn ::core::any::Any,
+    ) -> ::core::option::Option<&dyn ::core::any::Any> {
+        ::core::option::Option::Some(&**__reference.downcast_ref::<LedgerRef>()?)
+    }
     fn show(&self, __formatter: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
         use ::akt::__private::NoSchema as _;
         match self {
