@@ -147,6 +147,11 @@ impl RootActors {
         }
     }
 
+    pub(super) fn is_closed(&self) -> bool {
+        let first = self.shards.first();
+        first.is_some_and(|shard| shard.places.lock().closed)
+    }
+
     /// Returns the next page of actors, unordered, and advances the cursor. Only the final page is
     /// empty. No lock is held between calls.
     pub(super) fn page(&self, place: &mut Cursor) -> Vec<AnyRef> {

@@ -499,7 +499,7 @@ fn drain_of_an_actor() {
             let top = submit(case.work, &system, None).await;
             top.drain();
             top.stopped().await;
-            pass(SECOND).await;
+            sleep(3 * SECOND).await;
 
             let dead_letters = system.stats().dead_letters;
             assert_eq!(done.get() + dead_letters, ITEMS, "{case:?}");
@@ -527,7 +527,7 @@ fn stop_overtakes_the_drain_of_children() {
     on_latest_node(|node| async move {
         let top = submit(Work::Child, node.system(), None).await;
         top.drain();
-        pass(5 * STEP).await;
+        sleep(5 * STEP).await;
         top.stop();
         top.stopped().await;
         assert!((4..10).contains(&Done::of(node.system()).get()));
@@ -595,7 +595,7 @@ fn staggered_timers_and_schedules_do_not_hold_up_the_shutdown() {
                 }
                 pass(SECOND / 10).await;
             }
-            pass(5 * SECOND).await;
+            sleep(5 * SECOND).await;
 
             let report = node.shutdown().await;
             assert!(report.is_clean(), "{report}");

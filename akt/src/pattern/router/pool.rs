@@ -149,7 +149,8 @@ impl<A: Actor> PoolTask<A> {
                 Event::RouteeEnded(place, routee, reason) if !self.closing => {
                     self.routee_ended(place, &routee, reason);
                 }
-                Event::Due(place) if !self.closing => {
+                // A shutdown stops the routees before their supervisor, which can then spawn no more.
+                Event::Due(place) if !self.closing && !self.core.system.is_stopping_actors() => {
                     let hired = self.hire();
                     self.when(async move { Event::Hired(place, hired.await) });
                 }

@@ -76,6 +76,11 @@ impl ActorSystem {
         self.core.shutdown.has_begun()
     }
 
+    /// Returns `true` from just before a shutdown stops the first actor.
+    pub(crate) fn is_stopping_actors(&self) -> bool {
+        self.core.roots.is_closed()
+    }
+
     /// Returns how long actors may take to stop before they are killed.
     #[cfg(feature = "cluster")]
     pub(crate) fn shutdown_timeout(&self) -> Duration {
