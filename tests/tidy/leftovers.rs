@@ -63,13 +63,20 @@ fn no_test_is_ignored(workspace: &Workspace) -> Vec<Violation> {
     found
 }
 
+/// Everything in these files runs on the simulator's clock or a paused one.
+const IN_VIRTUAL_TIME: [&str; 4] = [
+    "tests/distributed/simulation/consistency.rs",
+    "tests/distributed/simulation/graceful_stop.rs",
+    "tests/distributed/simulation/start_hooks.rs",
+    "tests/local/stream/started_work.rs",
+];
+
 /// Tests must wait for a condition with a timeout, or sleep in virtual time.
 fn tests_do_not_sleep(workspace: &Workspace) -> Vec<Violation> {
     let mut found = Vec::new();
-    // Everything in this file runs on the simulator's clock.
     for file in workspace
         .rust()
-        .filter(|file| file.path != "tests/distributed/simulation/consistency.rs")
+        .filter(|file| !IN_VIRTUAL_TIME.contains(&file.path.as_str()))
     {
         let code = file.code();
         if !code.contains("sleep") {

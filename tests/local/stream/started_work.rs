@@ -8,7 +8,7 @@ use akt::stream::{Error, ErrorKind, Overflow, Source, sink};
 use akt_tests::support::Log;
 use futures_util::TryStreamExt;
 use futures_util::future::{BoxFuture, FutureExt};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::stream::support::*;
 
@@ -55,16 +55,11 @@ const STAGES: [(&str, Stage); 6] = [
     }),
 ];
 
-/// Stands for slow work. The tests run in virtual time.
-async fn work_for(duration: Duration) {
-    let _ = timeout(duration, std::future::pending::<()>()).await;
-}
-
 /// Yields 1 if a call with two steps of 0.1 s finishes within 5 s, and otherwise 0.
 fn timed_call(_: u64) -> BoxFuture<'static, u64> {
     let call = async {
-        work_for(SECOND / 10).await;
-        work_for(SECOND / 10).await;
+        sleep(SECOND / 10).await;
+        sleep(SECOND / 10).await;
     };
     timeout(5 * SECOND, call)
         .map(|result| u64::from(result.is_ok()))
@@ -77,7 +72,7 @@ fn slow_sum() -> impl sink::Sink<u64, Output = u64> {
         let mut batches = source.batch(10).boxed();
         let mut sum = 0;
         while let Some(batch) = batches.try_next().await? {
-            work_for(6 * SECOND).await;
+            sleep(6 * SECOND).await;
             sum += batch.iter().sum::<u64>();
         }
         Ok(sum)
@@ -90,7 +85,7 @@ fn logged_write(log: &Log) -> Work {
     Box::new(move |n| {
         let log = log.clone();
         Box::pin(async move {
-            work_for(Duration::from_secs(n + 1)).await;
+            sleep(Duration::from_secs(n + 1)).await;
             log.add("written");
             n
         })
@@ -115,7 +110,7 @@ struct Service;
 impl Service {
     #[handler(timeout = "5s")]
     pub async fn call(&self) -> u64 {
-        work_for(SECOND / 5).await;
+        sleep(SECOND / 5).await;
         1
     }
 }
