@@ -1,6 +1,7 @@
 //! Errors from starting a node.
 
-use std::io;
+use std::error::Error;
+use std::{fmt, io};
 
 use crate::cluster::JoinError;
 use crate::grain::GrainsError;
@@ -8,7 +9,7 @@ use crate::remote::RemoteError;
 use crate::system::SystemError;
 
 /// An error returned by [`NodeBuilder::start`](crate::node::NodeBuilder::start).
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum NodeError {
     /// A setting is invalid or missing.
@@ -62,6 +63,17 @@ pub enum NodeError {
     Signals(#[source] io::Error),
 }
 
+/// Shows the message and its causes, because Rust prints this form if `main` returns the error.
+impl fmt::Debug for NodeError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self}")?;
+        for cause in std::iter::successors(self.source(), |cause| (*cause).source()) {
+            write!(f, ": {cause}")?;
+        }
+        Ok(())
+    }
+}
+
 impl NodeError {
     /// Returns `true` if starting again with the same settings may succeed.
     #[must_use]
@@ -89,4 +101,18 @@ impl NodeError {
 pub(super) fn invalid(name: &'static str, reason: impl ToString) -> NodeError {
     let reason = reason.to_string();
     NodeError::Setting { name, reason }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn main_prints_the_message_and_its_causes() {
+        let error: Box<dyn Error> = NodeError::Signals(io::Error::other("planned")).into();
+        assert_eq!(
+            format!("{error:?}"),
+            "failed to install signal handlers: planned"
+        );
+    }
 }
