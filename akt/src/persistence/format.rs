@@ -256,6 +256,14 @@ pub(super) fn encode_changed_state(
     }
 }
 
+/// Returns bytes that are equal for equal values, whatever the order of their sets and maps.
+#[cfg(feature = "cluster")]
+pub(crate) fn comparable(value: &impl Wire) -> Option<Bytes> {
+    let purpose = Purpose::Comparison(CodedOrder::Ignored);
+    let encode = &mut |out: &mut AlignedBuffer| value.encode_named(None, out);
+    write("value", usize::MAX, purpose, encode).ok()
+}
+
 /// Returns bytes that are equal for two states that differ only in the `ignored` fields.
 pub(super) fn comparable_state(
     state: &dyn StoredState,

@@ -30,10 +30,12 @@ const METHOD_NAME: &str = "akt.durable.task";
 pub(super) const METHOD: MethodId = MethodId::of(METHOD_NAME);
 
 static TASK_FIELDS: Arguments = Arguments::new(&[
-    "kind", "key", "attempt", "node", "input", "crashes", "error", "since",
+    "kind", "key", "attempt", "node", "input", "crashes", "error", "since", "place",
 ]);
 static TASK_REQUIRED: Arguments = Arguments::new(&["kind", "key", "attempt", "node", "input"]);
 static TASK_OPTIONAL: Arguments = Arguments::new(&["crashes", "error", "since"]);
+/// Version 0.1.4 ignores it, and drops it when it rewrites a task.
+static TASK_PLACE: Arguments = Arguments::new(&["place"]);
 
 static REPORT_FIELDS: Arguments = Arguments::new(&[
     "name", "key", "attempt", "node", "action", "method", "body", "variant", "delay",
@@ -74,6 +76,8 @@ pub(crate) struct StoredTask {
     pub(super) error: Option<String>,
     /// When the running attempt began, or else from when the next one may begin.
     pub(crate) since: Option<u64>,
+    /// When it began to wait for an attempt that is running or was interrupted.
+    pub(crate) place: Option<u64>,
     /// The due time of the record that it was read from.
     due: Option<u64>,
 }
@@ -101,6 +105,7 @@ impl StoredTask {
             crashes: 0,
             error: None,
             since: Some(since),
+            place: None,
             due: None,
         }
     }
@@ -110,6 +115,24 @@ impl StoredTask {
     #[cfg(feature = "cluster")]
     pub(crate) fn is_waiting(&self) -> bool {
         self.node.is_none() && self.since.is_some() && self.due > self.since
+    }
+
+    /// Returns `true` if an attempt has failed or crashed since the value last changed.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn has_failed(&self) -> bool {
+        self.failures > 0 || self.crashes > 0
+    }
+
+    /// Keeps the task's place in the queue, for the case that its attempt is interrupted.
+    pub(super) fn keep_place(&mut self) {
+        self.place = self.place.or(self.since);
+    }
+
+    /// Ends the attempt without a failure. The next one may begin at `next`.
+    pub(super) fn release(&mut self, next: u64) {
+        self.crashes = 0;
+        self.node = None;
+        self.since = Some(next);
     }
 
     pub(crate) fn is_run_by(&self, attempt: &AttemptId) -> bool {
@@ -151,6 +174,7 @@ impl StoredTask {
             self.crashes,
             self.error,
             self.since,
+            self.place,
         );
         let mut call = StoredCall::named(METHOD_NAME, &TASK_FIELDS, &fields)?;
         call.failures = self.failures;
@@ -163,6 +187,8 @@ impl StoredTask {
                 .map_err(|error| error.to_string())?;
         let (crashes, error, since): (u32, Option<String>, Option<u64>) =
             Wire::decode_named(&call.body, Some(&TASK_OPTIONAL)).unwrap_or_default();
+        let (place,): (Option<u64>,) =
+            Wire::decode_named(&call.body, Some(&TASK_PLACE)).unwrap_or_default();
         Ok(Self {
             kind,
             key,
@@ -175,6 +201,7 @@ impl StoredTask {
             crashes,
             error,
             since,
+            place,
         })
     }
 
@@ -246,6 +273,8 @@ pub(crate) enum Action {
     Unclaim,
     /// Ends the attempt without a failure, because its node is stopping.
     Release,
+    /// Ends the attempt without a failure, and delays the next one.
+    Postpone(Duration),
     Progress {
         method: MethodId,
         body: Bytes,
@@ -255,7 +284,11 @@ pub(crate) enum Action {
         method: MethodId,
         body: Bytes,
     },
-    Checkpoint(Bytes),
+    Checkpoint {
+        input: Bytes,
+        /// It has the value with which the attempt began, although its bytes may differ.
+        is_repeated: bool,
+    },
     Finish {
         method: MethodId,
         body: Bytes,
@@ -289,12 +322,18 @@ impl Report {
     const UNCLAIM: u8 = 2;
     /// The variant of `FINISH`.
     const DELIVER: u8 = 1;
+    /// The variant of `CHECKPOINT`.
+    const REPEATED: u8 = 1;
     /// The variant of `PROGRESS`.
     const RESTART: u8 = 1;
 
     pub(crate) fn encode(self) -> Bytes {
         let variant = match &self.action {
-            Action::Release => Self::RELEASE,
+            // Version 0.1.4 ignores the delay, and runs the task again within seconds.
+            Action::Release | Action::Postpone(_) => Self::RELEASE,
+            Action::Checkpoint {
+                is_repeated: true, ..
+            } => Self::REPEATED,
             Action::Unclaim => Self::UNCLAIM,
             Action::Deliver { .. } => Self::DELIVER,
             Action::Restart { .. } => Self::RESTART,
@@ -303,14 +342,17 @@ impl Report {
         };
         let delay = match &self.action {
             Action::Fail(failure) => failure.retry_after.map(millis),
+            Action::Postpone(delay) => Some(millis(*delay)),
             _ => None,
         };
         let (action, method, body) = match self.action {
-            Action::Claim | Action::Unclaim | Action::Release => (Self::CLAIM, 0, Bytes::new()),
+            Action::Claim | Action::Unclaim | Action::Release | Action::Postpone(_) => {
+                (Self::CLAIM, 0, Bytes::new())
+            }
             Action::Progress { method, body } | Action::Restart { method, body } => {
                 (Self::PROGRESS, method.0, body)
             }
-            Action::Checkpoint(input) => (Self::CHECKPOINT, 0, input),
+            Action::Checkpoint { input, .. } => (Self::CHECKPOINT, 0, input),
             Action::Finish { method, body } | Action::Deliver { method, body } => {
                 (Self::FINISH, method.0, body)
             }
@@ -340,12 +382,18 @@ impl Report {
             format::decode_fields(encoded, &REPORT_OPTIONAL).unwrap_or_default();
         let method = MethodId(method);
         let action = match action {
-            Self::CLAIM if variant == Self::RELEASE => Action::Release,
+            Self::CLAIM if variant == Self::RELEASE => match delay {
+                Some(delay) => Action::Postpone(Duration::from_millis(delay)),
+                None => Action::Release,
+            },
             Self::CLAIM if variant == Self::UNCLAIM => Action::Unclaim,
             Self::CLAIM => Action::Claim,
             Self::PROGRESS if variant == Self::RESTART => Action::Restart { method, body },
             Self::PROGRESS => Action::Progress { method, body },
-            Self::CHECKPOINT => Action::Checkpoint(body),
+            Self::CHECKPOINT => Action::Checkpoint {
+                input: body,
+                is_repeated: variant == Self::REPEATED,
+            },
             Self::FINISH if variant == Self::DELIVER => Action::Deliver { method, body },
             Self::FINISH => Action::Finish { method, body },
             Self::FAIL => Action::Fail(Failure {

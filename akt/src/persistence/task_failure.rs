@@ -143,6 +143,11 @@ impl Policy {
         } else {
             0
         };
+        if is_crash {
+            task.keep_place();
+        } else {
+            task.place = None;
+        }
         task.node = None;
         task.error = Some(failure.message.clone());
         // A type's short backoff must not crash nodes faster than they restart.

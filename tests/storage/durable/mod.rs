@@ -72,6 +72,7 @@ mod stored_collections;
 mod stored_schema;
 mod stores;
 mod task_failures;
+mod task_isolation;
 mod task_limits;
 mod tasks;
 mod transaction_chains;

@@ -750,11 +750,17 @@ fn position(bytes: &[u8], text: &str) -> usize {
     parts.position(|part| part == text.as_bytes()).unwrap()
 }
 
-/// Version 0.1.3 also rewrites newer records in this format.
+/// Version 0.1.3 also rewrites newer records in format 1, and version 0.1.4 in format 2.
 #[tokio::test(start_paused = true)]
-async fn task_of_format_1_finishes() {
+async fn tasks_of_all_formats_finish() {
+    for format in 1..=3 {
+        finish_golden_task(&format!("compat/durable-task-{format}.bin")).await;
+    }
+}
+
+async fn finish_golden_task(file: &str) {
     const NAME: &str = "akt.task/t";
-    let mut name = std::fs::read("compat/durable-task-1.bin").unwrap();
+    let mut name = std::fs::read(file).unwrap();
     let data = name.split_off(position(&name, NAME) + NAME.len());
     let store = MemoryStore::new();
     let owner = entity("Tally", "a");
@@ -770,14 +776,14 @@ async fn task_of_format_1_finishes() {
 
     let host = Host::on(store).await;
     pass(20).await;
-    assert_eq!(host.totals().await, [3]);
-    assert_eq!(host.attempts(), ["2 from 0"]);
+    assert_eq!(host.totals().await, [3], "{file}");
+    assert_eq!(host.attempts(), ["2 from 0"], "{file}");
 }
 
 /// With `AKT_GOLDEN=write`, it writes the file first.
 #[tokio::test(start_paused = true)]
-async fn task_record_has_format_2() {
-    const GOLDEN: &str = "compat/durable-task-2.bin";
+async fn task_record_has_format_3() {
+    const GOLDEN: &str = "compat/durable-task-3.bin";
     let store = MemoryStore::new();
     let host = Host::on(store.clone()).await;
     host.begin(Count {
@@ -793,8 +799,8 @@ async fn task_record_has_format_2() {
     let key = logged(&host.log, "key ").remove(0);
     let at = position(&bytes, &key);
     bytes.get_mut(at..at + key.len()).unwrap().fill(b'0');
-    // The last bytes of the field before the note depend on the time.
-    let end = position(&bytes, "akt.failures") - 2;
+    // The last bytes of the field before `place` depend on the time.
+    let end = position(&bytes, "place") - 2;
     bytes.get_mut(end - 6..end).unwrap().fill(0);
     if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") {
         std::fs::write(GOLDEN, &bytes).unwrap();

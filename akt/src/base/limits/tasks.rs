@@ -71,6 +71,14 @@ pub(crate) const TASK_EARLY_CLAIMS: usize = 1024;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) const TASK_EARLY_CLAIM_WAIT: Duration = Duration::from_millis(250);
 
+/// How long an attempt keeps its capacity while its grain has not committed its claim.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_CLAIM_PATIENCE: Duration = Duration::from_secs(1);
+
+/// For how many such grains the attempts of one type wait without capacity on a node.
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) const TASK_STALLED_GRAINS: usize = 64;
+
 /// How long a node holds a scheduler's request while an attempt is unchanged.
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) const TASK_WATCH_TIME: Duration = Duration::from_secs(3);

@@ -11,18 +11,20 @@ use futures_util::future::{BoxFuture, Either, select};
 use parking_lot::Mutex;
 use tokio::sync::{MutexGuard, Notify, OwnedSemaphorePermit, watch};
 
-use super::Outcome;
 use super::kind::Kind;
 use super::protocol::{Entry, Stage};
 use super::runner::Runner;
+use super::stalled::Role;
+use super::{Outcome, Unfinished};
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, StoreError};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
-    DURABLE_RECORD_BYTES, TASK_CHECK_INTERVAL, TASK_COMMIT_TIMEOUT, TASK_DELIVERY_TIMEOUT,
-    TASK_EARLY_CLAIM_WAIT, TASK_ISOLATION_TIME, TASK_PROGRESS_TIMEOUT,
+    DURABLE_RECORD_BYTES, TASK_CHECK_INTERVAL, TASK_CLAIM_PATIENCE, TASK_COMMIT_TIMEOUT,
+    TASK_DELIVERY_TIMEOUT, TASK_EARLY_CLAIM_WAIT, TASK_ISOLATION_TIME, TASK_PROGRESS_TIMEOUT,
 };
 use crate::base::panic::discard;
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::format::{self, Envelope, payload};
@@ -57,6 +59,8 @@ pub(super) struct Attempt {
     /// Ends the attempt, because the grain has replied that it is outdated.
     refused: Notify,
     progress_error: Once,
+    /// Why the grain has not accepted the last report.
+    last_fault: Mutex<Option<AskFault>>,
     /// The fields of the stored value that the task's type does not have.
     unknown: Mutex<Option<Box<UnknownFields>>>,
 }
@@ -68,7 +72,7 @@ pub(super) enum Launch {
     /// It was claimed by the commit that started its task, and needs capacity.
     Claimed {
         /// `None` if a handler may have canceled it since.
-        task: Option<StoredTask>,
+        task: Option<Box<StoredTask>>,
         claim: EarlyClaim,
     },
 }
@@ -79,6 +83,8 @@ pub(super) enum Requeue {
     Stored(StoredTask),
     /// The same attempt, behind the other tasks of its key.
     Later,
+    /// The same attempt in the same place, after its grain was stalled.
+    Recovered,
 }
 
 /// Keeps other isolated tasks from starting on this node.
@@ -137,6 +143,7 @@ impl Attempt {
             recheck: Notify::new(),
             refused: Notify::new(),
             progress_error: Once::new(),
+            last_fault: Mutex::default(),
             unknown: Mutex::default(),
             runner,
             kind,
@@ -153,7 +160,9 @@ impl Attempt {
     pub(super) async fn run(self: &Arc<Self>, launch: Launch) -> Option<Requeue> {
         let work = match launch {
             Launch::Queued(permit) => self.run_queued(self.capacity(permit)).boxed(),
-            Launch::Claimed { task, claim } => self.run_claimed(task, claim).boxed(),
+            Launch::Claimed { task, claim } => {
+                self.run_claimed(task.map(|task| *task), claim).boxed()
+            }
         };
         tokio::select! {
             biased;
@@ -196,6 +205,14 @@ impl Attempt {
     }
 
     async fn run_queued(self: &Arc<Self>, capacity: Capacity<'_>) -> Option<Requeue> {
+        if let Some(recovery) = self.kind.stalled.recovery(&self.entity.key) {
+            drop(capacity);
+            return tokio::select! {
+                biased;
+                () = self.runner.registry.stopping() => Some(Requeue::Later),
+                () = recovery.wait() => Some(Requeue::Recovered),
+            };
+        }
         // A queue can be outdated, and a claim would activate a deleted grain.
         let task = match self.read().await {
             Ok(task) => task?,
@@ -225,12 +242,19 @@ impl Attempt {
             return Some(Requeue::Later);
         }
         let isolation = task.is_isolated().then(|| Isolation(is_isolating));
-        tokio::select! {
+        let stalled = tokio::select! {
             biased;
             () = self.watch_while(StoredTask::can_be_claimed_by) => return None,
-            () = self.commit(Action::Claim) => {}
+            () = self.commit(Action::Claim) => None,
+            role = self.claim_is_late() => Some(role),
+        };
+        if let Some(role) = stalled {
             // A grain that is stuck must not keep the capacity from the tasks of others.
-            () = time::sleep(TASK_COMMIT_TIMEOUT) => return Some(Requeue::Later),
+            drop((isolation, capacity));
+            return match role {
+                Some(role) => self.take_back_claim(role).boxed().await,
+                None => Some(Requeue::Later),
+            };
         }
         // Until the claim, an attempt that had not ended could add a checkpoint.
         let task = task.node.is_none().then_some(task);
@@ -247,6 +271,61 @@ impl Attempt {
         )
         .await;
         None
+    }
+
+    /// Completes when the attempt must stop waiting for its claim. Returns `None` if too many grains are stalled.
+    async fn claim_is_late(&self) -> Option<Role<'_>> {
+        let stall = || self.kind.stalled.add(&self.entity.key);
+        time::sleep(TASK_CLAIM_PATIENCE).await;
+        if !self.entry.is_patient
+            && let Some(role) = stall()
+        {
+            return Some(role);
+        }
+        time::sleep(TASK_COMMIT_TIMEOUT - TASK_CLAIM_PATIENCE).await;
+        stall()
+    }
+
+    /// Waits until the grain commits again. The claim may still be committed, and would then count as a crash.
+    async fn take_back_claim(&self, role: Role<'_>) -> Option<Requeue> {
+        let unclaim = async {
+            let _probe = match role {
+                Role::Probe(probe) => probe,
+                Role::Follower(recovery) => {
+                    recovery.wait().await;
+                    return self.commit(Action::Unclaim).await;
+                }
+            };
+            let mut commit = self.commit(Action::Unclaim).boxed();
+            if time::within(TASK_CHECK_INTERVAL, &mut commit)
+                .await
+                .is_none()
+            {
+                self.report_stall();
+                commit.await;
+            }
+        };
+        // A stalled grain must not use up the grace period of a node that stops.
+        let stopping = async {
+            self.runner.registry.stopping().await;
+            time::sleep(TASK_CLAIM_PATIENCE).await;
+        };
+        tokio::select! {
+            biased;
+            () = self.watch_while(StoredTask::can_be_claimed_by) => None,
+            () = unclaim => Some(Requeue::Recovered),
+            () = stopping => None,
+        }
+    }
+
+    fn report_stall(&self) {
+        let fault = self.last_fault.lock().take().unwrap_or(AskFault::Timeout);
+        tracing::warn!(
+            entity = ?(self.kind.spec.owner_path)(&self.entity.key),
+            task = self.kind.spec.policy.name,
+            error = %Sanitized(&fault),
+            "a grain does not respond, so its tasks wait while those of others run"
+        );
     }
 
     /// Follows the claim. Reads the task unless it is `known`.
@@ -280,7 +359,8 @@ impl Attempt {
             Either::Left((Ok(StoredCall { method, body, .. }), _)) => {
                 Action::Finish { method, body }
             }
-            Either::Left((Err(failure), _)) => Action::Fail(failure),
+            Either::Left((Err(Unfinished::Failed(failure)), _)) => Action::Fail(failure),
+            Either::Left((Err(Unfinished::Postponed(delay)), _)) => Action::Postpone(delay),
             Either::Right(_) => {
                 tracing::warn!(
                     task = self.kind.spec.policy.name,
@@ -329,7 +409,7 @@ impl Attempt {
         };
         time::within(timeout, work).await.unwrap_or_else(|| {
             let message = format!("the task timed out after {timeout:?}");
-            Err(Failure::new(TaskErrorKind::TimedOut, &message))
+            Err(Failure::new(TaskErrorKind::TimedOut, &message).into())
         })
     }
 
@@ -343,7 +423,7 @@ impl Attempt {
             let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
             let message = format!("the task panicked: {}", text.unwrap_or("no message"));
             discard(panic);
-            Err(Failure::new(TaskErrorKind::Panicked, &message))
+            Err(Failure::new(TaskErrorKind::Panicked, &message).into())
         })
     }
 
@@ -408,10 +488,11 @@ impl Attempt {
     pub(super) fn checkpoint(
         &self,
         input: Result<Bytes, StoreError>,
+        is_repeated: bool,
     ) -> BoxFuture<'_, Result<(), StoreError>> {
         Box::pin(async move {
-            let action = Action::Checkpoint(self.add_unknown_fields(input?)?);
-            self.commit(action).await;
+            let input = self.add_unknown_fields(input?)?;
+            self.commit(Action::Checkpoint { input, is_repeated }).await;
             Ok(())
         })
     }
@@ -474,6 +555,7 @@ impl Attempt {
             Ok(_) => return true,
             Err(fault) => {
                 tracing::debug!(task = self.kind.spec.policy.name, %fault, "a task's report was not accepted");
+                *self.last_fault.lock() = Some(fault);
                 self.recheck.notify_one();
             }
         }

@@ -14,6 +14,8 @@ use super::attempt::Attempt;
 use super::limit::{LimitKey, Limits};
 use super::protocol::{Entry, Job, TermId};
 use super::queue::Queue;
+use super::stalled::StalledGrains;
+use crate::actor::ActorPath;
 use crate::base::limits::{TASK_EARLY_CLAIMS, TASK_QUEUE};
 use crate::base::panic::{catch, discard};
 use crate::grain::handoff::Coordinator;
@@ -28,6 +30,8 @@ use crate::wire::{KindId, stable_id};
 pub(super) struct Spec {
     pub(super) type_id: TypeId,
     pub(super) owner: &'static str,
+    /// Names the grain with this key.
+    pub(super) owner_path: fn(&[u8]) -> ActorPath,
     pub(super) policy: Policy,
     pub(super) timeout: Option<Duration>,
     pub(super) aliases: &'static [&'static str],
@@ -56,11 +60,12 @@ impl Spec {
             Ok(None) if self.limits.is_any_set() => LimitKey::of_grain(&job.location.owner_key),
             _ => LimitKey::default(),
         };
-        let since = task.since.unwrap_or_default();
+        let since = task.place.or(task.since).unwrap_or_default();
         Entry {
             job,
             limit_key,
             since,
+            is_patient: false,
         }
     }
 }
@@ -74,6 +79,7 @@ pub(super) struct Kind {
     /// The term whose attempts this node starts.
     pub(super) term: Mutex<Option<TermId>>,
     pub(super) queue: Mutex<Queue>,
+    pub(super) stalled: StalledGrains,
     /// Wakes this node's scheduler.
     pub(super) changed: Notify,
     /// Asks for a scan. The types of one owner share it.
@@ -88,6 +94,7 @@ impl Kind {
             early_claims: Arc::new(Semaphore::new(TASK_EARLY_CLAIMS)),
             term: Mutex::default(),
             queue: Mutex::new(Queue::new(spec.limits, TASK_QUEUE)),
+            stalled: StalledGrains::default(),
             changed: Notify::new(),
             rescan,
             hosts: Mutex::default(),

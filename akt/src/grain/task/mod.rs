@@ -22,6 +22,7 @@ mod registry;
 mod runner;
 mod scan;
 mod scheduler;
+mod stalled;
 mod start_log;
 
 use std::any::TypeId;
@@ -30,6 +31,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use tokio::sync::Semaphore;
 
@@ -43,6 +45,7 @@ pub(super) use self::registry::{drain, is_reserved, markers};
 pub(super) use self::runner::Runner;
 use super::service::Service;
 use super::spec::kind_of;
+use super::vtable::KindVTable;
 use super::{Grain, GrainExt, GrainsBuilder, GrainsError};
 use crate::actor::{Actor, Call, Ctx, StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;
@@ -190,6 +193,8 @@ pub struct TaskContext<T: Task> {
     attempt: Arc<Attempt>,
     owner: OwnerRef<T>,
     failures: u32,
+    /// The value on which earlier attempts have failed or crashed, in its comparable form.
+    failed_on: Option<Bytes>,
 }
 
 impl<T: Task> TaskContext<T> {
@@ -249,7 +254,8 @@ impl<T: Task> TaskContext<T> {
     /// # Errors
     /// Fails if the value cannot be serialized, or exceeds 256 KiB.
     pub fn checkpoint(&self, task: &T) -> BoxFuture<'_, Result<(), StoreError>> {
-        self.attempt.checkpoint(format::encode(task))
+        let is_repeated = self.failed_on.is_some() && format::comparable(task) == self.failed_on;
+        self.attempt.checkpoint(format::encode(task), is_repeated)
     }
 
     /// Makes a call to a `pub` handler of the owner the task's result. [`Task::run`] must return it.
@@ -265,7 +271,7 @@ impl<T: Task> TaskContext<T> {
         let refused = |error: StoreError| Failure::new(TaskErrorKind::ResultRefused, &error);
         let call = StoredCall::of(message).map_err(refused);
         Ok(TaskResult {
-            call: call.map_err(AttemptFailure)?,
+            call: call.map_err(|failure| AttemptFailure(failure.into()))?,
             task: PhantomData,
         })
     }
@@ -280,10 +286,29 @@ impl<T: Task> TaskContext<T> {
     /// Like [`retry`](Self::retry), but with a given delay, such as that of a `Retry-After` header.
     #[allow(clippy::missing_errors_doc, reason = "it always returns the failure")]
     pub fn retry_after(&self, delay: Duration, error: impl fmt::Display) -> Finished<T> {
-        Err(AttemptFailure(Failure {
+        Err(AttemptFailure(Unfinished::Failed(Failure {
             retry_after: Some(delay),
             ..Failure::new(TaskErrorKind::Failed, &error)
-        }))
+        })))
+    }
+
+    /// Ends this attempt without a failure, so that the next one begins after `delay`. [`Task::run`] must
+    /// return the value. Use it to poll for something that is not ready yet.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use akt::grain::{Finished, Task, TaskContext};
+    /// # async fn is_export_ready() -> bool { false }
+    /// # async fn run<T: Task>(task: TaskContext<T>) -> Finished<T> {
+    /// if !is_export_ready().await {
+    ///     return task.postpone(Duration::from_secs(60));
+    /// }
+    /// # task.retry("")
+    /// # }
+    /// ```
+    #[allow(clippy::missing_errors_doc, reason = "it always ends the attempt")]
+    pub fn postpone(&self, delay: Duration) -> Finished<T> {
+        Err(AttemptFailure(Unfinished::Postponed(delay)))
     }
 }
 
@@ -316,19 +341,21 @@ impl<T> fmt::Debug for TaskResult<T> {
 
 /// The reason why an attempt has no result. The `?` operator creates it from any error that implements `Display`.
 // Implementing `Display` would make that conversion conflict with `From<T> for T`.
-pub struct AttemptFailure(Failure);
+pub struct AttemptFailure(Unfinished);
 
 impl<E: fmt::Display> From<E> for AttemptFailure {
     fn from(error: E) -> Self {
-        Self(Failure::new(TaskErrorKind::Failed, &error))
+        Self(Failure::new(TaskErrorKind::Failed, &error).into())
     }
 }
 
 impl fmt::Debug for AttemptFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("AttemptFailure")
-            .field(&self.0.message)
-            .finish()
+        let reason = match &self.0 {
+            Unfinished::Failed(failure) => &failure.message,
+            Unfinished::Postponed(_) => "postponed",
+        };
+        f.debug_tuple("AttemptFailure").field(&reason).finish()
     }
 }
 
@@ -390,6 +417,7 @@ impl GrainsBuilder {
         let spec = Spec {
             type_id: TypeId::of::<T>(),
             owner: owner.text,
+            owner_path: |key| KindVTable::of::<T::Owner>().path(key),
             policy: Policy {
                 name: T::NAME,
                 backoff: T::BACKOFF,
@@ -428,8 +456,20 @@ impl GrainsBuilder {
     }
 }
 
-/// The call with the result, or the reason why the attempt has failed.
-type Outcome = Result<StoredCall, Failure>;
+/// The call with the result, or the reason why there is none.
+type Outcome = Result<StoredCall, Unfinished>;
+
+enum Unfinished {
+    Failed(Failure),
+    /// The task has asked to run again after this delay.
+    Postponed(Duration),
+}
+
+impl From<Failure> for Unfinished {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
 
 fn owner_of<T: Task>(system: &ActorSystem, entity: &EntityId) -> Result<OwnerRef<T>, String> {
     let key = KeyBytes::decode(&entity.key).map_err(|error| error.to_string())?;
@@ -455,11 +495,17 @@ fn run<T: Task>(attempt: Arc<Attempt>, stored: StoredTask) -> BoxFuture<'static,
         if let Some(restart) = restart.flatten() {
             attempt.restart(restart.call).await?;
         }
+        let failed_on = if stored.has_failed() {
+            format::comparable(&task)
+        } else {
+            None
+        };
         attempt.stage.send_replace(Stage::Running);
         let context = TaskContext {
             attempt,
             owner,
             failures: stored.failures,
+            failed_on,
         };
         let finished = task.run(context).await;
         finished

@@ -79,6 +79,10 @@ pub(super) struct Entry {
     pub(super) limit_key: LimitKey,
     /// When it began to wait, in Unix milliseconds.
     pub(super) since: u64,
+    /// Its grain was slow and has recovered. The claim gets more time, or a grain that is always slow would
+    /// never run a task.
+    #[serde(default)]
+    pub(super) is_patient: bool,
 }
 
 /// The requests of a grain's node, which version 0.1.3 knows too.

@@ -166,7 +166,7 @@ impl Runner {
                 let entry = kind
                     .spec
                     .entry(self.system(), Job::of(location, &task), &task);
-                let task = is_current.then_some(task);
+                let task = is_current.then(|| Box::new(task));
                 self.spawn(&kind, entry, Launch::Claimed { task, claim });
             }
             TaskEvent::Started(task) | TaskEvent::Due(task) => {
@@ -430,6 +430,11 @@ fn run(attempt: Arc<Attempt>, launch: Launch) -> BoxFuture<'static, ()> {
             Ok(Some(Requeue::Later)) => {
                 let mut entry = attempt.entry.clone();
                 entry.since = unix_millis(runner.system().wall_time());
+                runner.enqueue(Arc::clone(&attempt.kind), entry);
+            }
+            Ok(Some(Requeue::Recovered)) => {
+                let mut entry = attempt.entry.clone();
+                entry.is_patient = true;
                 runner.enqueue(Arc::clone(&attempt.kind), entry);
             }
             Ok(None) | Err(()) => {}

@@ -139,11 +139,10 @@ impl Queue {
     pub(super) fn push(&mut self, entry: Entry) {
         let record = identity(&entry.job.location);
         if let Some(position) = self.positions.get(&record).copied() {
-            if self
-                .waiting
-                .get(&position)
-                .is_some_and(|old| old.job == entry.job)
+            if let Some(old) = self.waiting.get_mut(&position)
+                && old.job == entry.job
             {
+                old.is_patient |= entry.is_patient;
                 return;
             }
             self.take(position);

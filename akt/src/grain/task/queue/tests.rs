@@ -15,6 +15,7 @@ fn entry(number: usize, key: u8) -> Entry {
         job,
         limit_key: LimitKey::of_grain(&[key]),
         since: number as u64,
+        is_patient: false,
     }
 }
 

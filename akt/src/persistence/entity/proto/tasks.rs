@@ -216,23 +216,29 @@ impl Core {
             Action::Restart { method, body } => {
                 return Reported::Restart(named_call(method, body, None));
             }
+            Action::Postpone(delay) => {
+                task.release(cx.now + millis(delay));
+                task.place = None;
+                self.put_task_record(task_record(cx, &name, task, delay));
+                return Reported::Stored;
+            }
             Action::Release => {
-                task.crashes = 0;
-                task.node = None;
-                task.since = Some(cx.now);
+                task.keep_place();
+                task.release(cx.now);
             }
             Action::Unclaim => {
                 task.attempt = report.attempt.number.wrapping_sub(1);
                 task.node = None;
             }
             Action::Claim => {
+                task.keep_place();
                 task.since = Some(cx.now);
                 task.attempt = report.attempt.number;
                 task.node = Some(report.attempt.node);
             }
-            Action::Checkpoint(input) => {
+            Action::Checkpoint { input, is_repeated } => {
                 // An attempt that only repeats its checkpoint must not reset the backoff.
-                if input != task.input {
+                if !is_repeated && input != task.input {
                     task.failures = 0;
                     task.crashes = 0;
                     task.error = None;
