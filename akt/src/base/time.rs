@@ -216,9 +216,7 @@ impl WallClock {
         let at = now();
         let machine = cpu_now();
         let virtual_now = at.into_std();
-        let apart = virtual_now
-            .saturating_duration_since(machine)
-            .max(machine.saturating_duration_since(virtual_now));
+        let apart = virtual_now.max(machine) - virtual_now.min(machine);
         let mut anchor = self.anchor.lock();
         if self.follows_machine && apart < Self::APART {
             *anchor = Anchor {

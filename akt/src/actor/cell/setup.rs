@@ -110,14 +110,22 @@ impl Turn<'_> {
     /// Polls the current hook or handler. If it is a start hook, the instance owns what it sets up.
     #[inline]
     pub(super) fn with_setup<R>(&mut self, poll: impl FnOnce(&mut Self) -> R) -> R {
-        match self.engine().activity {
-            Activity::StartHook | Activity::StartedHook => self.poll_start_hook(poll),
-            _ => poll(self),
+        if self.is_in_start_hook() {
+            return self.poll_start_hook(poll);
         }
+        poll(self)
+    }
+
+    #[inline]
+    pub(super) fn is_in_start_hook(&mut self) -> bool {
+        matches!(
+            self.engine().activity,
+            Activity::StartHook | Activity::StartedHook
+        )
     }
 
     #[inline(never)]
-    fn poll_start_hook<R>(&mut self, poll: impl FnOnce(&mut Self) -> R) -> R {
+    pub(super) fn poll_start_hook<R>(&mut self, poll: impl FnOnce(&mut Self) -> R) -> R {
         let starting = Starting {
             actor: self.base().uid,
             setup: self.take_setup().map(|setup| *setup).unwrap_or_default(),

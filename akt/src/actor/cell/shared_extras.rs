@@ -294,6 +294,12 @@ impl Base {
         self.family().lock().children.insert(uid, child);
     }
 
+    /// Returns `false` only if the actor has never had a child. It takes no lock.
+    #[inline]
+    pub(crate) fn has_had_children(&self) -> bool {
+        self.family_if_any().is_some()
+    }
+
     /// Returns the live children in spawn order.
     pub(crate) fn children(&self) -> Vec<AnyRef> {
         let Some(family) = self.family_if_any() else {

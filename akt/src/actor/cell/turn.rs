@@ -380,12 +380,13 @@ impl<'t> Turn<'t> {
     fn poll_pending(&mut self) -> Poll<Outcome> {
         let _scope = self.scope();
         let _entered = self.observe_poll();
-        self.around_poll(|turn| turn.with_setup(Self::poll_parked))
-    }
-
-    #[cfg_attr(not(debug_assertions), inline(always))]
-    fn poll_parked(&mut self) -> Poll<Outcome> {
-        self.claim.poll_parked()
+        self.around_poll(|turn| {
+            // With one closure for both cases, the compiler would not inline the poll of a handler.
+            if turn.is_in_start_hook() {
+                return turn.poll_start_hook(|turn| turn.claim.poll_parked());
+            }
+            turn.claim.poll_parked()
+        })
     }
 
     /// Handles completion of the pending future, which ends its borrows of the state and context.

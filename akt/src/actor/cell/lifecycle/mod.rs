@@ -391,7 +391,9 @@ impl Turn<'_> {
             && base.services().switches().drains_actors
             // Callers wait during a move, and nothing interrupts the pipes of a child.
             && !base.owner().is_some_and(|owner| owner.is_moving());
-        if let Some(kind) = self.lifecycle().take_stop_for_children(passes_drain) {
+        if let Some(kind) = self.lifecycle().take_stop_for_children(passes_drain)
+            && base.has_had_children()
+        {
             for child in self.base().children() {
                 child.stop(kind);
             }
