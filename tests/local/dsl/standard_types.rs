@@ -13,7 +13,7 @@ use std::{fmt, io};
 
 use akt::actor::AskFault;
 use akt::persistence::MemoryStore;
-use akt::wire::{AlignedBuffer, Encoding, Wire};
+use akt::wire::Encoding;
 use smallvec::{SmallVec, smallvec};
 
 use super::foreign_types::{ENCODINGS, assert_interchangeable, round_trip};
@@ -134,6 +134,8 @@ fn own_types_may_have_standard_names() {
 #[test]
 fn path_that_is_not_utf8_is_refused() {
     use std::os::unix::ffi::OsStrExt;
+
+    use akt::wire::{AlignedBuffer, Wire};
 
     #[message]
     struct File(PathBuf);
