@@ -316,7 +316,8 @@ where
         } = self;
         let is_full = ctx.is_full();
         let until = limit.map(|limit| time::later(time::now(), limit));
-        // The next start repeats a start hook's pipe, and whoever starts an uninterrupted one repeats that.
+        // A shutdown loses no work with these pipes: a start hook runs again in the next instance, and a
+        // saga repeats its uninterrupted pipe from its journal.
         let is_accepted_work = is_interruptible && !setup::is_starting();
         let background = is_accepted_work.then(|| Background::begin(ctx.to_any_ref()));
         let id = ctx.wait_for(until, false, move |actor, ctx, outcome| {
