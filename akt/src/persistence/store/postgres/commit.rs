@@ -489,14 +489,15 @@ impl<'a> Statement<'a> {
         } else {
             ""
         };
-        // `slices` recognizes a running commit by these first words.
+        // `slices` recognizes a running commit by these first words. Keeping an equal state spares the
+        // server from storing and logging a large one again.
         self.text += &format!(
             "WITH accepted AS ({complete}
                 UPDATE akt_entities e SET sequence = e.sequence + 1, last_event = w.last_event, {summary}
                     state_event = coalesce(w.state_event, e.state_event),
-                    state = CASE WHEN w.state_event IS NULL THEN e.state ELSE w.state END
+                    state = CASE WHEN w.state_event IS NULL OR e.state = w.state THEN e.state ELSE w.state END
                 FROM {rows}
-                WHERE (e.kind, e.key, e.epoch, e.sequence) = (w.kind, w.key, w.epoch, w.sequence)
+                WHERE e.kind = ANY (ARRAY[w.kind]) AND (e.key, e.epoch, e.sequence) = (w.key, w.epoch, w.sequence)
                     AND {may_apply}
                 RETURNING w.i
             )"
@@ -564,7 +565,7 @@ impl<'a> Statement<'a> {
                         SELECT number FROM akt_events
                         WHERE (kind, key) = (w.kind, w.key) AND number <= w.number AND is_expired::int = 1
                         ORDER BY number DESC LIMIT 1
-                    ), 0) OFFSET 0
+                    ), 0) ORDER BY number OFFSET 0
                 ) e WHERE {IS_ACCEPTED}
             ), trimmed AS (
                 DELETE FROM akt_events
@@ -595,7 +596,7 @@ impl<'a> Statement<'a> {
         self.text += &format!(
             ", deleted AS (
                 DELETE FROM akt_records r USING {deleted}
-                WHERE {IS_ACCEPTED} AND (r.kind, r.key, r.name) = (w.kind, w.key, w.name)
+                WHERE {IS_ACCEPTED} AND r.kind = ANY (ARRAY[w.kind]) AND (r.key, r.name) = (w.key, w.name)
             ), put AS (
                 INSERT INTO akt_records (kind, key, name, due, wake, data)
                 SELECT kind, key, name, due, wake, data FROM {put} WHERE {IS_ACCEPTED}

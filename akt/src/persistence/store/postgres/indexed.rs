@@ -16,16 +16,18 @@ impl IndexedStore for PostgresStore {
             WITH raised AS (
                 UPDATE akt_entities e SET epoch = e.epoch + 1
                 FROM unnest($1::text[], $2::bytea[]) WITH ORDINALITY w (kind, key, i)
-                WHERE (e.kind, e.key) = (w.kind, w.key) RETURNING w.i, e.epoch
+                WHERE e.kind = ANY (ARRAY[w.kind]) AND e.key = w.key RETURNING w.i, e.epoch
             ) SELECT array_agg(i), array_agg(epoch) FROM raised";
         const READ: &str = "
-            SELECT kind, key, w.epoch, sequence, last_event, state_event, state, summary
-            FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch)
-            JOIN akt_entities USING (kind, key) WHERE w.epoch IS NOT NULL";
+            SELECT w.kind, w.key, w.epoch, sequence, last_event, state_event, state, summary
+            FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch), LATERAL (
+                SELECT * FROM akt_entities WHERE kind = w.kind AND key = w.key OFFSET 0
+            ) e WHERE w.epoch IS NOT NULL";
         const RECORDS: &str = "
-            SELECT kind, key, name, data, due FROM unnest($1::text[], $2::bytea[]) w (kind, key)
-            JOIN akt_records USING (kind, key)
-            WHERE name >= decode('00', 'hex') AND name < decode('01', 'hex') AND due IS NULL";
+            SELECT r.* FROM unnest($1::text[], $2::bytea[]) w (kind, key), LATERAL (
+                SELECT kind, key, name, data, due FROM akt_records WHERE kind = w.kind AND key = w.key
+                    AND name >= decode('00', 'hex') AND name < decode('01', 'hex') AND due IS NULL OFFSET 0
+            ) r";
         Box::pin(async move {
             // Every statement locks entities in this order.
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
@@ -60,9 +62,10 @@ impl IndexedStore for PostgresStore {
 
     fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>> {
         const SELECT: &str = "
-            SELECT kind, key, name, data, due
-            FROM unnest($1::text[], $2::bytea[], $3::bytea[]) w (kind, key, name)
-            JOIN akt_records USING (kind, key, name)";
+            SELECT r.* FROM unnest($1::text[], $2::bytea[], $3::bytea[]) w (kind, key, name), LATERAL (
+                SELECT kind, key, name, data, due FROM akt_records
+                WHERE (kind, key, name) = (w.kind, w.key, w.name) OFFSET 0
+            ) r";
         Box::pin(async move {
             if let Some(found) = polls::find(&self.readers, &records).await {
                 return Ok(found);
@@ -138,8 +141,10 @@ impl IndexedStore for PostgresStore {
         const DELETE: &str = "
             DELETE FROM akt_records WHERE ctid = ANY (ARRAY (
                 SELECT r.ctid
-                FROM unnest($1::text[], $2::bytea[], $3::bytea[], $4::bytea[]) w (kind, key, name, data)
-                JOIN akt_records r USING (kind, key, name, data) FOR UPDATE OF r SKIP LOCKED
+                FROM unnest($1::text[], $2::bytea[], $3::bytea[], $4::bytea[]) w (kind, key, name, data), LATERAL (
+                    SELECT ctid FROM akt_records
+                    WHERE (kind, key, name, data) = (w.kind, w.key, w.name, w.data) FOR UPDATE SKIP LOCKED
+                ) r
             ))";
         Box::pin(async move {
             let kinds: Vec<_> = records.iter().map(|record| &*record.entity.kind).collect();

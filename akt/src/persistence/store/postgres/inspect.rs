@@ -96,11 +96,12 @@ impl InspectableStore for PostgresStore {
         // Skipping locked rows rules out a deadlock with a batch of writes.
         const DELETE: &str = "
             DELETE FROM akt_entities WHERE ctid = ANY (ARRAY (
-                SELECT e.ctid FROM unnest($2::bytea[], $3::bigint[], $4::bigint[]) w (key, epoch, sequence)
-                JOIN akt_entities e USING (key, epoch, sequence) WHERE e.kind = $1
-                AND (SELECT TRUE FROM akt_records r WHERE r.kind = e.kind AND r.key = e.key LIMIT 1) IS NULL
-                AND (SELECT TRUE FROM akt_events v WHERE v.kind = e.kind AND v.key = e.key LIMIT 1) IS NULL
-                FOR UPDATE OF e SKIP LOCKED
+                SELECT e.ctid FROM unnest($2::bytea[], $3::bigint[], $4::bigint[]) w (key, epoch, sequence), LATERAL (
+                    SELECT ctid FROM akt_entities e WHERE (kind, key, epoch, sequence) = ($1, w.key, w.epoch, w.sequence)
+                    AND (SELECT TRUE FROM akt_records r WHERE r.kind = e.kind AND r.key = e.key LIMIT 1) IS NULL
+                    AND (SELECT TRUE FROM akt_events v WHERE v.kind = e.kind AND v.key = e.key ORDER BY number LIMIT 1) IS NULL
+                    FOR UPDATE OF e SKIP LOCKED
+                ) e
             ))";
         Box::pin(async move {
             let keys: Vec<_> = rows.iter().map(|row| &*row.key).collect();

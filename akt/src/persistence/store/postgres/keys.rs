@@ -129,8 +129,9 @@ impl KeyStore for PostgresKeyStore {
     fn load(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<StoredKey>> {
         let sql = format!(
             "SELECT kind, key, revision, wrapped
-            FROM unnest($1::text[], $2::bytea[]) w (kind, key)
-            JOIN {} USING (kind, key)",
+            FROM unnest($1::text[], $2::bytea[]) w (kind, key), LATERAL (
+                SELECT revision, wrapped FROM {} WHERE kind = w.kind AND key = w.key OFFSET 0
+            ) k",
             self.table
         );
         Box::pin(async move {

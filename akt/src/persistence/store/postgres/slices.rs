@@ -16,8 +16,9 @@ use crate::persistence::store::Write;
 /// Selects the given rows that are locked, unless the holder is running a commit statement, or
 /// the `COMMIT` that follows it behind a pooler.
 const SELECT_LOCKED: &str = "
-    SELECT s.kind, s.slice FROM unnest($1::text[], $2::bigint[]) w (kind, slice)
-    JOIN akt_slices s ON (s.kind, s.slice) = (w.kind, w.slice)
+    SELECT s.kind, s.slice FROM unnest($1::text[], $2::bigint[]) w (kind, slice), LATERAL (
+        SELECT kind, slice, xmax FROM akt_slices WHERE (kind, slice) = (w.kind, w.slice) OFFSET 0
+    ) s
     WHERE NOT EXISTS (
         SELECT FROM akt_slices free WHERE (free.kind, free.slice) = (w.kind, w.slice)
         FOR NO KEY UPDATE SKIP LOCKED
