@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// The interval at which a node checks for other nodes' events, while a kind has recent ones.
+/// The shortest time between a node's notices of new events. If a kind's writers send none, it is the
+/// interval at which a reader checks for events, while the kind has recent ones.
 pub const EVENT_POLL_ACTIVE_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The interval after [`EVENT_POLL_IDLE_AFTER`] without events.

@@ -6,6 +6,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join, join_all};
 
 use super::Runner;
+use super::detached::PATIENCE;
 use super::retry::{FailedEvent, Verdict};
 use crate::actor::StoreError;
 use crate::base::limits::{PROJECTION_BATCH, PROJECTION_BATCH_TIME};
@@ -13,9 +14,11 @@ use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::backfill::is_first_state;
 use crate::persistence::store::{Event, SliceRange, Statement};
+use crate::projection::build::Generation;
 use crate::projection::handler::{Definition, Failure};
 use crate::projection::page::{self, Page, set_position};
 use crate::projection::{BoxError, Transaction};
+use crate::system::ActorSystem;
 
 /// The part of a page that was handled, and is not committed yet.
 pub(super) struct Handled {
@@ -63,7 +66,9 @@ impl Runner {
         self.batches = self.batches.wrapping_add(1);
         let store = Arc::clone(&self.store);
         let kind = self.definition.options.kind;
-        let size = self.batch_size;
+        // The detached slices keep their share, so that all pages together stay within one batch.
+        let slices = ranges.len() + self.detached.len();
+        let size = (self.batch_size * ranges.len()).div_ceil(slices.max(1));
         let turn = self.batches;
         let read = async move { page::read(&*store, kind, ranges, size, turn).await };
         read.map(|pages| pages.map_err(StoreError::unwritten))
@@ -75,8 +80,13 @@ impl Runner {
         for page in &pages {
             set_position(&mut expected, page.range.slice, page.range.to);
         }
-        let next = self.ready(&expected);
+        // Without new pages, this only commits detached ones.
+        let mut next = Vec::new();
+        if !pages.is_empty() {
+            next = self.ready(&expected);
+        }
         let prefetch = self.read(next);
+        let has_detached_page = self.detached.has_finished();
         let work = async {
             // The store's connection task must send the read before the handlers occupy this thread.
             task::yield_now().await;
@@ -84,10 +94,12 @@ impl Runner {
         };
         let (prefetched, result) = join(prefetch, work).await;
         // A smaller transaction may succeed where this one timed out.
-        self.batch_size = match result {
-            Ok(()) => PROJECTION_BATCH.min(self.batch_size * 2),
-            Err(_) => self.batch_size.div_ceil(4),
-        };
+        if result.is_err() {
+            self.batch_size = self.batch_size.div_ceil(4);
+        } else if has_detached_page || self.detached.is_empty() {
+            // A commit without the detached pages does not show that those are small enough.
+            self.batch_size = PROJECTION_BATCH.min(self.batch_size * 2);
+        }
         result?;
         // If the prefetch failed, the next read reports it.
         self.prefetched = prefetched.unwrap_or_default();
@@ -95,12 +107,8 @@ impl Runner {
     }
 
     async fn handle_and_commit(&mut self, pages: Vec<Page>) -> Result<(), BoxError> {
-        let deadline = time::now() + PROJECTION_BATCH_TIME;
-        let mut handling = Vec::new();
-        for page in pages {
-            handling.push(self.handle(page, deadline));
-        }
-        let mut batch = join_all(handling).await;
+        let mut batch = self.handle_pages(pages).await;
+        batch.extend(self.take_finished());
         if let Err(error) = self.commit(&mut batch).await {
             self.note_unconfirmed(batch);
             return Err(error);
@@ -113,16 +121,97 @@ impl Runner {
         Ok(())
     }
 
-    /// Handles a page's events in order, until one fails or the deadline has passed.
-    async fn handle(&self, page: Page, deadline: Instant) -> Handled {
+    /// Handles the pages concurrently, and [detaches](super::detached) those that take too long.
+    async fn handle_pages(&mut self, pages: Vec<Page>) -> Vec<Handled> {
+        let deadline = time::now() + PROJECTION_BATCH_TIME;
+        // Events that were rejected at commit may succeed only in the same transaction.
+        let must_stay_together = pages.iter().any(|page| {
+            let retry = self.retries.get(&page.range.slice);
+            retry.is_some_and(|retry| retry.is_deferred)
+        });
+        let mut handling = Vec::new();
+        for page in pages {
+            let slice = page.range.slice;
+            handling.push(Handling {
+                slice,
+                work: self.page_handler(slice, deadline).handle(page).boxed(),
+                handled: None,
+            });
+        }
+
+        let all = join_all(handling.iter_mut().map(Handling::finish));
+        if must_stay_together {
+            all.await;
+        } else {
+            time::within(PATIENCE, all).await;
+        }
+
+        let mut batch = Vec::new();
+        for page in handling {
+            match page.handled {
+                Some(handled) => batch.push(handled),
+                None => self.detach(page.slice, page.work),
+            }
+        }
+        batch
+    }
+
+    fn page_handler(&self, slice: u16, deadline: Instant) -> PageHandler {
+        let options = &self.definition.options;
+        let retry = self.retries.get(&slice);
+        let skip = retry.filter(|retry| retry.verdict == Verdict::Skip);
+        PageHandler {
+            definition: Arc::clone(&self.definition),
+            system: self.cluster.system().clone(),
+            generation: self.record.control.generation(),
+            ignores_first_states: options.starts_at_end
+                && options.reads_states
+                && !self.record.control.needs_backfill(),
+            skip: skip.map(|retry| Skip {
+                position: retry.position,
+                error: retry.error.clone(),
+            }),
+            deadline,
+        }
+    }
+}
+
+/// A page whose events are being handled.
+struct Handling {
+    slice: u16,
+    work: BoxFuture<'static, Handled>,
+    handled: Option<Handled>,
+}
+
+impl Handling {
+    async fn finish(&mut self) {
+        self.handled = Some(self.work.as_mut().await);
+    }
+}
+
+/// An event that goes to the dead-letter hook instead of the handler.
+struct Skip {
+    position: u64,
+    error: String,
+}
+
+/// What the handling of one page needs from its runner.
+struct PageHandler {
+    definition: Arc<Definition>,
+    system: ActorSystem,
+    generation: Generation,
+    /// Such a state existed before the first start, although its event is younger.
+    ignores_first_states: bool,
+    skip: Option<Skip>,
+    deadline: Instant,
+}
+
+impl PageHandler {
+    /// Handles the page's events in order, until one fails or the deadline has passed.
+    async fn handle(self, page: Page) -> Handled {
         let Definition { options, handler } = &*self.definition;
-        let system = self.cluster.system();
-        let generation = self.record.control.generation();
-        // Such a state existed before the first start, although its event is younger.
-        let ignores_first_states =
-            options.starts_at_end && options.reads_states && !self.record.control.needs_backfill();
-        let skip = self.retries.get(&page.range.slice);
-        let skip = skip.filter(|retry| retry.verdict == Verdict::Skip);
+        let system = &self.system;
+        let generation = self.generation;
         let mut handled = Handled {
             range: page.range,
             events: Vec::with_capacity(page.events.len()),
@@ -132,19 +221,20 @@ impl Runner {
         // the offset to its end.
         for stored in page.events {
             // Each page handles at least one event, so that a slow handler still makes progress.
-            if !handled.events.is_empty() && time::now() >= deadline {
+            if !handled.events.is_empty() && time::now() >= self.deadline {
                 handled.range.to = stored.position - 1;
                 break;
             }
             let mut sql = Transaction::default();
+            let skip = self.skip.as_ref();
             let start = || match skip.filter(|skip| skip.position == stored.position) {
                 Some(skip) => Ok(handler.skip(system, &stored, generation, &skip.error)),
-                None if ignores_first_states && is_first_state(&stored.data) => Ok(None),
+                None if self.ignores_first_states && is_first_state(&stored.data) => Ok(None),
                 None => handler.handle(system, &stored, generation, &mut sql),
             };
             if let Err(failure) = options.guard(start).await {
                 handled.range.to = stored.position - 1;
-                handled.failed = Some(self.failed_event(&stored, failure));
+                handled.failed = Some(self.definition.failed_event(&stored, failure));
                 break;
             }
             let statements = sql.statements;
@@ -152,9 +242,15 @@ impl Runner {
         }
         handled
     }
+}
 
-    pub(super) fn failed_event(&self, event: &Event, failure: Failure) -> FailedEvent {
-        let name = self.definition.handler.describe(event);
+impl Definition {
+    pub(in crate::projection::runner) fn failed_event(
+        &self,
+        event: &Event,
+        failure: Failure,
+    ) -> FailedEvent {
+        let name = self.handler.describe(event);
         let message = format!("{name}: {}", failure.message);
         FailedEvent {
             position: event.position,

@@ -74,8 +74,10 @@ impl Runner {
             // Each rejection removes an event, so the loop ends.
             if let Some(handled) = batch.get_mut(source.page) {
                 let event = handled.events.get(source.event);
-                let failed =
-                    event.map(|event| self.failed_event(&event.stored, Failure::new(reason)));
+                let failed = event.map(|event| {
+                    self.definition
+                        .failed_event(&event.stored, Failure::new(reason))
+                });
                 handled.truncate(source.event);
                 handled.failed = failed;
             }

@@ -61,7 +61,9 @@ impl Runner {
             let event = handled.events.first().filter(|_| is_stuck);
             let failed = event.map(|event| FailedEvent {
                 is_deferred: true,
-                ..self.failed_event(&event.stored, Failure::new(suspect.reason))
+                ..self
+                    .definition
+                    .failed_event(&event.stored, Failure::new(suspect.reason))
             });
             handled.clear();
             handled.failed = failed;

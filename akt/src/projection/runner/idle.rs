@@ -11,6 +11,7 @@ impl Runner {
     /// Returns `true` if the next reload only reads the record, and can wait for the store's tick.
     pub(super) fn can_merge_reload(&self) -> bool {
         self.retries.is_empty()
+            && self.detached.is_empty()
             && self.definition.options.root.is_none()
             && (self.record.control.mode != Mode::Running || !self.needs_import_check())
             && self.record.control.pin().is_none()

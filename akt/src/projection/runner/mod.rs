@@ -6,11 +6,13 @@
 //! ```
 //!
 //! Ownership changes only between batches, so a graceful handoff repeats no event. The next batch is
-//! read while the current one is handled and committed.
+//! read while the current one is handled and committed. A slice whose handler is slow is [detached],
+//! and joins a later batch.
 
 mod batch;
 mod commit;
 mod deferred;
+mod detached;
 mod idle;
 mod lost;
 mod ownership;
@@ -23,6 +25,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use self::detached::Detached;
 use self::retry::Retry;
 use super::build::{Build, store_id};
 use super::handler::Definition;
@@ -74,6 +77,7 @@ pub(super) struct Runner {
     /// The last handled event of each page of a batch whose commit failed. The store may have lost them.
     unconfirmed: Vec<Event>,
     prefetched: Vec<Page>,
+    detached: Detached,
     batch_size: usize,
     batches: usize,
     progress: Arc<Mutex<Progress>>,
@@ -105,6 +109,7 @@ impl Runner {
             error: None,
             unconfirmed: Vec::new(),
             prefetched: Vec::new(),
+            detached: Detached::default(),
             batch_size: PROJECTION_BATCH,
             batches: 0,
             progress,
@@ -118,6 +123,9 @@ impl Runner {
             // The last step gives up this node's slices, so that the others need not wait until it
             // has left the cluster.
             let is_stopping = self.cluster.system().is_shutting_down() || self.cluster.is_leaving();
+            if is_stopping {
+                Box::pin(self.finish_detached()).await;
+            }
             let result = Box::pin(self.step(is_stopping)).await;
             if is_stopping {
                 return;
@@ -151,10 +159,12 @@ impl Runner {
         let updated = self.update_control(is_stopping).await;
         // A runner that cannot write the record must still show that it is stalled.
         self.report();
+        self.abort_lost_slices();
         updated?;
         if !self.record.control.is_set_up
             && self.record.control.owns(&self.node, 0)
             && self.pin_deadline.is_none()
+            && self.detached.is_empty()
             && self.are_parts_idle().await?
         {
             self.read_timeline().await?;
@@ -163,7 +173,7 @@ impl Runner {
         let offsets = self.record.offsets;
         let ranges = self.ready(&offsets);
         let mut pages = self.take_prefetched(&ranges);
-        if ranges.is_empty() {
+        if ranges.is_empty() && !self.detached.has_finished() {
             if !is_stopping {
                 self.wait().await;
             }
@@ -172,7 +182,7 @@ impl Runner {
         if pages.is_empty() {
             pages = self.read(ranges).await?;
         }
-        if self.was_suspended {
+        if self.was_suspended && !pages.is_empty() {
             self.notify_resumed().await?;
         }
         self.read_timeline().await?;
@@ -217,9 +227,12 @@ impl Runner {
         pages
     }
 
-    /// Returns the unread ranges of this node's slices, except those that wait for a retry.
+    /// Returns the unread ranges of this node's slices, except those that wait for a retry or are detached.
     fn ready(&mut self, offsets: &Positions) -> Vec<SliceRange> {
         let mut ranges = page::unread(offsets, &self.heads.get());
+        if self.awaits_resumption() {
+            return Vec::new();
+        }
         let now = time::now();
         // Events that were rejected at commit may succeed only together, so they share a retry.
         let is_deferred_due = self
@@ -228,9 +241,18 @@ impl Runner {
             .any(|retry| retry.is_deferred && retry.at <= now);
         let is_due = |retry: &Retry| retry.at <= now || (retry.is_deferred && is_deferred_due);
         ranges.retain(|range| {
-            self.may_handle(range.slice) && self.retries.get(&range.slice).is_none_or(is_due)
+            self.may_handle(range.slice)
+                && !self.detached.contains(range.slice)
+                && self.retries.get(&range.slice).is_none_or(is_due)
         });
         ranges
+    }
+
+    /// Returns `true` if no batch may begin, because the hook for a resumption must run while no handler does.
+    fn awaits_resumption(&self) -> bool {
+        self.was_suspended
+            && self.definition.options.on_resume.is_some()
+            && !self.detached.is_empty()
     }
 
     fn may_handle(&self, slice: u16) -> bool {
@@ -244,12 +266,19 @@ impl Runner {
         let now = time::now();
         let heads = *self.heads.receiver.borrow();
         let retries = self.retries.iter();
-        let retries = retries.filter(|(slice, retry)| retry.position <= position(&heads, **slice));
+        // A retry that is due but cannot begin would make this loop spin.
+        let is_blocked = self.awaits_resumption();
+        let retries = retries.filter(|(slice, retry)| {
+            retry.position <= position(&heads, **slice)
+                && !is_blocked
+                && !self.detached.contains(**slice)
+        });
         let until = retries.fold(self.reload_at, |until, (_, retry)| until.min(retry.at));
         tokio::select! {
             biased;
             Ok(()) = self.signal.changed() => self.reload_at = now,
             () = self.heads.changed() => {}
+            () = self.detached.next_finished() => {}
             () = time::sleep(until.saturating_duration_since(now)) => {}
         }
     }

@@ -49,7 +49,7 @@ impl Runner {
 
     /// Writes the membership, this node's handoffs and its failures, if any have changed.
     ///
-    /// It runs only between batches. So when a slice has a new owner, the previous one has committed
+    /// It runs only between batches, and keeps detached slices. So when a slice has a new owner, the previous one has committed
     /// all that it handled, unless it was removed for not being a member.
     pub(super) async fn update_control(&mut self, is_stopping: bool) -> Result<(), BoxError> {
         loop {
@@ -58,11 +58,14 @@ impl Runner {
             self.update_runners(&mut control.runners, is_stopping);
             self.apply_version_pin(&mut control);
             self.add_failures(&mut control);
-            if self.waits_for_root {
+            // Nobody may get slice 0 for the setup while a handler of the previous build runs.
+            let delays_setup = !control.is_set_up && !self.detached.is_empty();
+            if self.waits_for_root || delays_setup {
                 control.release(&self.node);
             } else {
                 control.reassign(&self.node);
             }
+            self.keep_detached(&mut control);
             if control == self.record.control {
                 self.error = None;
                 return Ok(());

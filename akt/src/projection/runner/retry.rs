@@ -66,7 +66,11 @@ impl Runner {
         retry.at = time::later(now, retry.delays.advance());
         // If the event is being skipped, it was the dead-letter hook that failed.
         if retry.verdict != Verdict::Skip {
-            retry.faults = retry.faults.saturating_add((!failure.is_transient).into());
+            // An event that was rejected at commit may need one that a detached slice is handling.
+            let may_lack_another = is_deferred && !self.detached.is_empty();
+            if !failure.is_transient && !may_lack_another {
+                retry.faults = retry.faults.saturating_add(1);
+            }
             retry.error.clone_from(&error);
             match options.on_error {
                 OnError::Skip { retries } if retry.faults > retries => {
