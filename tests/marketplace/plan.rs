@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use akt_tests::support::Seeded;
 
-use crate::operations::{CATALOG_KINDS, KINDS, Kind, LIVE_KINDS, SIMILAR_ID_KINDS};
+use crate::operations::{CATALOG_KINDS, KINDS, Kind, LIVE_KINDS, NEIGHBOR_KINDS, SIMILAR_ID_KINDS};
 
 macro_rules! features {
     ($($group:ident: [$($name:ident),* $(,)?])*) => {
@@ -37,6 +37,8 @@ features! {
         Deploy, Crash, Outage, Pause, Partition, BrokenLink, PacketLoss, StoreCut, LostAcks, Restore,
         KeyStoreCut, ClockJump,
     ]
+    // This fault runs as an operation, so that it overlaps the others.
+    NEIGHBOR: [BadNeighbor]
 }
 
 /// Identifies an operation, and everything that it stores.
@@ -127,6 +129,11 @@ impl Plan {
         }
         if plan.features.contains(&Feature::Deploy) && random.below(3) > 0 {
             plan.features.insert(Feature::NewDefaults);
+        }
+        if random.below(4) == 0 {
+            plan.features.extend(NEIGHBOR);
+            let id = OPERATIONS + CATALOG_OPERATIONS + LIVE_OPERATIONS + SIMILAR_ID_OPERATIONS;
+            plan.add(NEIGHBOR_KINDS, id..id + 1, &mut random);
         }
         plan
     }

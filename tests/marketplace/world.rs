@@ -103,6 +103,8 @@ pub struct Facts {
     pub label_requests: Vec<LabelRequest>,
     /// The entries that users saw in views and broadcasts.
     pub shown: BTreeSet<Entry>,
+    /// Until then, the projections hang at the events of the bad neighbor.
+    pub neighbor_until: Duration,
     marks: BTreeMap<Mark, Vec<Duration>>,
     healthy_from: Duration,
 }

@@ -17,6 +17,7 @@ use crate::app::encryption;
 use crate::support::account::Account;
 use crate::support::servers::{ReplicaSet, ShardedCluster};
 use crate::support::{bank, retry};
+use crate::transfers::Transfers;
 use crate::world::pass;
 
 const ACCOUNTS: u64 = 400;
@@ -270,9 +271,7 @@ async fn shard_that_pauses_in_a_transaction_blocks_only_its_documents() {
     bank.node.shutdown().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow; run by .ci/full"]
-async fn paused_primary_delays_calls_no_longer_than_those_of_a_plain_client() {
+async fn trio_with_default_timeouts() -> ReplicaSet {
     let set = ReplicaSet::trio().await;
     let primary = &set.members[set.primary().await];
     retry("MongoDB's default election timeout", async || {
@@ -281,9 +280,18 @@ async fn paused_primary_delays_calls_no_longer_than_those_of_a_plain_client() {
         config.insert("version", config.get_i32("version").unwrap() + 1);
         let settings = config.get_document_mut("settings").unwrap();
         settings.insert("electionTimeoutMillis", 10_000);
+        settings.insert("heartbeatIntervalMillis", 2000);
         primary.try_run(doc! { "replSetReconfig": config }).await
     })
     .await;
+    set
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow; run by .ci/full"]
+async fn paused_primary_delays_calls_no_longer_than_those_of_a_plain_client() {
+    let set = trio_with_default_timeouts().await;
+    let primary = &set.members[set.primary().await];
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
     let node = bank().store(store).start().await.unwrap();
     let client = Client::with_uri_str(set.url("plain")).await.unwrap();
@@ -302,5 +310,43 @@ async fn paused_primary_delays_calls_no_longer_than_those_of_a_plain_client() {
     println!("akt: {calls:.2?}\nplain client: {plain:.2?}");
     assert!(calls.longest <= plain.longest + Duration::from_secs(5));
     retry("a write", async || node.grain::<Account>(0).post(1).await).await;
+    node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow; run by .ci/full"]
+async fn transfers_resume_with_a_plain_client_after_a_step_down_a_kill_and_a_pause() {
+    let mut set = trio_with_default_timeouts().await;
+    let store = MongoStore::connect(&set.url("akt")).await.unwrap();
+    let node = bank().store(store).start().await.unwrap();
+    // As in the store, so that this client does not wait for the paused server either.
+    let url = set.url("plain") + "&w=majority&heartbeatFrequencyMS=2000&connectTimeoutMS=5000";
+    let client = Client::with_uri_str(url).await.unwrap();
+    let collection = client.database("plain").collection::<Document>("plain");
+
+    let transfers = Transfers::default();
+    let faults = async {
+        transfers.progress().await;
+        set.step_down().await;
+        transfers.progress().await;
+        set.fail_over().await;
+        transfers.progress().await;
+
+        set.members[set.primary().await].pause();
+        let calls = on_schedule(WRITES, OUTAGE, async |number| {
+            let [from, to] = [0, 1].map(|side| node.grain::<Account>(u64::from(number % 8 + side)));
+            node.transaction((from.post(-1), to.post(1))).await.is_ok()
+        });
+        let plain = on_schedule(WRITES, OUTAGE, async |_| {
+            collection.insert_one(doc! {}).await.is_ok()
+        });
+        let (calls, plain) = join(calls, plain).await;
+        println!("akt: {calls:.2?}\nplain client: {plain:.2?}");
+        assert!(calls.longest <= plain.longest + PATIENCE);
+        transfers.progress().await;
+        transfers.stop();
+    };
+    let nodes = vec![node.clone(); 4];
+    join(transfers.run(&nodes), faults).await;
     node.shutdown().await;
 }

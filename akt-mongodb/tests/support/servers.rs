@@ -217,6 +217,17 @@ impl ReplicaSet {
         .await
     }
 
+    /// Makes the primary step down, and waits for the next one.
+    pub async fn step_down(&self) {
+        let primary = &self.members[self.primary().await];
+        let command = doc! { "replSetStepDown": 11, "secondaryCatchUpPeriodSecs": 10 };
+        retry("a step-down", async || {
+            primary.try_run(command.clone()).await
+        })
+        .await;
+        self.primary().await;
+    }
+
     /// Kills the primary, and starts it again once the others have elected a new one.
     pub async fn fail_over(&mut self) {
         let index = self.primary().await;

@@ -124,7 +124,7 @@ pub type TravelsBetweenNodes<R, T> = RequiresSerializable<R, T>;
 // Support for generated code.
 #[doc(hidden)]
 pub use self::{
-    cell::{HookSlot, Slot, Step},
+    cell::{HandlerName, HookSlot, Slot, Step},
     context::untyped::NamesActor,
     durable::Durability,
     durable::ticket::Ticket,

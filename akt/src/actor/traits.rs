@@ -168,6 +168,12 @@ pub trait Protocol: Sized + 'static {
         false
     }
 
+    /// Returns `true` if the message has a reply that a caller may wait for.
+    #[doc(hidden)]
+    fn is_ask(&self) -> bool {
+        false
+    }
+
     /// Prepares the message to be sent later, when the state of its durable sender is committed.
     /// Implement it as `Ok(DeferredSend::new(target, self))`.
     ///

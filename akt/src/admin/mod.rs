@@ -35,6 +35,7 @@ mod sampler;
 mod samples;
 mod service;
 mod state;
+mod stuck;
 mod tables;
 mod token;
 mod tree;

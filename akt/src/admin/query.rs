@@ -31,6 +31,12 @@ pub(super) enum Query {
     Misconfigurations,
     /// Makes the node's replicator stop counting the replicas that are down.
     ForgetReplicas,
+    /// The node's grains and tasks that make no progress.
+    Stuck,
+    /// Ends the activation of a grain, if it is stuck on the node.
+    EndActivation {
+        path: String,
+    },
 }
 
 impl Request for Query {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use crate::actor::AnyRef;
@@ -17,6 +17,7 @@ use crate::base::limits;
 use crate::base::panic::contain;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
+use crate::grain::failures;
 use crate::system::ActorSystem;
 
 /// How long a request waits for a scan.
@@ -91,11 +92,30 @@ fn scan(system: &ActorSystem) -> Scan {
     });
     Scan {
         mailboxes: mailboxes.rows("mailbox"),
-        restarts: restarts.rows("restarts"),
+        restarts: with_failed_grains(system, restarts.rows("restarts")),
         actors,
         began,
         next: time::now() + PAUSE.max(began.elapsed() * PAUSE_FACTOR),
     }
+}
+
+/// Counts a grain across its activations, each of which has started it again after a failure.
+fn with_failed_grains(system: &ActorSystem, mut rows: Vec<Value>) -> Vec<Value> {
+    let failed = failures::recent(system);
+    rows.retain(|row| {
+        let path = row.get("path").and_then(Value::as_str);
+        path.is_none_or(|path| !failed.contains_key(path))
+    });
+    rows.extend(failed.iter().map(|(path, failures)| {
+        json!({
+            "path": path,
+            "kind": failures.kind,
+            "is_grain": true,
+            "restarts": failures.count,
+            "failures": failures.count,
+        })
+    }));
+    rows
 }
 
 impl Rankings {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::admin::error::ApiResult;
 use crate::admin::query::Query;
 use crate::admin::state::State;
-use crate::admin::{drain, explain, tables};
+use crate::admin::{drain, explain, stuck, tables};
 use crate::cluster::Cluster;
 
 pub(super) fn serve(state: &Arc<State>, cluster: &Cluster) {
@@ -42,6 +42,8 @@ pub(super) fn handle_query(
                 Ok(json!(problems))
             }
             Query::ForgetReplicas => Ok(json!(forget_replicas(&state))),
+            Query::Stuck => Ok(stuck::local_rows(&state)),
+            Query::EndActivation { path } => Ok(stuck::end_here(&state, &path).into()),
             Query::IsStaying => Ok(drain::is_staying(&state).into()),
         }
     })

@@ -70,6 +70,7 @@ impl Entrance {
     pub(super) const ACCEPTED: Self = Self::Ask(Request {
         lane: Lane::Activation,
         budget: None,
+        is_ask: false,
         is_returnable: false,
     });
 
@@ -77,6 +78,7 @@ impl Entrance {
     pub(super) const WAKEUP: Self = Self::Ask(Request {
         lane: Lane::Wakeup,
         budget: None,
+        is_ask: false,
         is_returnable: false,
     });
 }
@@ -131,8 +133,9 @@ impl Host {
     /// Refuses an ask for an inactive grain before it costs an entry.
     pub(super) fn refuses_activation(&self) -> bool {
         let refuses = self.admission().zip(TimeBudget::current());
-        let refuses =
-            refuses.is_some_and(|(admission, budget)| admission.refuses_activation(budget));
+        let refuses = refuses.is_some_and(|(admission, budget)| {
+            admission.refuses_activation(self.name.text, budget)
+        });
         self.count_refused(None, usize::from(refuses));
         refuses
     }
@@ -159,6 +162,7 @@ impl Host {
         Ok(Entrance::Ask(Request {
             lane: Lane::Activation,
             budget,
+            is_ask: budget.is_some() || message.is_ask(),
             is_returnable: true,
         }))
     }
@@ -189,6 +193,7 @@ impl Host {
         Ok(Entrance::Ask(Request {
             lane,
             budget,
+            is_ask: !is_wake && call.sink.is_some(),
             is_returnable: false,
         }))
     }
@@ -213,7 +218,7 @@ impl Host {
         };
         let permit = match entrance {
             Entrance::Admitted(permit) => permit,
-            Entrance::Ask(request) => match admission.enter(request, waiter) {
+            Entrance::Ask(request) => match admission.enter(self.name.text, request, waiter) {
                 Ok(permit) => permit.ok_or(Fault::Queued)?,
                 Err(fault) => {
                     self.count_refused(Some(entry), usize::from(fault == SendFault::Overloaded));
@@ -232,8 +237,9 @@ impl Host {
         // The delay is not updated once the mailbox is empty.
         let is_backlogged = would_wait_too_long(budget, Duration::from_millis(delay.into()))
             && entry.slot.active().is_some_and(|live| !live.is_idle());
-        let by_node =
-            |admission: &Arc<Admission>| admission.refuses(budget, may_write) && entry.is_running();
+        let by_node = |admission: &Arc<Admission>| {
+            admission.refuses(self.name.text, budget, may_write) && entry.is_running()
+        };
         let refuses = is_backlogged || self.admission().is_some_and(by_node);
         self.count_refused(Some(entry), usize::from(refuses));
         refuses
@@ -260,7 +266,7 @@ impl Host {
             Some(entry) if entry.is_running() => Lane::Write,
             _ => Lane::Activation,
         };
-        Some(Box::pin(admission.pace(lane)?))
+        Some(Box::pin(admission.pace(lane, self.name.text)?))
     }
 
     /// Refuses the held calls of a queued grain for which `is_late` holds, and removes the entry if

@@ -205,6 +205,22 @@ impl Owner for Entry {
         self.host.upgrade()?.expected_hang_up(requester)
     }
 
+    fn may_log_failure(&self) -> bool {
+        self.host.upgrade().is_none_or(|host| {
+            let system = host.router.system();
+            let line = system.line_for_failure("failed grain", host.name(), self.path().as_str());
+            line.is_some()
+        })
+    }
+
+    #[cfg(feature = "admin")]
+    fn note_failure(&self) {
+        if let Some(host) = self.host.upgrade() {
+            // Formatting the key runs user code.
+            contain(|| super::failures::add(host.router.system(), host.name(), &self.path()));
+        }
+    }
+
     fn note_shed(&self) {
         if let Some(host) = self.host.upgrade() {
             host.log_refused(Some(self), 1);

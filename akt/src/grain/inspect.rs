@@ -1,6 +1,7 @@
 //! Read-only access to the grain service for the admin API, which has no Rust types.
 
 use crate::actor::AnyRef;
+use crate::grain::stuck::Finding;
 use crate::grain::{Explanation, Grains};
 
 pub(crate) enum Located {
@@ -12,6 +13,11 @@ pub(crate) enum Located {
 }
 
 impl Grains {
+    /// Returns the grains that keep their callers waiting on this node.
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        self.service.findings.lock().clone()
+    }
+
     /// Explains a grain by its kind name and the text of its key, and finds its local activation.
     pub(crate) fn locate(&self, kind: &str, key: &str) -> Located {
         let mut hosts = self.service.hosts.iter();

@@ -56,6 +56,8 @@ pub(crate) mod durable;
 mod entry;
 mod eviction;
 mod explain;
+#[cfg(feature = "admin")]
+pub(crate) mod failures;
 mod handle;
 mod handoff;
 mod host;
@@ -85,6 +87,7 @@ mod service;
 mod shedding;
 mod slot;
 mod spec;
+pub(crate) mod stuck;
 mod subscription;
 mod target;
 #[cfg(feature = "persistence")]
@@ -110,6 +113,8 @@ pub use reference::GrainReference;
 pub(crate) use refusal::EarlyRefusal;
 pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
 pub use spec::{Grain, GrainSpec, GrainState, Keyed};
+#[cfg(all(feature = "admin", feature = "persistence"))]
+pub(crate) use task::silent_tasks;
 #[cfg(feature = "persistence")]
 pub use task::{
     AttemptFailure, Finished, Task, TaskCall, TaskContext, TaskError, TaskErrorKind, TaskLimit,

@@ -79,7 +79,7 @@ impl Host {
         // This node's load says nothing about a grain that another node would activate.
         let refuses = self
             .admission()
-            .is_some_and(|admission| admission.refuses_activation(budget))
+            .is_some_and(|admission| admission.refuses_activation(self.name.text, budget))
             && router.owner(self.kind_id(), key.as_slice()) == Some(router.coordinator.me)
             && router.foreign_home(self.kind_id(), key).is_none();
         self.count_refused(None, usize::from(refuses));

@@ -165,7 +165,7 @@ impl Route {
                 }
                 let knows_all_hosts = view.is_joined && !view.is_provisional;
                 if knows_all_hosts && view.layout.owner(kind, bytes.as_slice()).is_none() {
-                    return Err(coordinator.no_host(kind));
+                    return Err(coordinator.report_no_host(host.name()));
                 }
                 if host.refuses_activation() {
                     return Err(SendFault::Overloaded);

@@ -20,9 +20,10 @@ use crate::cluster::control::state::{Job, Op, Rejection, Timing};
 use crate::dispatch::task;
 use crate::grain::handle::Grains;
 use crate::grain::keep_alive;
-use crate::grain::named::raw_ask;
+use crate::grain::named::{RawReply, raw_ask};
 use crate::grain::service::Service;
 use crate::remote::OperationError;
+use crate::system::Recurring;
 use crate::wire::{Encoding, MethodId};
 
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
@@ -364,12 +365,39 @@ async fn fire(service: Arc<Service>, name: String, job: Job, due: u64) {
     }
     let began = time::now();
     let send = |call| drop(service.call(service.coordinator().me, job.kind, &job.key, call));
-    while let Err(error) = raw_ask(MethodId(job.method), job.body.clone(), send).await {
-        if !(error.not_delivered() && error.is_transient())
-            || began.elapsed() > limits::GRAIN_HANDOFF_TIMEOUT
-        {
-            return tracing::warn!(name, error = %Sanitized(&error), "a scheduled call failed");
+    loop {
+        match raw_ask(MethodId(job.method), job.body.clone(), send).await {
+            Ok(RawReply::Ok) => return,
+            Ok(RawReply::Err(error)) => {
+                return warn(&service, &name, &job, "returned an error", &error);
+            }
+            Err(error) => {
+                let may_repeat = error.not_delivered() && error.is_transient();
+                if !may_repeat || began.elapsed() > limits::GRAIN_HANDOFF_TIMEOUT {
+                    return warn(&service, &name, &job, "failed", &error.to_string());
+                }
+            }
         }
         time::sleep(MIN_INTERVAL).await;
     }
+}
+
+fn warn(service: &Service, name: &str, job: &Job, outcome: &'static str, error: &str) {
+    let problem = Recurring {
+        topic: "scheduled call",
+        subject: outcome,
+        lines_per_minute: 10,
+    };
+    let Some(line) = service.coordinator().cluster.system().line_for(problem) else {
+        return;
+    };
+    let host = service.any_host(job.kind);
+    tracing::warn!(
+        name,
+        grain = service.path_of(job.kind, &job.key).map(tracing::field::debug),
+        method = host.and_then(|host| (host.vtable.method_name)(MethodId(job.method))),
+        error = %Sanitized(&error),
+        omitted = line.omitted,
+        "a scheduled call {outcome}"
+    );
 }

@@ -7,9 +7,10 @@ use std::sync::{Arc, Weak};
 use arc_swap::ArcSwapOption;
 use dashmap::DashMap;
 use futures_util::FutureExt;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::actor::{AnyRef, InboundCall, SendFault};
+use crate::actor::{ActorPath, AnyRef, InboundCall, SendFault};
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::dispatch::task;
@@ -22,6 +23,7 @@ use crate::grain::host::Host;
 use crate::grain::kind::Registration;
 use crate::grain::named::{ActorKinds, Directory};
 use crate::grain::router::{Router, reject_unknown_kind};
+use crate::grain::stuck::{self, Finding};
 use crate::grain::vtable::KindVTable;
 use crate::grain::{handoff, keep_alive, named};
 use crate::remote::{COMMAND, InboundGrain, LocalGrain, NAMED, NodeId, Remote, requested_stop};
@@ -43,6 +45,8 @@ pub(super) struct Service {
     /// The memory in use, in percent of the eviction threshold.
     #[cfg(feature = "metrics")]
     pub(super) memory_pressure: Arc<std::sync::atomic::AtomicU32>,
+    /// The grains that kept their callers waiting at the last [scan](super::stuck).
+    pub(super) findings: Mutex<Vec<Finding>>,
     /// Hosts of the kinds that this node only calls. They hold calls and never activate.
     called: DashMap<TypeId, Arc<Host>>,
 }
@@ -76,7 +80,8 @@ pub(super) fn host_of(system: &ActorSystem, vtable: &'static KindVTable) -> Opti
     }
 }
 
-/// Returns the markers of the indexes, the `drop_fields` and the task types that this node has.
+/// Returns the markers of the indexes, the notices of events, the `drop_fields` and the task types that
+/// this node has.
 #[cfg(feature = "persistence")]
 fn storage_markers(
     system: &ActorSystem,
@@ -85,9 +90,11 @@ fn storage_markers(
 ) -> Vec<KindId> {
     let types = kinds.iter().filter_map(|kind| (kind.stored_types)(kind));
     let dropped = types.filter_map(|types| super::durable::upgrade::marker(&*types));
+    let has_durable_kinds = kinds.iter().any(|kind| kind.vtable.is_durable);
     indexes
         .iter()
         .map(|index| index.marker)
+        .chain(has_durable_kinds.then_some(super::durable::announce::MARKER))
         .chain(dropped)
         .chain(super::task::markers(system))
         .collect()
@@ -135,6 +142,7 @@ impl Service {
             router,
             #[cfg(feature = "metrics")]
             memory_pressure: Arc::clone(&eviction.pressure),
+            findings: Mutex::default(),
             called: DashMap::new(),
         });
         // Before anything can call a grain, so that every entry is tracked.
@@ -153,6 +161,10 @@ impl Service {
         #[cfg(feature = "persistence")]
         tasks.extend(super::index::start(&service));
         tasks.extend(service.start_control_tasks());
+        tasks.push(task::spawn_on(
+            runtime,
+            stuck::monitor(Arc::clone(&service)),
+        ));
         tasks.extend(evictor.map(|evictor| task::spawn_on(runtime, evictor.run())));
         if let Some(remote) = cluster.remote() {
             service.serve_peers(remote);
@@ -281,6 +293,16 @@ impl Service {
 
     pub(super) fn any_host(&self, kind: KindId) -> Option<Arc<Host>> {
         self.hosts.get(&kind).cloned()
+    }
+
+    /// Returns `None` unless this node hosts the kind, or has called it.
+    pub(super) fn path_of(&self, kind: KindId, key: &[u8]) -> Option<ActorPath> {
+        let called = || {
+            let host = self.called.iter().find(|host| host.kind_id() == kind)?;
+            Some(host.vtable)
+        };
+        let hosted = self.hosts.get(&kind).map(|host| host.vtable);
+        Some(hosted.or_else(called)?.path(key))
     }
 
     pub(super) fn entry(&self, kind: KindId, key: &[u8]) -> Option<Arc<Entry>> {

@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
 use super::Api;
+use super::cause::{Cause, FailedRoute};
 use super::method::{HttpMethod, ReadReply};
 use super::operation::{
     Answer, Input, Invocation, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs,
@@ -18,11 +19,12 @@ use crate::actor::remoting::loopback::Loopback;
 use crate::actor::remoting::transport::READ_EVENTS;
 use crate::actor::{AskFault, Outbound, PendingReply, Protocol, ReplySink, TypedRef, WireProtocol};
 use crate::base::time;
-use crate::grain::{EarlyRefusal, Grain, GrainExt};
+use crate::grain::{EarlyRefusal, Grain, GrainExt, Grains};
 use crate::persistence::format::{Envelope, named_call};
 use crate::persistence::key_alias;
+use crate::system::ActorSystem;
 use crate::wire::json::{Field, Fields};
-use crate::wire::{AlignedBuffer, Encoding, Method};
+use crate::wire::{AlignedBuffer, Encoding, GrainKey, Method};
 
 pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operation {
     let method = handler.method;
@@ -54,10 +56,31 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
             .then(|| EarlyRefusal::new::<G>(method.id)),
         is_skippable: !handler.is_stream,
         invoke: Box::new(move |invocation| {
-            let timeout = invocation.timeout;
-            wait(send::<G>(method, read, &invocation), timeout).boxed()
+            let outcome = wait(send::<G>(method, read, &invocation), invocation.timeout);
+            let Invocation { system, key, .. } = invocation;
+            let log = move |outcome: &Outcome| {
+                if let Some(cause) = outcome.as_ref().err().and_then(Problem::cause) {
+                    log_failure::<G>(cause, &system, &key, method.name);
+                }
+            };
+            outcome.inspect(log).boxed()
         }),
     }
+}
+
+#[cold]
+fn log_failure<G: Grain>(cause: &Cause, system: &ActorSystem, key: &str, method: &str) {
+    let kind = G::Protocol::name().text;
+    let route = format!("{kind}/{method}");
+    cause.log(system, kind, || {
+        let found = Grains::of(system).zip(G::Key::parse_key(key));
+        let found = found.and_then(|(grains, key)| grains.explain::<G>(&key).ok());
+        FailedRoute {
+            route: &route,
+            node: found.as_ref().and_then(|found| Some(found.owner?.addr)),
+            grain: found.map(|found| found.path),
+        }
+    });
 }
 
 fn arguments(api: &mut Api, handler: &HttpMethod) -> Fields {

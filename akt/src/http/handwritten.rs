@@ -155,6 +155,7 @@ async fn handle(State(guard): State<Guard>, request: Request, next: Next) -> Res
     let response = Box::pin(guard.run(request, next)).await;
     let mut response = response.unwrap_or_else(Problem::into_response);
     let service = &guard.service;
+    super::cause::log_response(&service.api.system, KIND, &guard.path, &mut response);
     measures::time_response(&service.api.system, KIND, response.status(), start);
     response
         .headers_mut()
@@ -188,10 +189,12 @@ impl Guard {
         let route = serde_choice::scope(api.shapes.serde_by_default, next.run(request));
         let handled = AssertUnwindSafe(context.clone().scope(route)).catch_unwind();
         let handled = time::within(timeout, handled).await;
-        let response = handled.ok_or(Class::OUTCOME_UNKNOWN)?.map_err(|panic| {
-            discard(panic);
-            Problem::internal(format_args!("the route `{}` panicked", self.path))
-        })?;
+        let response = handled
+            .ok_or_else(|| Problem::from_fault(crate::actor::AskFault::Timeout))?
+            .map_err(|panic| {
+                discard(panic);
+                Problem::internal(format_args!("the route `{}` panicked", self.path))
+            })?;
 
         let mut response = convert_rejection(response).await;
         if capacity::is_event_stream(&response) {

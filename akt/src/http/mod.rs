@@ -33,6 +33,7 @@
 
 mod api;
 mod capacity;
+mod cause;
 mod client;
 mod cors;
 mod errors;

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::fmt;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use axum::body::Body;
 use axum::http::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
@@ -10,6 +10,7 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 
+use super::cause::Cause;
 use crate::actor::{AskFault, SendFault, StoreErrorKind, StreamError};
 use crate::base::text::Sanitized;
 use crate::wire::json::{InputError, Rendered, Shape, Shapes, Variant};
@@ -92,6 +93,7 @@ struct Details {
     error: Option<Rendered>,
     allow: Option<&'static str>,
     is_incompatible: bool,
+    cause: Option<Arc<Cause>>,
 }
 
 impl From<Class> for Problem {
@@ -103,6 +105,7 @@ impl From<Class> for Problem {
             error: None,
             allow: None,
             is_incompatible: false,
+            cause: None,
         }))
     }
 }
@@ -208,8 +211,18 @@ impl Problem {
 
     /// Logs the cause, which can name hosts and tables, instead of sending it.
     pub(super) fn internal(error: impl fmt::Display) -> Self {
-        tracing::error!(error = %Sanitized(&error), "HTTP call failed");
-        Class::INTERNAL.into()
+        Self::with_cause(Class::INTERNAL, &error)
+    }
+
+    fn with_cause(class: Class, error: &dyn fmt::Display) -> Self {
+        let mut problem = Self::from(class);
+        problem.0.cause = Some(Arc::new(Cause::new(error, problem.is_transient())));
+        problem
+    }
+
+    /// Returns what the log must say, if the server is at fault.
+    pub(super) fn cause(&self) -> Option<&Cause> {
+        self.0.cause.as_deref()
     }
 
     /// Replaces the status, if an error's variant declares one.
@@ -283,7 +296,8 @@ impl Problem {
 }
 
 impl IntoResponse for Problem {
-    fn into_response(self) -> Response {
+    fn into_response(mut self) -> Response {
+        let cause = self.0.cause.take();
         let status = self.0.class.status;
         let extra = match status {
             StatusCode::UNAUTHORIZED => Some((WWW_AUTHENTICATE, "Bearer")),
@@ -292,6 +306,9 @@ impl IntoResponse for Problem {
         };
         let mut response = Response::new(self.into_body());
         *response.status_mut() = status;
+        if let Some(cause) = cause {
+            response.extensions_mut().insert(cause);
+        }
         let headers = [(CONTENT_TYPE, PROBLEM_JSON), (CACHE_CONTROL, "no-store")];
         for (name, value) in headers.into_iter().chain(extra) {
             response
@@ -376,6 +393,13 @@ impl Problem {
             _ if fault.not_delivered() => Class::NOT_DELIVERED,
             _ => Class::OUTCOME_UNKNOWN,
         };
+        // A kind logs its own overload, and a handler that asks for a retry has not failed.
+        if matches!(
+            class,
+            Class::NOT_DELIVERED | Class::NOT_STORED | Class::OUTCOME_UNKNOWN
+        ) {
+            return Self::with_cause(class, &fault);
+        }
         tracing::debug!(fault = %Sanitized(&fault), status = class.status.as_u16(), "HTTP call failed");
         class.into()
     }

@@ -79,8 +79,10 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
         let service = Arc::clone(&service);
         let handler = move |request: Request| async move {
             let start = time::now();
+            let uri = request.uri().clone();
             let response = service.call(kind, request).await;
             let mut response = response.unwrap_or_else(Problem::into_response);
+            super::cause::log_response(&service.api.system, kind, &uri.path(), &mut response);
             let status = response
                 .extensions_mut()
                 .remove()

@@ -146,6 +146,12 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Called after a record that is due at `due` was committed for `entity`.
     fn scheduled(self: Arc<Self>, entity: &EntityId, due: u64);
 
+    /// Tells the other members that this node has committed events of `kind`.
+    fn announce_events(&self, kind: &str);
+
+    /// Returns `true` if all writers of `kind` tell this node of their events.
+    fn are_events_announced(&self, kind: &str) -> bool;
+
     /// Makes the next activation of `entity` read its due records, after this one has failed.
     fn wake_successor(self: Arc<Self>, entity: &EntityId);
 
@@ -251,12 +257,20 @@ impl Journal {
         Err(StoreError::new(StoreErrorKind::Config, detail))
     }
 
-    /// Returns the signal that this system has committed a write of `kind`. It wakes one task.
+    /// Returns the signal that this system or a peer has committed events of `kind`. It wakes one task.
     pub(crate) fn watch_writes(&self, kind: &'static str) -> Arc<Notify> {
         Arc::clone(self.write_watchers.write().entry(kind).or_default())
     }
 
+    /// Called after this system has committed events of `kind`.
     pub(super) fn notify_written(&self, kind: &str) {
+        self.wake_reader(kind);
+        if let Some(grains) = self.grains.get() {
+            grains.announce_events(kind);
+        }
+    }
+
+    pub(crate) fn wake_reader(&self, kind: &str) {
         if let Some(watcher) = self.write_watchers.read().get(kind) {
             watcher.notify_one();
         }

@@ -5,6 +5,7 @@
 
 #![cfg_attr(not(feature = "postgres"), allow(dead_code))]
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use super::journal::Journal;
@@ -26,6 +27,21 @@ pub(super) struct Window {
 tokio::task_local! {
     /// Unlike a parameter, it passes through stores that wrap others.
     static WINDOW: Window;
+    static WAKE_TIMES: RangeInclusive<u64>;
+}
+
+/// Lets the store ignore the records whose wake time is not among `times`, in the claims of `claim`.
+#[cfg(feature = "cluster")]
+pub(crate) fn within_wake_times<F: Future>(
+    times: RangeInclusive<u64>,
+    claim: F,
+) -> impl Future<Output = F::Output> {
+    WAKE_TIMES.scope(times, claim)
+}
+
+pub(super) fn wake_times() -> RangeInclusive<u64> {
+    let all = 0..=i64::MAX.cast_unsigned();
+    WAKE_TIMES.try_with(Clone::clone).unwrap_or(all)
 }
 
 pub(super) fn window() -> Option<Window> {

@@ -171,7 +171,8 @@ impl StoredCall {
             .encode(&mut loopback)
             .map_err(|unsent| match unsent.fault {
                 SendFault::LocalOnly => rejected(format!(
-                    "the handler `{method}` must be `pub` and not `local`"
+                    "the handler `{method}` must be `pub` and not `local` for a reminder, durable send, task \
+                     or saga to call it; declare it as `pub fn {method}`"
                 )),
                 fault => rejected(fault),
             })?;

@@ -19,7 +19,7 @@ use super::record_kind::RecordKind;
 use super::store::{EntityId, Record};
 use super::stored_call::StoredCall;
 use super::task_failure::{Failure, TaskErrorKind};
-use crate::base::limits::TASK_ISOLATION_CRASHES;
+use crate::base::limits::{TASK_SUSPECT_CRASHES, TASK_SUSPECT_GROUPS};
 use crate::base::rng::Rng;
 use crate::wire::{Arguments, MethodId, Wire};
 
@@ -151,9 +151,16 @@ impl StoredTask {
         self.attempt.wrapping_add(1)
     }
 
-    /// Returns `true` if the task may be what crashes its nodes. A node runs one such task at a time.
-    pub(crate) fn is_isolated(&self) -> bool {
-        self.crashes >= TASK_ISOLATION_CRASHES
+    /// If the task may be what crashes its nodes, returns how many such tasks may run together.
+    pub(crate) fn suspect_group(&self) -> Option<u32> {
+        let further_crashes = self.crashes.checked_sub(TASK_SUSPECT_CRASHES)?;
+        let group = TASK_SUSPECT_GROUPS.get(further_crashes as usize);
+        Some(group.copied().unwrap_or(1))
+    }
+
+    /// Returns `true` if the task runs apart from all other suspects.
+    pub(super) fn is_isolated(&self) -> bool {
+        self.suspect_group() == Some(1)
     }
 
     /// Describes the problem of a node that lacks the task's type.

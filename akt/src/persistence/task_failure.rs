@@ -1,7 +1,8 @@
 //! Decides whether and when a task runs again after a failed attempt.
 //!
-//! A crash ends all attempts on its node, and nothing shows which one has caused it. So crashes count
-//! as failures only once a task is [isolated](StoredTask::is_isolated).
+//! A crash ends all attempts on its node, and nothing shows which one has caused it. So the suspects run in
+//! [groups](StoredTask::suspect_group) that shrink with each crash, and a crash counts as a failure only once
+//! a task is alone in its group.
 
 #![cfg_attr(not(feature = "cluster"), allow(dead_code, unreachable_pub))]
 
@@ -14,7 +15,8 @@ use super::stored_call::StoredCall;
 use super::task::{StoredTask, name_in};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
-    TASK_BACKOFF, TASK_CRASH_BACKOFF, TASK_ISOLATION_CRASHES, TASK_WAITING_CHECK_INTERVAL,
+    TASK_BACKOFF, TASK_CRASH_BACKOFF, TASK_SUSPECT_CRASHES, TASK_SUSPECT_GROUPS,
+    TASK_WAITING_CHECK_INTERVAL,
 };
 use crate::base::panic::{catch, discard};
 use crate::system::ActorSystem;
@@ -150,11 +152,15 @@ impl Policy {
         }
         task.node = None;
         task.error = Some(failure.message.clone());
+        let Some(further_crashes) = task.crashes.checked_sub(TASK_SUSPECT_CRASHES) else {
+            return delay;
+        };
         // A type's short backoff must not crash nodes faster than they restart.
-        match task.crashes.checked_sub(TASK_ISOLATION_CRASHES) {
-            Some(repeats) => delay.max(TASK_CRASH_BACKOFF.delay(repeats, random)),
-            None => delay,
-        }
+        let shared_groups = TASK_SUSPECT_GROUPS
+            .iter()
+            .map(|group| u32::from(*group > 1));
+        let crashes_in_isolation = further_crashes.saturating_sub(shared_groups.sum());
+        delay.max(TASK_CRASH_BACKOFF.delay(crashes_in_isolation, random))
     }
 
     pub(super) fn is_exhausted(&self, failures: u32) -> bool {

@@ -1,10 +1,11 @@
 //! Watches the last positions of a kind's slices.
 //!
 //! All live queries and projections of a kind share one poller per system, so the number of idle
-//! readers does not affect the load on the store.
+//! readers does not affect the load on the store. If all writers announce their events, the polls only
+//! make up for lost notices.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -23,6 +24,9 @@ use crate::persistence::polling;
 use crate::persistence::store::Positions;
 use crate::system::ActorSystem;
 
+/// The interval between polls while all writers announce their events.
+const ANNOUNCED_INTERVAL: Duration = Duration::from_secs(3);
+
 /// A longer time between two polls counts as an interruption.
 const POLL_GAP_MAX: Duration = EVENT_POLL_IDLE_INTERVAL.saturating_mul(4);
 
@@ -31,8 +35,16 @@ struct Pollers(Mutex<BTreeMap<&'static str, Weak<Poller>>>);
 
 struct Poller {
     heads: watch::Receiver<Positions>,
-    interruptions: Arc<AtomicU64>,
+    continuity: Arc<Continuity>,
     _task: TaskHandle,
+}
+
+/// Lets a subscriber rule out that the store was restored between two polls.
+#[derive(Default)]
+struct Continuity {
+    /// Keeps the polls frequent, even if events are announced.
+    is_needed: AtomicBool,
+    interruptions: AtomicU64,
 }
 
 /// A subscription. All positions are 0 until the first poll.
@@ -49,13 +61,13 @@ impl Heads {
         let poller = pollers.get(kind).and_then(Weak::upgrade);
         let poller = poller.unwrap_or_else(|| {
             let (sender, heads) = watch::channel([0; _]);
-            let interruptions = Arc::new(AtomicU64::new(0));
-            let future = poll(journal, kind, sender, Arc::clone(&interruptions));
+            let continuity = Arc::new(Continuity::default());
+            let future = poll(journal, kind, sender, Arc::clone(&continuity));
             let task = task::spawn_on(system.runtime(), future);
             let _task = TaskHandle::new(&task);
             Arc::new(Poller {
                 heads,
-                interruptions,
+                continuity,
                 _task,
             })
         });
@@ -66,6 +78,20 @@ impl Heads {
         }
     }
 
+    /// Subscribes a reader of [`interruptions`](Self::interruptions). The polls stay frequent from then on.
+    pub(super) fn subscribe_continuously(system: &ActorSystem, kind: &'static str) -> Self {
+        let heads = Self::subscribe(system, kind);
+        if !heads
+            .poller
+            .continuity
+            .is_needed
+            .swap(true, Ordering::AcqRel)
+        {
+            Journal::of(system).wake_reader(kind);
+        }
+        heads
+    }
+
     pub(super) fn get(&mut self) -> Positions {
         *self.receiver.borrow_and_update()
     }
@@ -73,7 +99,7 @@ impl Heads {
     /// Returns how many polls have failed or were late. Meanwhile, the store may have been restored
     /// and have passed its former heads.
     pub(super) fn interruptions(&self) -> u64 {
-        self.poller.interruptions.load(Ordering::Acquire)
+        self.poller.continuity.interruptions.load(Ordering::Acquire)
     }
 
     /// Waits until the positions differ from those that [`get`](Self::get) last returned.
@@ -93,9 +119,9 @@ async fn poll(
     journal: Arc<Journal>,
     kind: &'static str,
     sender: watch::Sender<Positions>,
-    interruptions: Arc<AtomicU64>,
+    continuity: Arc<Continuity>,
 ) {
-    let local_writes = journal.watch_writes(kind);
+    let writes = journal.watch_writes(kind);
     let mut changed_at = time::now();
     let mut polled_at = changed_at;
     let slack = journal.poll_slack();
@@ -104,7 +130,7 @@ async fn poll(
         let result = if is_merged {
             tokio::select! {
                 biased;
-                () = local_writes.notified() => read(&journal, kind).await,
+                () = writes.notified() => read(&journal, kind).await,
                 result = polling::merged(slack, read(&journal, kind)) => result,
             }
         } else {
@@ -112,9 +138,11 @@ async fn poll(
         };
         let now = time::now();
         if result.is_err() || now > polled_at + POLL_GAP_MAX {
-            interruptions.fetch_add(1, Ordering::Release);
+            continuity.interruptions.fetch_add(1, Ordering::Release);
         }
         polled_at = now;
+        // A failed read may have consumed a notice.
+        let may_rest = result.is_ok() && !continuity.is_needed.load(Ordering::Acquire);
         match result {
             Ok(heads) if heads != *sender.borrow() => {
                 sender.send_replace(heads);
@@ -123,16 +151,26 @@ async fn poll(
             Ok(_) => {}
             Err(error) => tracing::debug!(%error, kind, "failed to poll for events"),
         }
-        let interval = if now < changed_at + EVENT_POLL_IDLE_AFTER {
+        let grains = journal.grains.get();
+        let interval = if may_rest && grains.is_some_and(|grains| grains.are_events_announced(kind))
+        {
+            ANNOUNCED_INTERVAL
+        } else if now < changed_at + EVENT_POLL_IDLE_AFTER {
             EVENT_POLL_ACTIVE_INTERVAL
         } else {
             EVENT_POLL_IDLE_INTERVAL
         };
+
         time::sleep(EVENT_POLL_MIN_INTERVAL).await;
-        // A merged read waits out the interval in the store.
-        is_merged = !slack.is_zero() && interval >= slack;
-        if !is_merged {
-            time::within(interval - EVENT_POLL_MIN_INTERVAL, local_writes.notified()).await;
-        }
+        // A merged read waits out the end of the interval in the store.
+        let can_merge = !slack.is_zero() && interval >= slack;
+        let rest = interval
+            - if can_merge {
+                slack
+            } else {
+                EVENT_POLL_MIN_INTERVAL
+            };
+        let is_notified = time::within(rest, writes.notified()).await.is_some();
+        is_merged = can_merge && !is_notified;
     }
 }

@@ -111,7 +111,7 @@ impl Wakeups {
     pub(super) fn subscribe(system: &ActorSystem, kind: &'static str, entity: EntityId) -> Self {
         let watchers = system.extension_or(Watchers::default);
         let journal = Journal::of(system);
-        let heads = Heads::subscribe(system, kind);
+        let heads = Heads::subscribe_continuously(system, kind);
         let mut watchers = watchers.0.lock();
         let watcher = watchers.get(kind).and_then(Weak::upgrade);
         let watcher = watcher.unwrap_or_else(|| {

@@ -48,6 +48,8 @@ pub use authorize::{PeerCertificate, Permissions};
 pub use call::context::{Headers, Propagator, W3cPropagator};
 pub(crate) use call::control::ControlError;
 #[cfg(feature = "cluster")]
+pub(crate) use call::deadlock::RemoteCallee;
+#[cfg(feature = "cluster")]
 pub(crate) use call::error_code::{decode_fault, encode_fault};
 pub(crate) use call::failover::Reroute;
 pub(crate) use call::outbound::Target;

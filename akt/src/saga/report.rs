@@ -49,7 +49,11 @@ pub(super) fn announce(
         match &after {
             SagaStatus::NotStarted | SagaStatus::Running(_) | SagaStatus::Compensating(_) => return,
             SagaStatus::Suspended(reason) => {
-                tracing::error!(saga = %kind, ?id, reason = %Sanitized(&reason), "saga suspended");
+                if let Some(line) = system.line_for_failure("suspended saga", "", &id) {
+                    let reason = Sanitized(&reason);
+                    let omitted = line.omitted;
+                    tracing::error!(saga = %kind, ?id, %reason, omitted, "saga suspended");
+                }
             }
             _ => {}
         }

@@ -19,6 +19,8 @@ mod inspect;
 mod measures;
 mod metering;
 mod names;
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+mod recurring;
 mod roots;
 mod runtime;
 pub(crate) mod scheduler;
@@ -43,6 +45,10 @@ pub use inspect::{ActorSnapshot, Snapshot, SnapshotLimit, SystemStats};
 pub(crate) use metering::WeakSystem;
 #[allow(unused_imports, reason = "only used by remoting")]
 pub(crate) use names::NameObserver;
+#[cfg(feature = "persistence")]
+pub(crate) use recurring::Line;
+#[cfg(feature = "cluster")]
+pub(crate) use recurring::Recurring;
 pub use runtime::block_on;
 pub use scheduler::{
     Delay, Interval, MissedTickPolicy, Schedule, ScheduleError, ScheduleInfo, ScheduleKind,

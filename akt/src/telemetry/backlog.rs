@@ -67,7 +67,7 @@ impl TaskCounts {
             }
         }
         self.failing += u64::from(is_failing);
-        self.isolated += u64::from(task.is_isolated);
+        self.isolated += u64::from(task.is_suspect);
     }
 
     fn raise_to(&mut self, other: &Self) {

@@ -35,6 +35,8 @@ use crate::plan::{Feature, OpId};
 use crate::world::World;
 
 pub const OPENING_BALANCE: i64 = 10_000;
+/// The key of the wallet and the shop that make trouble.
+pub const BAD_NEIGHBOR: u64 = 1 << 32;
 pub const LIFETIME: Duration = Duration::from_secs(4);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

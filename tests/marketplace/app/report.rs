@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use akt::prelude::*;
 use akt::projection::{Feed, Projection};
 
-use super::{Entry, Shop};
+use super::{BAD_NEIGHBOR, Entry, Shop};
 use crate::plan::Feature;
-use crate::world::World;
+use crate::world::{World, pass};
 
 #[grain(key = u64, name = "market.Report", durable)]
 #[derive(Default)]
@@ -54,6 +54,12 @@ pub fn projection(name: &'static str) -> Projection<u64, Entry> {
         name,
         Feed::events::<Shop>(),
         move |event, system| async move {
+            if event.key == BAD_NEIGHBOR {
+                let world = World::of(&system);
+                let until = world.facts().neighbor_until;
+                pass(until.saturating_sub(world.now())).await;
+                return Ok(());
+            }
             let report = system.grain::<Report>(0);
             let add = report.add(name.to_owned(), event.value);
             Ok(add.idempotency_key(event.idempotency_key()).await?)

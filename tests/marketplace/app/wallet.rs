@@ -84,6 +84,11 @@ impl Wallet {
         Ok(())
     }
 
+    #[handler]
+    pub async fn hang(&self, length: Duration) {
+        crate::world::pass(length).await;
+    }
+
     /// Changes the state before it checks it, which only a transaction undoes.
     #[handler]
     pub fn pay(

@@ -5,6 +5,7 @@
 mod catalog;
 mod http;
 mod in_memory;
+mod neighbor;
 mod operator;
 mod payments;
 mod sagas;
@@ -101,4 +102,9 @@ kinds! {
 kinds! {
     SIMILAR_ID_KINDS:
     1 sagas::installments [Sagas]
+}
+
+kinds! {
+    NEIGHBOR_KINDS:
+    1 neighbor::make_trouble [BadNeighbor]
 }

@@ -9,5 +9,6 @@ pub mod fixtures;
 mod health;
 pub mod http;
 mod indexes;
+mod stuck;
 mod tasks;
 pub mod webdriver;

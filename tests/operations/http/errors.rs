@@ -46,6 +46,8 @@ where
     E: std::fmt::Display + Into<Problem> + Into<AttemptFailure>,
 {
     let warnings = Warnings::capture();
+    // Outside a route, a problem logs its cause when it is dropped.
+    drop(Into::<Problem>::into(error()));
     Converted {
         name: std::any::type_name::<E>(),
         text: error().to_string(),

@@ -33,6 +33,7 @@ mod hang_ups;
 mod index_queries;
 mod index_stores;
 mod instantiations;
+mod isolation;
 mod key_age;
 mod keys;
 mod locks;
@@ -45,6 +46,7 @@ mod partial_failures;
 mod postgres;
 #[cfg(unix)]
 mod postgres_budget;
+mod postgres_cost;
 #[cfg(unix)]
 mod postgres_failover;
 mod postgres_maintenance;

@@ -193,7 +193,7 @@ fn outcomes_of(jobs: &'static [Job]) -> Vec<String> {
     });
     let mut handled = 0;
     loop {
-        assert!(sim.elapsed() < secs(300), "{jobs:?} did not end");
+        assert!(sim.elapsed() < secs(400), "{jobs:?} did not end");
         sim.run_for(secs(1));
         let action = log.all().get(handled).cloned();
         handled += usize::from(action.is_some());
@@ -208,10 +208,10 @@ fn outcomes_of(jobs: &'static [Job]) -> Vec<String> {
             break;
         }
     }
-    // Two crashes isolate a job, and two more exhaust its failures, with a backoff between them.
+    // Four crashes isolate a job, and two more exhaust its failures, with a backoff between them.
     let crashes = log.count(CRASH);
     assert!(
-        crashes == 0 || (crashes == 4 && sim.elapsed() > secs(50)),
+        crashes == 0 || (crashes == 6 && sim.elapsed() > secs(60)),
         "{crashes}"
     );
     sim.run_on(0, |node| async move {
@@ -230,7 +230,7 @@ fn every_task_ends_and_its_grain_learns_how() {
         (&[Job::Hangs], &["t0 TimedOut: the task timed out after 8s"]),
         (
             &[Job::KillsItsNode, Job::Slow],
-            &["attempt 3, 0 failed", "t0 Crashed"],
+            &["attempt 5, 0 failed", "t0 Crashed"],
         ),
         (&[Job::OutlastsThreeStops], &["attempt 4, 0 failed"]),
         (&[Job::ClaimsTakenTitle], &["t0 ResultRefused"]),

@@ -35,7 +35,7 @@ impl World {
     fn host(&self, node: NodeBuilder) -> NodeBuilder {
         let node = node.system(|system| system.extension(self.clone()));
         let node = node.grain::<Tenant>().task::<Work>().task::<LimitedWork>();
-        node.task::<Poll>()
+        node.task::<Poll>().task::<Render>().task::<Digest>()
     }
 
     fn is_broken(&self) -> bool {
@@ -85,6 +85,38 @@ impl Task for LimitedWork {
 
     async fn run(self, task: TaskContext<Self>) -> Finished<Self> {
         self.0.perform(task).await
+    }
+}
+
+/// Has the default limits.
+#[message]
+struct Render(Work);
+
+impl Task for Render {
+    type Owner = Tenant;
+    const NAME: &'static str = "Render";
+
+    async fn run(self, task: TaskContext<Self>) -> Finished<Self> {
+        self.0.perform(task).await
+    }
+}
+
+/// Runs once a day for each tenant, so an attempt that is counted but does not begin is a day late.
+#[message]
+struct Digest(u64);
+
+impl Task for Digest {
+    type Owner = Tenant;
+    const NAME: &'static str = "Digest";
+    const CLUSTER_LIMIT: TaskLimit = TaskLimit::new().running(8);
+    const KEY_LIMIT: TaskLimit = TaskLimit::new().rate(1, Duration::from_hours(24));
+
+    fn limit_key(&self) -> Option<String> {
+        Some(self.0.to_string())
+    }
+
+    async fn run(self, task: TaskContext<Self>) -> Finished<Self> {
+        work(&format!("digest {}", self.0), 0).perform(task).await
     }
 }
 
@@ -153,6 +185,19 @@ impl Tenant {
             } else {
                 ctx.start_task(&name, work.clone());
             }
+        }
+    }
+
+    #[handler]
+    pub fn render(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.start_task("render", Render(work("render", 60)));
+    }
+
+    /// Starts the digests of today and tomorrow.
+    #[handler]
+    pub fn subscribe(&mut self, ctx: &mut Ctx<Self>) {
+        for day in ["today", "tomorrow"] {
+            ctx.start_task(day, Digest(*ctx.key::<u64>()));
         }
     }
 
@@ -326,4 +371,56 @@ async fn postponed_task_has_not_failed_and_keeps_its_delay_across_a_restart() {
     assert_eq!(tenant.outcomes().await.unwrap().len(), 0);
     pass(60).await;
     assert_eq!(tenant.outcomes().await.unwrap(), ["attempt 5, 0 failed"]);
+}
+
+#[test]
+fn unrelated_crashes_delay_tasks_only_briefly() {
+    const TASKS: u64 = 40;
+    let world = World::default();
+    let mut sim = Simulation::new(1, 1, move |_, node| world.host(node));
+    sim.start_all();
+    sim.run_on(0, |node| async move {
+        for key in 1..=TASKS {
+            node.grain::<Tenant>(key).render().await.unwrap();
+        }
+    });
+    for _ in 0..2 {
+        sim.run_for(secs(20));
+        sim.crash(0);
+        sim.start_all();
+    }
+    // The suspects wait for a backoff, and then run in two groups.
+    sim.run_for(secs(150));
+    sim.run_on(0, |node| async move {
+        for key in 1..=TASKS {
+            let outcomes = node.grain::<Tenant>(key).outcomes().await.unwrap();
+            assert_eq!(outcomes, ["attempt 3"]);
+        }
+    });
+}
+
+#[test]
+fn rolling_restart_counts_exactly_the_attempts_that_began() {
+    const TENANTS: u64 = 400;
+    let world = World::default();
+    let shared = world.clone();
+    let mut sim = Simulation::new(1, 3, move |_, node| shared.host(node));
+    sim.start_all();
+    sim.run_for(secs(3));
+    let slow_commits = Fault::SlowCommits(Duration::from_millis(100));
+    (0..3).for_each(|node| sim.store(node).inject(slow_commits));
+    sim.run_on(0, |node| async move {
+        let subscribe = async |key| node.grain::<Tenant>(key).subscribe().await.unwrap();
+        join_all((1..=TENANTS).map(subscribe)).await;
+    });
+    for node in 0..3 {
+        sim.run_for(secs(1));
+        assert!(world.log.all().len() < TENANTS as usize);
+        sim.shutdown(node);
+        sim.start_all();
+    }
+    sim.run_for(secs(40));
+    let count = |key: &u64| world.log.count(&format!("digest {key}"));
+    let wrong: Vec<_> = (1..=TENANTS).filter(|key| count(key) != 1).collect();
+    assert_eq!(wrong, [0_u64; 0]);
 }

@@ -448,9 +448,17 @@ fn host_without_the_type_makes_waiting_tasks_due() {
     await_results(&mut sim, 0, 6, 2);
 }
 
-/// The page has three starts of tenant 0 in the year 2100, which count as recent, and one that is starting.
+/// The page of format 2 says that the first task of outbox 0 is starting, with the key of another task.
+/// So it cannot be shown not to have begun, and counts like the one of format 1.
+///
+/// Each page has three starts of tenant 0 in the year 2100, which count as recent, and one that is starting.
 #[tokio::test(start_paused = true)]
-async fn starts_of_format_1_count_and_expire() {
+async fn stored_starts_count_and_expire() {
+    check_stored_starts("compat/task-starts-1.cbor").await;
+    check_stored_starts("compat/task-starts-2.cbor").await;
+}
+
+async fn check_stored_starts(golden: &str) {
     let store = MemoryStore::new();
     let log = EntityId::new("akt.task_starts", "Outbox\0Mail\0");
     let open = async || store.activate(vec![log.clone()]).await.unwrap().remove(0);
@@ -458,7 +466,7 @@ async fn starts_of_format_1_count_and_expire() {
     write.put.push(Record {
         entity: log.clone(),
         name: "l\0\0\0\0\0\0\0\0".into(),
-        data: std::fs::read("compat/task-starts-1.cbor").unwrap().into(),
+        data: std::fs::read(golden).unwrap().into(),
         due: None,
     });
     store.commit(vec![write]).await.unwrap();

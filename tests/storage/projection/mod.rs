@@ -12,6 +12,7 @@ mod fixtures;
 mod history;
 mod idle_streams;
 mod kafka;
+mod notices;
 mod queries;
 mod rebuilds;
 mod restores;

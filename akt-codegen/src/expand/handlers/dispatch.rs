@@ -5,6 +5,7 @@
 
 use proc_macro2::{Delimiter, Group, Span, TokenStream};
 use quote::{ToTokens, quote};
+use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 
 use crate::expand::handlers::context::{Block, sent};
@@ -198,7 +199,23 @@ fn run(block: &Block<'_>, handler: &Handler, body: &TokenStream) -> TokenStream 
     let akt = block.akt;
     let boxed = handler.dispatch_options.boxed.as_ref();
     let boxed = boxed.map(|_| quote!(#akt::std::boxed::Box::pin));
-    run_as(akt, boxed, &handler.method, body)
+    let name = name_slot(akt, &handler.method);
+    let run = run_as(akt, boxed, &handler.method, body);
+    quote!(#name #run)
+}
+
+/// Gives the slot the method's name as a type, so that it costs nothing at run time.
+fn name_slot(akt: &TokenStream, method: &Method) -> TokenStream {
+    let name = method.ident().unraw().to_string();
+    quote! {
+        let __slot = {
+            struct __Handler;
+            impl #akt::HandlerName for __Handler {
+                const NAME: &'static ::core::primitive::str = #name;
+            }
+            __slot.named::<__Handler>()
+        };
+    }
 }
 
 /// Runs `body` as a future in the slot. The call has the span of the method's name, so that `Send`
@@ -317,7 +334,9 @@ fn signals(block: &Block<'_>) -> TokenStream {
             let argument = hook.method.sent().map(|parameter| &parameter.ident);
             let call = call(block, &hook.method);
             let body = if hook.method.is_async() {
-                run_as(akt, None, &hook.method, &quote!(#call.await;))
+                let name = name_slot(akt, &hook.method);
+                let run = run_as(akt, None, &hook.method, &quote!(#call.await;));
+                quote!(#name #run)
             } else {
                 quote!(#call; __slot.done())
             };

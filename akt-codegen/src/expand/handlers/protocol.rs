@@ -81,7 +81,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     let argument = argument(block, handlers);
     let inner_reference = inner_reference(block, handlers);
     let shown = shown(block, handlers);
-    let refused = refused(block, handlers);
+    let refused = reply_checks(block, handlers);
     let gating = gating(block, handlers);
     let failing = failing_reply(block, handlers);
     let inline = options::inline(block, handlers);
@@ -274,8 +274,20 @@ fn duplicate(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     }
 }
 
-/// Generates `Protocol::is_refused`, which checks whether deadlock detection has failed the ask.
-fn refused(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
+/// Generates `Protocol::is_refused` and `Protocol::is_ask`.
+fn reply_checks(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
+    let refused = reply_check(block, handlers, &quote!(is_refused), &quote!(is_refused));
+    let ask = reply_check(block, handlers, &quote!(is_ask), &quote!(is_some));
+    quote!(#refused #ask)
+}
+
+/// Generates the method `name`, which calls `check` on the message's reply.
+fn reply_check(
+    block: &Block<'_>,
+    handlers: &[Handler],
+    name: &TokenStream,
+    check: &TokenStream,
+) -> TokenStream {
     let akt = block.akt;
     let protocol = block.protocol;
     if handlers.is_empty() {
@@ -284,13 +296,13 @@ fn refused(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let arms = handlers.iter().map(|handler| {
         let conditions = &handler.method.forwarded.conditions;
         let variant = &handler.variant;
-        quote!(#conditions #protocol::#variant { __reply, .. } => __reply.is_refused(),)
+        quote!(#conditions #protocol::#variant { __reply, .. } => __reply.#check(),)
     });
     quote! {
-        fn is_refused(&self) -> ::core::primitive::bool {
+        fn #name(&self) -> ::core::primitive::bool {
             match self {
                 #(#arms)*
-                #protocol::__Carried(__carried) => #akt::Protocol::is_refused(&__carried.0),
+                #protocol::__Carried(__carried) => #akt::Protocol::#name(&__carried.0),
                 _ => false,
             }
         }

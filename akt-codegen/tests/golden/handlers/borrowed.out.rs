@@ -364,6 +364,20 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __ReaderProtocol::Rename { __reply, .. } => __reply.is_some(),
+                __ReaderProtocol::Compare { __reply, .. } => __reply.is_some(),
+                __ReaderProtocol::Later { __reply, .. } => __reply.is_some(),
+                __ReaderProtocol::Inside { __reply, .. } => __reply.is_some(),
+                __ReaderProtocol::Elided { __reply, .. } => __reply.is_some(),
+                __ReaderProtocol::Order { __reply, .. } => __reply.is_some(),
+                __ReaderProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -748,6 +762,13 @@ const _: () = {
                             ::akt::__private::unwritten(__error, __reply);
                             return __slot.done();
                         }
+                    };
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "compare";
+                        }
+                        __slot.named::<__Handler>()
                     };
                     let __slot = {
                         use ::akt::__private::{NotMoved as _, NotShared as _};

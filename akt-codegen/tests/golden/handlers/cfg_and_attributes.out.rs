@@ -292,6 +292,22 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                #[cfg(feature = "ticks")]
+                __MeterProtocol::Tick { __reply, .. } => __reply.is_some(),
+                #[cfg_attr(test, cfg(windows))]
+                __MeterProtocol::Tock { __reply, .. } => __reply.is_some(),
+                #[cfg(a)]
+                __MeterProtocol::Either { __reply, .. } => __reply.is_some(),
+                #[cfg(not(a))]
+                __MeterProtocol::Either { __reply, .. } => __reply.is_some(),
+                __MeterProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,

@@ -244,6 +244,19 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __WatcherProtocol::Untyped { __reply, .. } => __reply.is_some(),
+                __WatcherProtocol::UntypedMut { __reply, .. } => __reply.is_some(),
+                __WatcherProtocol::Typed { __reply, .. } => __reply.is_some(),
+                __WatcherProtocol::Renamed { __reply, .. } => __reply.is_some(),
+                __WatcherProtocol::Render { __reply, .. } => __reply.is_some(),
+                __WatcherProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -476,6 +489,13 @@ const _: () = {
                     __slot.done()
                 }
                 __WatcherProtocol::UntypedMut { by, __reply } => {
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "untyped_mut";
+                        }
+                        __slot.named::<__Handler>()
+                    };
                     let __slot = {
                         use ::akt::__private::NotMoved as _;
                         ::akt::__private::ShareProbe::<Self>::NEW.slot_mut(__slot)

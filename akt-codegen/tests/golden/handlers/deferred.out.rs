@@ -322,6 +322,20 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __LedgerProtocol::Audit { __reply, .. } => __reply.is_some(),
+                __LedgerProtocol::Close { __reply, .. } => __reply.is_some(),
+                __LedgerProtocol::Flush { __reply, .. } => __reply.is_some(),
+                __LedgerProtocol::OnEntry { __reply, .. } => __reply.is_some(),
+                __LedgerProtocol::Boxed { __reply, .. } => __reply.is_some(),
+                __LedgerProtocol::Named { __reply, .. } => __reply.is_some(),
+                __LedgerProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,

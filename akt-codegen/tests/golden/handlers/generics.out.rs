@@ -347,6 +347,18 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __CacheProtocol::Get { __reply, .. } => __reply.is_some(),
+                __CacheProtocol::Replace { __reply, .. } => __reply.is_some(),
+                __CacheProtocol::Evict { __reply, .. } => __reply.is_some(),
+                __CacheProtocol::DropAll { __reply, .. } => __reply.is_some(),
+                __CacheProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -599,6 +611,13 @@ const _: () = {
                     __slot.done()
                 }
                 __CacheProtocol::Replace { other, by, __reply } => {
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "replace";
+                        }
+                        __slot.named::<__Handler>()
+                    };
                     let __slot = {
                         use ::akt::__private::NotMoved as _;
                         ::akt::__private::ShareProbe::<Self>::NEW.slot_mut(__slot)

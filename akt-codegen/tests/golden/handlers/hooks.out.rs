@@ -230,6 +230,13 @@ const _: () = {
                 ) => {
                     let who = *__terminated;
                     let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "gone";
+                        }
+                        __slot.named::<__Handler>()
+                    };
+                    let __slot = {
                         use ::akt::__private::NotMoved as _;
                         ::akt::__private::ShareProbe::<Self>::NEW.slot_mut(__slot)
                     };

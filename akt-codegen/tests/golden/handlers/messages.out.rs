@@ -192,6 +192,16 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::OnTransfer { __reply, .. } => __reply.is_some(),
+                __AccountProtocol::OnTick { __reply, .. } => __reply.is_some(),
+                __AccountProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -354,6 +364,13 @@ const _: () = {
             ::akt::__private::watch_failure(&mut __message);
             match __message {
                 __AccountProtocol::OnTransfer { transfer, __reply } => {
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "on_transfer";
+                        }
+                        __slot.named::<__Handler>()
+                    };
                     let __slot = {
                         use ::akt::__private::NotMoved as _;
                         ::akt::__private::ShareProbe::<Self>::NEW.slot_mut(__slot)

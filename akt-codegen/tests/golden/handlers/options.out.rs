@@ -348,6 +348,20 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __DoorProtocol::Unlock { __reply, .. } => __reply.is_some(),
+                __DoorProtocol::Lock { __reply, .. } => __reply.is_some(),
+                __DoorProtocol::Slam { __reply, .. } => __reply.is_some(),
+                __DoorProtocol::Engrave { __reply, .. } => __reply.is_some(),
+                __DoorProtocol::State { __reply, .. } => __reply.is_some(),
+                __DoorProtocol::Plain { __reply, .. } => __reply.is_some(),
+                __DoorProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -600,6 +614,13 @@ const _: () = {
                     __slot.done()
                 }
                 __DoorProtocol::State { __reply } => {
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "state";
+                        }
+                        __slot.named::<__Handler>()
+                    };
                     let __slot = {
                         use ::akt::__private::{NotMoved as _, NotShared as _};
                         ::akt::__private::ShareProbe::<Self>::NEW.slot(__slot)

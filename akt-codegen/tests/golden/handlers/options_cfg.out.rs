@@ -242,6 +242,19 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                #[cfg(feature = "lock")]
+                __DoorProtocol::Unlock { __reply, .. } => __reply.is_some(),
+                #[cfg(feature = "fire")]
+                __DoorProtocol::Alarm { __reply, .. } => __reply.is_some(),
+                __DoorProtocol::Plain { __reply, .. } => __reply.is_some(),
+                __DoorProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,

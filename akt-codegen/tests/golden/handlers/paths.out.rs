@@ -188,6 +188,16 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::Balance { __reply, .. } => __reply.is_some(),
+                __AccountProtocol::Secret { __reply, .. } => __reply.is_some(),
+                __AccountProtocol::__Carried(__carried) => {
+                    crate::facade::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,

@@ -220,6 +220,17 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __CounterProtocol::Add { __reply, .. } => __reply.is_some(),
+                __CounterProtocol::Slow { __reply, .. } => __reply.is_some(),
+                __CounterProtocol::Reset { __reply, .. } => __reply.is_some(),
+                __CounterProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -425,6 +436,13 @@ const _: () = {
                     __slot.done()
                 }
                 __CounterProtocol::Slow { amount, times, __reply } => {
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "slow";
+                        }
+                        __slot.named::<__Handler>()
+                    };
                     let __slot = {
                         use ::akt::__private::NotMoved as _;
                         ::akt::__private::ShareProbe::<Self>::NEW.slot_mut(__slot)

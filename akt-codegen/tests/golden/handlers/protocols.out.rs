@@ -180,6 +180,16 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::Post { __reply, .. } => __reply.is_some(),
+                __AccountProtocol::OnClose { __reply, .. } => __reply.is_some(),
+                __AccountProtocol::__Carried(__carried) => {
+                    facade::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,

@@ -174,6 +174,16 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __structProtocol::Match { __reply, .. } => __reply.is_some(),
+                __structProtocol::_Self { __reply, .. } => __reply.is_some(),
+                __structProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,

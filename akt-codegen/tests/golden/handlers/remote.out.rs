@@ -303,6 +303,19 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __DeskProtocol::Add { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::Pinned { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::Here { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::Large { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::Copy { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -587,6 +600,13 @@ const _: () = {
                     __slot.done()
                 }
                 __DeskProtocol::Large { byte, __reply } => {
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "large";
+                        }
+                        __slot.named::<__Handler>()
+                    };
                     let __slot = {
                         use ::akt::__private::{NotMoved as _, NotShared as _};
                         ::akt::__private::ShareProbe::<Self>::NEW.slot(__slot)

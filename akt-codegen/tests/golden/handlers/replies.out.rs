@@ -297,6 +297,20 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __SpeakerProtocol::Unit { __reply, .. } => __reply.is_some(),
+                __SpeakerProtocol::Plain { __reply, .. } => __reply.is_some(),
+                __SpeakerProtocol::Path { __reply, .. } => __reply.is_some(),
+                __SpeakerProtocol::Alias { __reply, .. } => __reply.is_some(),
+                __SpeakerProtocol::Own { __reply, .. } => __reply.is_some(),
+                __SpeakerProtocol::Text { __reply, .. } => __reply.is_some(),
+                __SpeakerProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -528,6 +542,13 @@ const _: () = {
                     __slot.done()
                 }
                 __SpeakerProtocol::Alias { __reply } => {
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "alias";
+                        }
+                        __slot.named::<__Handler>()
+                    };
                     let __slot = {
                         use ::akt::__private::{NotMoved as _, NotShared as _};
                         ::akt::__private::ShareProbe::<Self>::NEW.slot(__slot)

@@ -266,6 +266,18 @@ const _: () = {
                 _ => false,
             }
         }
+        fn is_ask(&self) -> ::core::primitive::bool {
+            match self {
+                __DeskProtocol::Next { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::Find { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::OnNote { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::Own { __reply, .. } => __reply.is_some(),
+                __DeskProtocol::__Carried(__carried) => {
+                    ::akt::__private::Protocol::is_ask(&__carried.0)
+                }
+                _ => false,
+            }
+        }
         #[inline]
         fn defer(
             self,
@@ -506,6 +518,13 @@ const _: () = {
                 }
                 __DeskProtocol::Find { name, __reply } => {
                     let __reply = ::akt::__private::Ctx::hand(__ctx, __reply);
+                    let __slot = {
+                        struct __Handler;
+                        impl ::akt::__private::HandlerName for __Handler {
+                            const NAME: &'static ::core::primitive::str = "find";
+                        }
+                        __slot.named::<__Handler>()
+                    };
                     let __slot = {
                         use ::akt::__private::NotMoved as _;
                         ::akt::__private::ShareProbe::<Self>::NEW.slot_mut(__slot)

@@ -141,6 +141,15 @@ impl facade::__private::Protocol for __matchProtocol {
             _ => false,
         }
     }
+    fn is_ask(&self) -> ::core::primitive::bool {
+        match self {
+            __matchProtocol::Type { __reply, .. } => __reply.is_some(),
+            __matchProtocol::__Carried(__carried) => {
+                facade::__private::Protocol::is_ask(&__carried.0)
+            }
+            _ => false,
+        }
+    }
     #[inline]
     fn defer(
         self,

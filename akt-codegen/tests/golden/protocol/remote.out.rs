@@ -163,6 +163,17 @@ impl ::akt::__private::Protocol for __LedgerProtocol {
             _ => false,
         }
     }
+    fn is_ask(&self) -> ::core::primitive::bool {
+        match self {
+            __LedgerProtocol::Post { __reply, .. } => __reply.is_some(),
+            __LedgerProtocol::Total { __reply, .. } => __reply.is_some(),
+            __LedgerProtocol::Suspend { __reply, .. } => __reply.is_some(),
+            __LedgerProtocol::__Carried(__carried) => {
+                ::akt::__private::Protocol::is_ask(&__carried.0)
+            }
+            _ => false,
+        }
+    }
     #[inline]
     fn defer(
         self,

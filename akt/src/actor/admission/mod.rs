@@ -3,7 +3,7 @@
 //! Each load and write holds a [`Permit`]. While there are fewer than the [limit](limit), nothing
 //! waits. Beyond it, a grain waits in a [`Lane`] before it is activated or starts a handler that may
 //! write. Nothing has been spent on its calls at that point, so they can still be
-//! [refused](overload).
+//! [refused](overload). Within a lane, kinds take turns, and so do asks and tells.
 //!
 //! No permit is held while user code runs, so the lanes always drain and cannot cause a deadlock.
 //! Heartbeats, leases, probes and projections take no permits.
@@ -15,6 +15,7 @@
     allow(dead_code, unused_imports)
 )]
 
+mod lane;
 mod limit;
 pub(crate) mod overload;
 mod queue;
@@ -26,10 +27,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
+use self::lane::{Class, LaneQueues};
 pub(crate) use self::limit::Operation;
 use self::limit::{Limit, Sample};
 use self::overload::would_wait_too_long;
-use self::queue::{Queue, Queued};
+use self::queue::Queued;
 use crate::actor::SendFault;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::base::limits::{ADMISSION_LAG, ADMISSION_PACE, STORE_TIMEOUT};
@@ -38,6 +40,10 @@ use crate::dispatch::task::{self, Handle};
 
 /// How often waiting calls are checked for expiry while no operation ends.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// While the other lanes are behind, one in this many admissions may still be an activation. So a
+/// backlog of wakeups does not lock out all new callers, and still shrinks.
+const ACTIVATION_SHARE: u32 = 64;
 
 /// The reason for which a grain waits. The lanes are served in turn, so none can starve another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,10 +102,12 @@ struct State {
     permits: u32,
     /// Operations that wait for a locked row. They put no load on the store.
     stalled: u32,
-    activations: Queue,
-    wakeups: Queue,
-    writes: Queue,
+    activations: LaneQueues,
+    wakeups: LaneQueues,
+    writes: LaneQueues,
     next_lane: Lane,
+    /// The admissions since the last one in the lane for activations.
+    since_activation: u32,
     /// The task that serves the lanes is running. It exists while any waiter does.
     is_serving: bool,
     last_success: Instant,
@@ -123,7 +131,7 @@ enum Action {
 }
 
 impl State {
-    fn queue(&mut self, lane: Lane) -> &mut Queue {
+    fn lane(&mut self, lane: Lane) -> &mut LaneQueues {
         match lane {
             Lane::Activation => &mut self.activations,
             Lane::Wakeup => &mut self.wakeups,
@@ -132,7 +140,7 @@ impl State {
     }
 
     fn has_waiters(&self) -> bool {
-        self.activations.len() + self.wakeups.len() + self.writes.len() > 0
+        self.activations.has_waiters() || self.wakeups.has_waiters() || self.writes.has_waiters()
     }
 
     fn is_overloaded(&self, now: Instant) -> bool {
@@ -154,14 +162,22 @@ impl State {
         // cannot be refused, so new activations must wait until it has caught up.
         let longest = self.wakeups.oldest(now).max(self.writes.oldest(now));
         let is_behind = longest > self.activations.oldest(now) + ADMISSION_LAG;
-        Lane::ALL.iter().find_map(|_| {
+        let may_activate = !is_behind || self.since_activation >= ACTIVATION_SHARE;
+        for _ in Lane::ALL {
             let lane = self.next_lane;
             self.next_lane = lane.next();
-            if is_behind && lane == Lane::Activation {
-                return None;
+            if lane == Lane::Activation && !may_activate {
+                continue;
             }
-            self.queue(lane).admit(now)
-        })
+            if let Some(queued) = self.lane(lane).admit(now) {
+                self.since_activation = match lane {
+                    Lane::Activation => 0,
+                    Lane::Wakeup | Lane::Write => self.since_activation.saturating_add(1),
+                };
+                return Some(queued);
+            }
+        }
+        None
     }
 }
 
@@ -174,10 +190,11 @@ impl Admission {
                 limit: Limit::default(),
                 permits: 0,
                 stalled: 0,
-                activations: Queue::default(),
-                wakeups: Queue::default(),
-                writes: Queue::default(),
+                activations: LaneQueues::default(),
+                wakeups: LaneQueues::default(),
+                writes: LaneQueues::default(),
                 next_lane: Lane::Activation,
+                since_activation: 0,
                 is_serving: false,
                 last_success: now,
                 scheduling: None,
@@ -241,6 +258,7 @@ impl Admission {
     /// returned.
     pub(crate) fn enter(
         self: &Arc<Self>,
+        kind: &'static str,
         request: Request,
         waiter: impl FnOnce() -> Arc<dyn Waiter>,
     ) -> Result<Option<Permit>, SendFault> {
@@ -249,31 +267,44 @@ impl Admission {
                 return Ok(Some(self.permit(state, request.budget)));
             }
             let now = time::now();
-            let queue = state.queue(request.lane);
+            let class = Class {
+                is_ask: request.is_ask,
+                kind,
+            };
+            let lane = state.lane(request.lane);
+            let is_full = lane.queue(class).is_full(now);
             match request.budget {
-                Some(budget) if queue.is_full(now) || queue.refuses(budget, now) => {
+                Some(budget) if is_full || lane.refuses(class, budget, now) => {
                     return Err(SendFault::Overloaded);
                 }
-                None if request.is_returnable && queue.is_full(now) => {
-                    return Err(SendFault::MailboxFull);
-                }
-                _ => queue.push(waiter(), request.budget, now),
+                None if request.is_returnable && is_full => return Err(SendFault::MailboxFull),
+                _ => lane.push(class, waiter(), request.budget, now),
             }
             Ok(None)
         })
     }
 
-    /// Returns a future if a sender should wait before it adds to `lane`. The sender waits in the
-    /// lane itself, so it gets its turn however many others keep arriving. A sender that was
-    /// refused because the lane is full gets a future too, so that it does not spin.
-    pub(crate) fn pace(self: &Arc<Self>, lane: Lane) -> Option<impl Future<Output = ()> + use<>> {
+    /// Returns a future if a sender should wait before it adds a tell to `lane`. The sender waits in
+    /// the lane itself, so it gets its turn however many others keep arriving. A sender that was
+    /// refused because its queue is full gets a future too, so that it does not spin.
+    pub(crate) fn pace(
+        self: &Arc<Self>,
+        lane: Lane,
+        kind: &'static str,
+    ) -> Option<impl Future<Output = ()> + use<>> {
         if !self.is_saturated() {
             return None;
         }
         self.update(|state| {
-            let queue = state.queue(lane);
-            (queue.len() >= ADMISSION_PACE || queue.is_full(time::now()))
-                .then(|| Marker::push(queue))
+            let lane = state.lane(lane);
+            let now = time::now();
+            let is_ask_refused = lane.queue(Class::asks(kind)).is_full(now);
+            let class = Class {
+                is_ask: is_ask_refused,
+                kind,
+            };
+            let queue = lane.queue(class);
+            (queue.len() >= ADMISSION_PACE || queue.is_full(now)).then(|| Marker::push(lane, class))
         })
     }
 
@@ -300,7 +331,7 @@ impl Admission {
     }
 
     /// Returns `true` if a new call to an active grain would be refused later, at a higher cost.
-    pub(crate) fn refuses(&self, budget: TimeBudget, may_write: bool) -> bool {
+    pub(crate) fn refuses(&self, kind: &'static str, budget: TimeBudget, may_write: bool) -> bool {
         if !self.may_refuse() {
             return false;
         }
@@ -312,11 +343,15 @@ impl Admission {
         }
         let delay = state.scheduling.map_or(Duration::ZERO, |last| last.delay);
         (state.writes.overload.applies_to(budget, now) && would_wait_too_long(budget, delay))
-            || (may_write && state.writes.refuses(budget, now))
+            || (may_write && state.writes.refuses(Class::asks(kind), budget, now))
     }
 
-    pub(crate) fn refuses_activation(&self, budget: TimeBudget) -> bool {
-        self.is_saturated() && self.state.lock().activations.refuses(budget, time::now())
+    pub(crate) fn refuses_activation(&self, kind: &'static str, budget: TimeBudget) -> bool {
+        if !self.is_saturated() {
+            return false;
+        }
+        let activations = &mut self.state.lock().activations;
+        activations.refuses(Class::asks(kind), budget, time::now())
     }
 
     async fn serve(self: Arc<Self>) {
@@ -327,7 +362,7 @@ impl Admission {
                 Action::Shed(lane, mut queued) => {
                     if let Remaining::Calls(budget) = Arc::clone(&queued.waiter).shed() {
                         queued.budget = budget;
-                        self.update(|state| state.queue(lane).push_front(queued));
+                        self.update(|state| state.lane(lane).push_front(queued));
                     }
                 }
                 Action::TimeOut(queued) => queued.waiter.time_out(),
@@ -342,11 +377,11 @@ impl Admission {
         // A long wait alone is no reason to fail a call that was accepted.
         let is_silent = now.saturating_duration_since(state.last_success) >= STORE_TIMEOUT;
         for lane in Lane::ALL {
-            let queue = state.queue(lane);
-            if let Some(queued) = queue.shed(now) {
+            let queues = state.lane(lane);
+            if let Some(queued) = queues.shed(now) {
                 return Action::Shed(lane, queued);
             }
-            if is_silent && let Some(queued) = queue.take_overdue(now) {
+            if is_silent && let Some(queued) = queues.take_overdue(now) {
                 return Action::TimeOut(queued);
             }
         }
@@ -357,7 +392,7 @@ impl Admission {
             state.is_serving = false;
             Lane::ALL
                 .into_iter()
-                .for_each(|lane| state.queue(lane).shrink());
+                .for_each(|lane| state.lane(lane).shrink());
             return Action::Finish;
         };
         let permit = self.permit(state, queued.budget);
@@ -370,6 +405,7 @@ impl Admission {
 pub(crate) struct Request {
     pub(crate) lane: Lane,
     pub(crate) budget: Option<TimeBudget>,
+    pub(crate) is_ask: bool,
     /// The message can be returned to its sender, which has not been told yet that it was sent.
     pub(crate) is_returnable: bool,
 }
@@ -407,7 +443,7 @@ impl Drop for Permit {
                 state.last_success = now;
                 if let Some(budget) = self.budget.filter(|budget| budget.is_spent(now)) {
                     for lane in Lane::ALL {
-                        state.queue(lane).note_late(budget, now);
+                        state.lane(lane).note_late(budget, now);
                     }
                 }
             }
@@ -430,9 +466,14 @@ struct Marker {
 }
 
 impl Marker {
-    fn push(queue: &mut Queue) -> impl Future<Output = ()> + use<> {
+    fn push(lane: &mut LaneQueues, class: Class) -> impl Future<Output = ()> + use<> {
         let (sender, reached) = oneshot::channel();
-        queue.push(Arc::new(Self { _reached: sender }), None, time::now());
+        lane.push(
+            class,
+            Arc::new(Self { _reached: sender }),
+            None,
+            time::now(),
+        );
         async { drop(reached.await) }
     }
 }

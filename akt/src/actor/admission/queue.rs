@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Waiter;
+use super::lane::Class;
 use super::overload::{Overload, would_wait_too_long};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::base::limits::{ADMISSION_WAITING, STORE_RECOVERY_WAIT};
@@ -12,6 +13,7 @@ use crate::base::time::Instant;
 
 pub(super) struct Queued {
     pub(super) waiter: Arc<dyn Waiter>,
+    pub(super) class: Class,
     /// The budget of the waiter's first call.
     pub(super) budget: Option<TimeBudget>,
     pub(super) since: Instant,
@@ -24,7 +26,6 @@ pub(super) struct Queue {
     waiting: VecDeque<Queued>,
     admitted: u64,
     service: ServiceTime,
-    pub(super) overload: Overload,
 }
 
 /// How long the first waiter of a queue has lately had to wait for its turn.
@@ -60,19 +61,20 @@ impl Queue {
 
     pub(super) fn push(
         &mut self,
+        class: Class,
         waiter: Arc<dyn Waiter>,
         budget: Option<TimeBudget>,
         now: Instant,
     ) {
         self.waiting.push_back(Queued {
             waiter,
+            class,
             budget,
             since: now,
             admitted_before: self.admitted,
         });
     }
 
-    /// Puts back a waiter that has further calls after its first was refused.
     pub(super) fn push_front(&mut self, queued: Queued) {
         self.waiting.push_front(queued);
     }
@@ -85,9 +87,9 @@ impl Queue {
     }
 
     /// Takes the first waiter if its call must be refused.
-    pub(super) fn shed(&mut self, now: Instant) -> Option<Queued> {
+    pub(super) fn shed(&mut self, overload: &mut Overload, now: Instant) -> Option<Queued> {
         let budget = self.waiting.front()?.budget?;
-        let is_refused = self.overload.sheds(budget, now);
+        let is_refused = overload.sheds(budget, now);
         self.waiting.pop_front_if(|_| is_refused)
     }
 
@@ -101,11 +103,10 @@ impl Queue {
         self.waiting.shrink_to_fit();
     }
 
-    /// Returns `true` if calls have expired here lately, or are about to.
-    pub(super) fn is_overloaded(&self, now: Instant) -> bool {
+    /// Returns `true` if the first waiter's call is about to expire.
+    pub(super) fn is_first_late(&self, now: Instant) -> bool {
         let first = self.waiting.front().and_then(|first| first.budget);
-        self.overload.is_recent(now)
-            || first.is_some_and(|budget| would_wait_too_long(budget, self.oldest(now)))
+        first.is_some_and(|budget| would_wait_too_long(budget, self.oldest(now)))
     }
 
     /// Returns `true` if even a call without a timeout must not be added.
@@ -114,27 +115,29 @@ impl Queue {
     }
 
     /// Returns `true` if a new call cannot be expected to meet its deadline.
-    pub(super) fn refuses(&mut self, budget: TimeBudget, now: Instant) -> bool {
+    pub(super) fn refuses(
+        &self,
+        overload: &mut Overload,
+        budget: TimeBudget,
+        now: Instant,
+    ) -> bool {
         // The age of the waiters shows a surge only later. By then, the queue has taken several
         // times what it can serve, and refusing a call at its front costs far more than here.
         let length = u32::try_from(self.len()).unwrap_or(u32::MAX);
         let expected = self.service.mean.saturating_mul(length);
         // Waiting for a call to expire again would let the queue grow to many timeouts of work.
-        if self.overload.has_just_ended(budget, now) && expected > budget.total() {
-            self.overload.note_expired(budget, now);
+        if overload.has_just_ended(budget, now) && expected > budget.total() {
+            overload.note_expired(budget, now);
         }
         let delay = self.delay(now);
         delay > budget.left(now)
-            || (self.overload.applies_to(budget, now)
+            || (overload.applies_to(budget, now)
                 && would_wait_too_long(budget, delay.max(expected)))
     }
 
-    /// Records that a call expired after it was admitted. If waits here are long, they are the
-    /// cause, although each call leaves the queue in time.
-    pub(super) fn note_late(&mut self, budget: TimeBudget, now: Instant) {
-        if would_wait_too_long(budget, self.delay(now)) {
-            self.overload.note_expired(budget, now);
-        }
+    /// Returns `true` if the wait here takes too much of `budget`.
+    pub(super) fn is_slow_for(&self, budget: TimeBudget, now: Instant) -> bool {
+        would_wait_too_long(budget, self.delay(now))
     }
 
     /// Returns how long the first waiter has waited.

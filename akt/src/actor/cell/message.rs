@@ -28,6 +28,9 @@ pub(crate) trait AnyMessage: Any + Send {
 
     fn is_refused(&self) -> bool;
 
+    #[cfg(feature = "cluster")]
+    fn is_ask(&self) -> bool;
+
     fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
 
     fn take_context(&mut self) -> Option<Box<MessageContext>>;
@@ -153,6 +156,11 @@ impl<P: WireProtocol + Send> AnyMessage for Option<P> {
 
     fn is_refused(&self) -> bool {
         peek(self).is_refused()
+    }
+
+    #[cfg(feature = "cluster")]
+    fn is_ask(&self) -> bool {
+        peek(self).is_ask()
     }
 
     fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -58,6 +58,8 @@ use owned_extras::{Due, OwnedExtras};
 use shared_extras::Order;
 
 #[cfg(feature = "cluster")]
+pub(crate) use hosted::SuspendedHandler;
+#[cfg(feature = "cluster")]
 pub(crate) use hosted::{
     HostedMessage,
     eviction::{EvictionOutcome, EvictionRequest, EvictionScope},
@@ -70,7 +72,7 @@ pub(crate) use pending::timers::{Action, Timer};
 pub(crate) use pending::{Wait, Work};
 pub(crate) use raw::vtable::{self, CellVTable, Parts};
 pub(crate) use raw::{Base, CellInit, Head, WeakPlace, abort, create};
-pub use raw::{HookSlot, Slot, Step};
+pub use raw::{HandlerName, HookSlot, Slot, Step};
 
 /// A message on the system queue.
 pub(crate) enum SystemMessage {

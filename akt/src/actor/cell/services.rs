@@ -119,6 +119,13 @@ pub(crate) trait Owner: Activations {
     #[cfg(feature = "persistence")]
     fn expected_hang_up(&self, requester: &dyn Requester) -> Option<Instant>;
 
+    /// Returns `false` if the log already has enough recent lines about the failures of this grain or its kind.
+    fn may_log_failure(&self) -> bool;
+
+    /// Counts a failure of the activation for its grain.
+    #[cfg(feature = "admin")]
+    fn note_failure(&self);
+
     /// Records that a call was refused although its caller still waits.
     fn note_shed(&self);
 

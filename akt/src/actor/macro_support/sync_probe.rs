@@ -80,7 +80,7 @@ impl<A> NotMoved for &ShareProbe<A> {}
 #[derive(Debug)]
 pub struct Refused<S>(S);
 
-impl<'a> Refused<Slot<'a>> {
+impl<'a, N: crate::actor::HandlerName> Refused<Slot<'a, N>> {
     /// As [`Slot::run_on_any_thread`].
     pub fn run_on_any_thread<F: Future<Output = ()>>(self, _: F) -> Step<'a> {
         self.0.done()

@@ -354,16 +354,25 @@ export function attention(main, signal) {
   section.classList.add("attention");
   section.hidden = true;
   /** @type {(row: Row) => string | undefined} */
-  const target = ({ topic, subject: kind, status: word }) => ({
+  const target = ({ topic, subject: kind, status: word, kind: owner }) => ({
     calls: href("calls", { kind, failing: word === "failing" ? true : null }),
     tasks: href("tasks", { kind, failing: true }),
+    running_tasks: href("tasks", { kind: owner }),
     sagas: href("sagas", { kind, status: "suspended" }),
     projections: "#table/projections",
     indexes: "#table/indexes",
   })[/** @type {string} */ (topic)];
+  /** @type {(row: Row) => Promise<void>} */
+  const end = async ({ subject: path }) => {
+    if (!confirm(`End the activation of ${path}? Its running call fails, and it loses whatever is not stored.`)) return;
+    await post("activations/end", { path }).catch((/** @type {Error} */ error) => alert(error.message));
+  };
+  /** @type {(row: Row) => Child} */
+  const endButton = (row) =>
+    row.topic === "grains" && row.status === "stuck" && h("button.end-activation", { onclick: () => end(row) }, "End activation");
   /** @type {(row: Row, column: Column) => Child} */
   const custom = (row, { key }) =>
-    key === "problem" ? h("span.wrap", {}, row.problem) : key === "subject" && target(row) && h("a", { href: target(row) }, row.subject);
+    key === "problem" ? h("span.wrap", {}, row.problem, " ", endButton(row)) : key === "subject" && target(row) && h("a", { href: target(row) }, row.subject);
   poll(signal, body, async () => {
     /** @type {Page} */
     const page = await get("tables/attention");

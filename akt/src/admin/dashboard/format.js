@@ -11,7 +11,7 @@ const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignif
 /** @type {Record<string, string>} */
 const TONES = {
   up: "good", active: "good", recovered: "good", ok: "good", ready: "good", running: "good", stored: "good", completed: "good",
-  down: "bad", unreachable: "bad", halted: "bad", blocked: "bad", stalled: "bad", failing: "bad", crashing: "bad", corrupt: "bad", suspended: "bad",
+  down: "bad", unreachable: "bad", halted: "bad", blocked: "bad", stalled: "bad", stuck: "bad", failing: "bad", crashing: "bad", corrupt: "bad", suspended: "bad",
   left: "neutral", local: "neutral", paused: "neutral", waiting: "neutral", delayed: "neutral", "not stored": "neutral",
   "2xx": "good", "5xx": "bad",
 };

@@ -14,7 +14,7 @@ use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::state::{Shared, State};
 use crate::admin::tables::{self, Paging};
 use crate::admin::tree::{self, Browse};
-use crate::admin::{explain, peers, query};
+use crate::admin::{explain, peers, query, stuck};
 use crate::base::{limits, time};
 use crate::cluster::RecoveryError;
 use crate::dispatch::task;
@@ -53,6 +53,7 @@ pub(super) fn routes() -> Router<Arc<State>> {
         .route("/quorum", get(quorum))
         .route("/quorum/recover", post(recover))
         .route("/replicas/forget", post(forget_replicas))
+        .route("/activations/end", post(end_activation))
         .route("/drain", post(drain))
         .route_layer(DefaultBodyLimit::max(BODY_BYTES))
 }
@@ -193,6 +194,16 @@ async fn forget_replicas(state: Shared, body: Body<Forget>) -> Reply {
         .map(|(member, forgotten)| peers::of_member(member, json!({ "forgotten": forgotten })))
         .collect();
     Ok(Json(json!({ "rows": rows, "missing": missing })))
+}
+
+#[derive(Deserialize)]
+struct GrainPath {
+    path: String,
+}
+
+async fn end_activation(state: Shared, grain: Body<GrainPath>) -> Reply {
+    state.current_cluster()?;
+    stuck::end(&state, grain?.0.path).await.map(Json)
 }
 
 #[derive(Deserialize)]

@@ -25,7 +25,7 @@ pub(super) const MAILBOXES: Table = Table {
 pub(super) const RESTARTS: Table = Table {
     name: "restarts",
     title: "Restarts",
-    description: "The live actors that have restarted most often.",
+    description: "The live actors that have restarted most often, and the grains that have failed lately.",
     columns: &[
         ACTOR,
         KIND,

@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 use super::indexes;
 use super::table::{Scope, Table};
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::peers;
 use crate::admin::query::Query;
 use crate::admin::rows::{Column, Format, Rows};
 use crate::admin::state::State;
+use crate::admin::{peers, stuck};
 use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CALLS};
 use crate::base::time;
 use crate::cluster::Cluster;
@@ -82,7 +82,7 @@ pub(super) const TASKS: Table = Table {
 pub(super) const ATTENTION: Table = Table {
     name: "attention",
     title: "Needs attention",
-    description: "A failing or shared store, wrong settings or clocks, failing calls or tasks, suspended sagas and stuck projections or indexes.",
+    description: "A failing or shared store, wrong settings or clocks, failing calls or tasks, suspended sagas and stuck grains, projections or indexes.",
     columns: &[
         Column::new("status", "Status", Format::Status),
         Column::new("subject", "Subject", Format::Text),
@@ -92,12 +92,17 @@ pub(super) const ATTENTION: Table = Table {
     scope: Scope::Cluster,
     rows: |state| {
         Box::pin(async move {
-            let (found, misconfigured) = tokio::join!(problems(state), misconfigurations(state));
+            let (found, misconfigured, stuck) = tokio::join!(
+                problems(state),
+                misconfigurations(state),
+                stuck::rows(state)
+            );
             let mut rows = match found {
                 Ok(rows) => rows,
                 Err(error) => vec![problem("store", "failing", "The store", &error.message)],
             };
             rows.extend(misconfigured);
+            rows.extend(stuck);
             Ok(Rows { rows, note: None })
         })
     },

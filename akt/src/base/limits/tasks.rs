@@ -30,16 +30,20 @@ pub(crate) const TASK_WAITING_CHECK_INTERVAL: Duration = Duration::from_secs(30)
 pub(crate) const TASK_BACKOFF: Backoff =
     Backoff::exponential(REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX);
 
-/// After this many crashes in a row, a task runs apart from other such tasks.
+/// After this many crashes in a row, a task is suspected of causing them.
 #[cfg(feature = "persistence")]
-pub(crate) const TASK_ISOLATION_CRASHES: u32 = 2;
+pub(crate) const TASK_SUSPECT_CRASHES: u32 = 2;
 
-/// The least delays after that crash and each further one.
+/// How many suspects a node runs at once, after that crash and after each further one. The last must be 1.
+#[cfg(feature = "persistence")]
+pub(crate) const TASK_SUSPECT_GROUPS: [u32; 3] = [32, 4, 1];
+
+/// The least delay of a suspect. It grows with each crash in isolation.
 #[cfg(feature = "persistence")]
 pub(crate) const TASK_CRASH_BACKOFF: Backoff =
     Backoff::exponential(Duration::from_secs(10), REMINDER_FAILURE_DELAY_MAX).factor(3.0);
 
-/// How long an isolated attempt without a timeout keeps the next one waiting.
+/// How long the attempt of a suspect without a timeout keeps other suspects waiting.
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) const TASK_ISOLATION_TIME: Duration = Duration::from_mins(1);
 

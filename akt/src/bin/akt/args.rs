@@ -90,6 +90,13 @@ pub(crate) enum ClusterCommand {
         #[arg(allow_negative_numbers = true)]
         key: String,
     },
+    /// End the activation of a grain whose handler is stuck. `akt get attention` lists them.
+    ///
+    /// The stuck call fails, and a new activation handles the waiting messages.
+    EndActivation {
+        /// The grain's path, such as /grain/Order/42.
+        path: String,
+    },
     /// Print a table of the API, or list the tables.
     Get {
         /// The table's name.

@@ -49,6 +49,7 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
             }
         }
         ClusterCommand::Explain { kind, key } => explain(client, &kind, &key, output).await,
+        ClusterCommand::EndActivation { path } => end_activation(client, &path, output).await,
         ClusterCommand::Drain { node, timeout } => drain(client, &node, timeout, output).await,
         ClusterCommand::Sagas { command } => crate::sagas::run(client, command, output).await,
         ClusterCommand::Projection {
@@ -79,6 +80,16 @@ pub(crate) async fn run(client: &Client, command: ClusterCommand, output: Output
             })
         }
     }
+}
+
+async fn end_activation(client: &Client, path: &str, output: Output) -> Result {
+    let result = client
+        .post("activations/end", &json!({ "path": path }))
+        .await?;
+    output.print(&result, || {
+        let node = field(&result, "node");
+        vec![format!("ended the activation of {path} on {node}")]
+    })
 }
 
 async fn forget_replicas(client: &Client, are_stopped: bool, output: Output) -> Result {

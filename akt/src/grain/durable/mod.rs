@@ -2,6 +2,7 @@
 //! hosts share a store.
 
 mod agreement;
+pub(super) mod announce;
 mod calls;
 pub(crate) mod clock;
 pub(super) mod encoded;
@@ -18,26 +19,28 @@ mod store_clock;
 mod stored;
 pub(crate) mod upgrade;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::{Notify, watch};
+use tokio::sync::watch;
 
 pub(super) use self::agreement::{check_before_start, describe_store};
+use self::announce::Announcer;
 pub use self::calls::ReminderSetup;
+use self::scanner::NextScan;
 pub use self::stored::StoredGrains;
 pub(super) use self::stored::Types;
 pub use self::upgrade::DroppedField;
+use super::handoff::NO_HOST;
 use super::proto::{Request, Response};
 use super::service::Service;
 use super::task::Runner;
 use super::transaction::Transactions;
-use crate::actor::{AskFault, ReplySink, StoreError};
+use crate::actor::{AskFault, ReplySink, SendFault, StoreError};
 use crate::base::join::join_all;
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
 use crate::base::time;
@@ -61,12 +64,38 @@ struct DurableService {
     /// Whether this node may host them. `None` until the other hosts have been asked.
     verdict: watch::Sender<Option<Result<(), StoreError>>>,
     is_clock_checked: watch::Sender<bool>,
-    /// When the scanner must run next.
-    next_scan: AtomicU64,
-    rescheduled: Notify,
+    /// Has an entry for each of the kinds.
+    next_scans: BTreeMap<&'static str, NextScan>,
+    /// Set if the node can have peers.
+    announcer: Option<Arc<Announcer>>,
     /// The grains to wake. One commit often has many records for the same grain.
     waking: Mutex<BTreeSet<EntityId>>,
     transactions: Arc<Transactions>,
+}
+
+impl DurableService {
+    fn new(service: &Arc<Service>) -> Self {
+        let hosts = service.hosts.values().filter(|host| host.is_durable());
+        let kinds: Vec<_> = hosts.map(|host| host.name()).collect();
+        Self {
+            service: Arc::downgrade(service),
+            next_scans: kinds
+                .iter()
+                .map(|kind| (*kind, NextScan::default()))
+                .collect(),
+            announcer: service
+                .coordinator()
+                .cluster
+                .remote()
+                .map(|_| Arc::default()),
+            kinds,
+            store_id: OnceLock::new(),
+            verdict: watch::Sender::default(),
+            is_clock_checked: watch::Sender::new(false),
+            waking: Mutex::default(),
+            transactions: Transactions::start(service),
+        }
+    }
 }
 
 /// Starts the background tasks, if the node hosts a durable kind.
@@ -74,18 +103,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     let cluster = &service.coordinator().cluster;
     let system = cluster.system();
     clock::serve(cluster);
-    let hosts = service.hosts.values().filter(|host| host.is_durable());
-    let durable = Arc::new(DurableService {
-        service: Arc::downgrade(service),
-        kinds: hosts.map(|host| host.name()).collect(),
-        store_id: OnceLock::new(),
-        verdict: watch::Sender::default(),
-        is_clock_checked: watch::Sender::new(false),
-        next_scan: AtomicU64::new(0),
-        rescheduled: Notify::new(),
-        waking: Mutex::default(),
-        transactions: Transactions::start(service),
-    });
+    let durable = Arc::new(DurableService::new(service));
     Journal::of(system)
         .grains
         .get_or_init(|| Arc::clone(&durable) as _);
@@ -97,8 +115,11 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         let monitor = clock::monitor(cluster.clone(), durable.is_clock_checked.clone());
         tasks.push(task::spawn_on(system.runtime(), monitor));
     }
-    if cluster.remote().is_some() {
+    if let (Some(remote), Some(announcer)) = (cluster.remote(), &durable.announcer) {
         tasks.push(task::spawn_on(system.runtime(), probe));
+        announce::serve(remote, &Journal::of(system));
+        let notices = Arc::clone(announcer).run(cluster.clone(), remote.clone());
+        tasks.push(task::spawn_on(system.runtime(), notices));
     }
     if has_durable_kinds {
         let watch = health::watch_for_restores(system.clone());
@@ -254,9 +275,20 @@ impl DurableGrains for DurableService {
                     }
                 });
             }
-        } else if self.next_scan.fetch_min(due, Ordering::AcqRel) > due {
-            self.rescheduled.notify_one();
+        } else if let Some(next_scan) = self.next_scans.get(&*entity.kind) {
+            next_scan.advance_to(due);
         }
+    }
+
+    fn announce_events(&self, kind: &str) {
+        if let Some(announcer) = &self.announcer {
+            announcer.add(kind);
+        }
+    }
+
+    fn are_events_announced(&self, kind: &str) -> bool {
+        let service = self.service.upgrade();
+        service.is_some_and(|service| announce::is_announced(&service, kind))
     }
 
     fn wake_successor(self: Arc<Self>, entity: &EntityId) {
@@ -373,6 +405,28 @@ fn now(service: &Service) -> u64 {
 
 /// Activates a grain on whichever node owns it, and tells it to read its due records.
 fn wake(service: &Service, kind: &str, key: &[u8], sink: Option<Box<dyn ReplySink>>) {
+    // The records stay in the store until a host's scan finds them, so this is no dead letter.
+    if has_no_host(service, KindId::of(kind), key) {
+        let system = service.coordinator().cluster.system();
+        if system.is_first_warning("no host for a stored call", kind) {
+            tracing::warn!(kind, "a durable send waits, because {NO_HOST}");
+        }
+        return;
+    }
     let call = Envelope::Wake { now: now(service) }.into_call(sink);
     service.call(service.coordinator().me, KindId::of(kind), key, call);
+}
+
+fn has_no_host(service: &Service, kind: KindId, key: &[u8]) -> bool {
+    if service.hosts.contains_key(&kind) {
+        return false;
+    }
+    let coordinator = service.coordinator();
+    coordinator.sync();
+    let view = coordinator.view();
+    view.is_joined
+        && !view.is_provisional
+        && view.layout.owner(kind, key).is_none()
+        && coordinator.no_host(kind) == SendFault::NoSuchGrainKind
+        && !service.is_in_other_datacenter(kind, key)
 }

@@ -1,15 +1,22 @@
 //! Finds due reminders and overdue durable sends, and wakes their grains.
 //!
 //! Every host of a kind scans it. A claim only keeps the other hosts from repeating the wakeup for
-//! a while, so no record depends on one node staying alive.
+//! a while, so no record depends on one node staying alive. Each kind has its own schedule, so a busy
+//! kind neither delays the others nor has them scanned.
+//!
+//! On PostgreSQL, a kind is scanned only when a record is due, and a poll finds the records of other nodes.
+//! Both [read only a few seconds](polling::within_wake_times), because handled and canceled records stay in the
+//! index for as long as an old snapshot exists. A writer delivers or schedules its own records, so an older one is left
+//! only by a crash, a wrong clock or a restore. A poll of the whole past finds those.
 
+use std::ops::RangeInclusive;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures_util::future::select;
-use tokio::sync::mpsc;
+use futures_util::future::{join, select};
+use tokio::sync::{Notify, mpsc};
 
 use super::{DurableService, now, wake};
 use crate::actor::StoreError;
@@ -25,105 +32,163 @@ use crate::persistence::polling;
 /// Bounds the query rate, for example while another node has the due records locked.
 const MIN_INTERVAL: Duration = Duration::from_millis(5);
 
+/// How long before the previous poll a poll starts. It covers commits that were in progress.
+const POLL_OVERLAP: Duration = Duration::from_secs(1);
+
+/// How far ahead a poll or a scan looks. Later polls find the other records before they are due.
+const LOOKAHEAD: Duration = Duration::from_secs(5);
+
+/// One in this many polls reads the whole past.
+const POLLS_PER_FULL_POLL: u32 = 15;
+
+const NEVER: u64 = u64::MAX;
+
+/// When a kind must be scanned next, which is at first at once.
+#[derive(Default)]
+pub(super) struct NextScan {
+    /// The earliest wake time that is known, in Unix milliseconds.
+    time: AtomicU64,
+    advanced: Notify,
+}
+
+impl NextScan {
+    pub(super) fn advance_to(&self, time: u64) {
+        if self.time.fetch_min(time, Ordering::AcqRel) > time {
+            self.advanced.notify_one();
+        }
+    }
+
+    /// Waits for that time. The wall clock may jump, so this reads it again after `recheck`.
+    async fn due(&self, service: &Service, recheck: Duration) {
+        let left = || {
+            let next = self.time.load(Ordering::Acquire);
+            Duration::from_millis(next.saturating_sub(now(service)))
+        };
+        time::sleep(MIN_INTERVAL).await;
+        while !left().is_zero() {
+            time::within(left().min(recheck), self.advanced.notified()).await;
+        }
+    }
+}
+
 pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
+    let journal = Journal::of(service.coordinator().cluster.system());
+    let mut scanners = Vec::new();
+    for (kind, next_scan) in &durable.next_scans {
+        scanners.push(keep_scanning(&service, &durable, &journal, kind, next_scan));
+    }
+    let polls = poll_wake_times(&service, &durable, &journal);
+    join(join_all(scanners), Box::pin(polls)).await;
+}
+
+async fn keep_scanning(
+    service: &Service,
+    durable: &DurableService,
+    journal: &Journal,
+    kind: &str,
+    next_scan: &NextScan,
+) {
     let cluster = &service.coordinator().cluster;
-    let journal = Journal::of(cluster.system());
     let mut timer = PollTimer::default();
     while durable.verified().await.is_ok() {
-        durable.next_scan.store(u64::MAX, Ordering::Release);
+        let earliest = next_scan.time.swap(NEVER, Ordering::AcqRel);
+        let mut is_complete = false;
         // A withdrawn node's claim would hide a record from an owner that it cannot wake.
-        let is_withdrawn = cluster.snapshot().exclusion.is_withdrawn;
-        let mut is_complete = !is_withdrawn;
-        for kind in durable.kinds.iter().filter(|_| !is_withdrawn) {
-            match scan(&service, &journal, kind).await {
-                Ok(next) => drop(durable.next_scan.fetch_min(next, Ordering::AcqRel)),
-                Err(error) => {
-                    tracing::debug!(%error, "failed to scan for due reminders");
-                    is_complete = false;
+        if !cluster.snapshot().exclusion.is_withdrawn {
+            match scan(service, journal, kind, earliest).await {
+                Ok(next) => {
+                    next_scan.time.fetch_min(next, Ordering::AcqRel);
+                    is_complete = true;
                 }
+                Err(error) => tracing::debug!(%error, kind, "failed to scan for due reminders"),
             }
         }
+
         if !journal.poll_slack().is_zero() {
-            let due = Box::pin(until_due(&service, &durable));
-            select(due, Box::pin(poll_wake_times(&journal, &durable))).await;
+            next_scan.due(service, REMINDER_POLL_INTERVAL).await;
             continue;
         }
-        let due = async {
-            loop {
-                let left = durable
-                    .next_scan
-                    .load(Ordering::Acquire)
-                    .saturating_sub(now(&service));
-                let left = Duration::from_millis(left).clamp(MIN_INTERVAL, SKIP_LIMIT);
-                if time::within(left, durable.rescheduled.notified())
-                    .await
-                    .is_none()
-                {
-                    break;
-                }
-            }
-        };
         let idle_time = if is_complete {
             SKIP_LIMIT
         } else {
             Duration::ZERO
         };
-        let next_poll = timer.wait(&journal, REMINDER_POLL_INTERVAL, idle_time);
-        select(pin!(due), pin!(next_poll)).await;
+        let next_poll = timer.wait(journal, REMINDER_POLL_INTERVAL, idle_time);
+        select(pin!(next_scan.due(service, SKIP_LIMIT)), pin!(next_poll)).await;
     }
 }
 
-/// Waits for the time of the next scan. The wall clock may jump, so this reads it periodically.
-async fn until_due(service: &Service, durable: &DurableService) {
-    let left = || {
-        let next = durable.next_scan.load(Ordering::Acquire);
-        Duration::from_millis(next.saturating_sub(now(service)))
-    };
-    time::sleep(MIN_INTERVAL).await;
-    while !left().is_zero() {
-        time::within(
-            left().min(REMINDER_POLL_INTERVAL),
-            durable.rescheduled.notified(),
-        )
-        .await;
-    }
-}
-
-/// Schedules scans for the records that other nodes write, with reads that the store can merge.
-async fn poll_wake_times(journal: &Journal, durable: &DurableService) {
+/// Schedules scans for the records that other nodes write, if the store can merge the reads.
+async fn poll_wake_times(service: &Service, durable: &DurableService, journal: &Journal) {
     let slack = journal.poll_slack();
-    while durable.verified().await.is_ok() {
+    // The wake time at which the next poll of each kind starts.
+    let mut starts = vec![0; durable.next_scans.len()];
+    let mut polls = 0_u32;
+    while !slack.is_zero() && durable.verified().await.is_ok() {
         time::sleep(REMINDER_POLL_INTERVAL - slack).await;
+        polls = polls.wrapping_add(1);
+        if polls.is_multiple_of(POLLS_PER_FULL_POLL) {
+            starts.fill(0);
+        }
+
+        let began = now(service);
         let mut reads = Vec::new();
-        for kind in &durable.kinds {
-            reads.push(next_wake_time(journal, kind));
+        for (kind, start) in durable.next_scans.keys().zip(&starts) {
+            reads.push(next_wake_time(
+                journal,
+                kind,
+                began.min(*start)..=began + millis(LOOKAHEAD),
+            ));
         }
         let times = polling::merged(slack, join_all(reads)).await;
-        if let Some(next) = times.into_iter().flatten().min() {
-            durable.next_scan.fetch_min(next, Ordering::AcqRel);
-            durable.rescheduled.notify_one();
+
+        let kinds = durable.next_scans.values().zip(&mut starts);
+        for ((next_scan, start), next) in kinds.zip(times) {
+            match next {
+                Ok(next) => {
+                    next_scan.advance_to(next);
+                    // A record stays in range until it is claimed, even if its scan fails.
+                    *start = next.min(began).saturating_sub(millis(POLL_OVERLAP));
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "failed to poll for due reminders");
+                    // The store may come back from a backup.
+                    *start = 0;
+                }
+            }
         }
     }
 }
 
-async fn next_wake_time(journal: &Journal, kind: &str) -> Option<u64> {
+async fn next_wake_time(
+    journal: &Journal,
+    kind: &str,
+    times: RangeInclusive<u64>,
+) -> Result<u64, StoreError> {
     // With a limit of 0, this claims nothing.
-    let read = async { bounded(journal.connect().await?.store.claim(kind, 0, 0, 0)).await };
-    match read.await {
-        Ok(claimed) => claimed.next,
-        Err(error) => {
-            tracing::debug!(%error, "failed to poll for due reminders");
-            None
-        }
-    }
+    let read = bounded(journal.connect().await?.store.claim(kind, 0, 0, 0));
+    let claimed = polling::within_wake_times(times, read).await?;
+    Ok(claimed.next.unwrap_or(NEVER))
 }
 
-/// Wakes one page of grains, and returns when the kind must be scanned again.
-async fn scan(service: &Service, journal: &Journal, kind: &str) -> Result<u64, StoreError> {
+/// Wakes one page of grains, and returns when the kind must be scanned again. A store that is polled
+/// need not look for records before `earliest`.
+async fn scan(
+    service: &Service,
+    journal: &Journal,
+    kind: &str,
+    earliest: u64,
+) -> Result<u64, StoreError> {
     let store = &journal.connect().await?.store;
     let now = now(service);
-    let mut claimed =
-        bounded(store.claim(kind, now, now + millis(REMINDER_RETRY), STORE_PAGE)).await?;
+    let claim = bounded(store.claim(kind, now, now + millis(REMINDER_RETRY), STORE_PAGE));
+    let is_polled = !journal.poll_slack().is_zero();
+    let mut claimed = if is_polled {
+        polling::within_wake_times(earliest.min(now)..=now + millis(LOOKAHEAD), claim).await?
+    } else {
+        claim.await?
+    };
+
     let has_backlog = claimed.keys.len() >= STORE_PAGE;
     claimed.keys.sort();
     claimed.keys.dedup();
@@ -142,5 +207,5 @@ async fn scan(service: &Service, journal: &Journal, kind: &str) -> Result<u64, S
         // Works off a backlog at the rate at which grains can be activated.
         time::within(REMINDER_POLL_INTERVAL, woken.recv()).await;
     }
-    Ok(claimed.next.unwrap_or(u64::MAX))
+    Ok(claimed.next.unwrap_or(NEVER))
 }

@@ -20,7 +20,10 @@ use crate::grain::handoff::Fence;
 use crate::grain::handoff::resolve::Resolving;
 use crate::grain::proto::{Layout, Request, Response, Roster, Status};
 use crate::remote::{ControlError, NodeId, NodeSender};
+use crate::system::Recurring;
 use crate::wire::{KeyField, KindId};
+
+pub(in crate::grain) const NO_HOST: &str = "no node hosts this kind of grain; register its type with `NodeBuilder::grain`, or start a node that does";
 
 /// The number of unsettled layouts that are remembered. Beyond it, every activation needs a claim.
 const HISTORY_MAX: usize = 16;
@@ -261,6 +264,22 @@ impl Coordinator {
         } else {
             SendFault::NoSuchGrainKind
         }
+    }
+
+    /// Like [`no_host`](Self::no_host), but also logs a kind that the program may have left out.
+    pub(in crate::grain) fn report_no_host(&self, kind: &'static str) -> SendFault {
+        let fault = self.no_host(KindId::of(kind));
+        let problem = Recurring {
+            topic: "no host",
+            subject: kind,
+            lines_per_minute: 1,
+        };
+        if fault == SendFault::NoSuchGrainKind
+            && let Some(line) = self.cluster.system().line_for(problem)
+        {
+            tracing::warn!(kind, omitted = line.omitted, "{NO_HOST}");
+        }
+        fault
     }
 
     /// Brings the roster up to date, applies `change`, and publishes the resulting view.

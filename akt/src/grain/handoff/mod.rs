@@ -63,6 +63,8 @@ mod strict;
 #[cfg(feature = "full")]
 mod tests;
 
+#[cfg(feature = "persistence")]
+pub(super) use coordinator::NO_HOST;
 pub(super) use coordinator::{Coordinator, Grouping, Hosting, View, ViewEpoch};
 pub(super) use drain::drain;
 pub(super) use fence::Fence;

@@ -100,7 +100,7 @@ async fn attempt(coordinator: &Coordinator, view: &View, entry: &Arc<Entry>) -> 
             true
         }
         None => {
-            entry.reject(&coordinator.no_host(entry.kind()));
+            entry.reject(&coordinator.report_no_host(entry.key.kind().text));
             true
         }
     }

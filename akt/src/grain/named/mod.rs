@@ -34,7 +34,7 @@ pub use self::spawn::ClusterSpawn;
 #[cfg(feature = "datacenter")]
 pub(crate) use self::spawn::Order;
 pub(crate) use self::target::check;
-pub(super) use self::target::raw_ask;
+pub(super) use self::target::{RawReply, raw_ask};
 pub use crate::cluster::control::state::Placement;
 
 /// Returns the kind that a node announces if it can spawn actors with this wire name.

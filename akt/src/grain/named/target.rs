@@ -22,13 +22,33 @@ use crate::base::time;
 use crate::grain::handle::Grains;
 use crate::grain::route::warn_of_local_only;
 use crate::remote::{LOCATE, Locator, NAMED, OperationError, Target, hash_of, stop_call};
+use crate::wire::inspect::{Composite, describe};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
 
-struct Acknowledge(oneshot::Sender<Result<(), AskFault>>);
+/// What a handler has returned, as far as a caller without its types can tell.
+pub(in crate::grain) enum RawReply {
+    Ok,
+    /// Describes the handler's error.
+    Err(String),
+}
+
+struct Acknowledge(oneshot::Sender<Result<RawReply, AskFault>>);
 
 impl ReplySink for Acknowledge {
-    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {
-        let _ = self.0.send(Ok(()));
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let mut buffer = AlignedBuffer::new();
+        let mut reply = RawReply::Ok;
+        // A reply that cannot be encoded is no failure, because nobody needs its value.
+        if encode(&mut buffer).is_ok()
+            && let Some(result) = Composite::parse_result(buffer.as_slice())
+            && result.variant == Some("Err")
+        {
+            reply = RawReply::Err(describe(result.field("0").unwrap_or_default()));
+        }
+        let _ = self.0.send(Ok(reply));
     }
 
     fn fault(self: Box<Self>, fault: AskFault) {
@@ -41,7 +61,7 @@ pub(in crate::grain) async fn raw_ask(
     method: MethodId,
     body: Bytes,
     send: impl FnOnce(InboundCall),
-) -> Result<(), AskFault> {
+) -> Result<RawReply, AskFault> {
     let mut call = Loopback::new(Encoding::Named).into_call();
     let (sender, outcome) = oneshot::channel();
     call.method = method;
@@ -70,7 +90,7 @@ async fn check_name(
     send: &(dyn Fn(InboundCall) + Sync),
 ) -> Result<bool, AskFault> {
     match raw_ask(LOCATE, protocol.text.into(), send).await {
-        Ok(()) => Ok(true),
+        Ok(_) => Ok(true),
         Err(AskFault::NotSent(SendFault::NoSuchActor)) => Ok(false),
         Err(fault) => Err(fault),
     }

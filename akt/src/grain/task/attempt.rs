@@ -14,7 +14,8 @@ use tokio::sync::{MutexGuard, Notify, OwnedSemaphorePermit, watch};
 use super::kind::Kind;
 use super::protocol::{Entry, Stage};
 use super::runner::Runner;
-use super::stalled::Role;
+use super::silence::Liveness;
+use super::stalled::{PatientClaim, Recovery, Role};
 use super::{Outcome, Unfinished};
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, StoreError};
@@ -59,6 +60,7 @@ pub(super) struct Attempt {
     /// Ends the attempt, because the grain has replied that it is outdated.
     refused: Notify,
     progress_error: Once,
+    pub(super) liveness: Liveness,
     /// Why the grain has not accepted the last report.
     last_fault: Mutex<Option<AskFault>>,
     /// The fields of the stored value that the task's type does not have.
@@ -85,15 +87,6 @@ pub(super) enum Requeue {
     Later,
     /// The same attempt in the same place, after its grain was stalled.
     Recovered,
-}
-
-/// Keeps other isolated tasks from starting on this node.
-struct Isolation<'a>(&'a watch::Sender<bool>);
-
-impl Drop for Isolation<'_> {
-    fn drop(&mut self) {
-        self.0.send_replace(false);
-    }
 }
 
 /// An attempt's share of the limits. It must be dropped after the task's future.
@@ -143,6 +136,7 @@ impl Attempt {
             recheck: Notify::new(),
             refused: Notify::new(),
             progress_error: Once::new(),
+            liveness: Liveness::new(),
             last_fault: Mutex::default(),
             unknown: Mutex::default(),
             runner,
@@ -205,14 +199,13 @@ impl Attempt {
     }
 
     async fn run_queued(self: &Arc<Self>, capacity: Capacity<'_>) -> Option<Requeue> {
-        if let Some(recovery) = self.kind.stalled.recovery(&self.entity.key) {
-            drop(capacity);
-            return tokio::select! {
-                biased;
-                () = self.runner.registry.stopping() => Some(Requeue::Later),
-                () = recovery.wait() => Some(Requeue::Recovered),
-            };
-        }
+        let patience = match self.begin_claim() {
+            Ok(patience) => patience,
+            Err(recovery) => {
+                drop(capacity);
+                return Some(self.wait_for(recovery).await);
+            }
+        };
         // A queue can be outdated, and a claim would activate a deleted grain.
         let task = match self.read().await {
             Ok(task) => task?,
@@ -230,24 +223,23 @@ impl Attempt {
             // The queue may have dropped the current task for this one.
             return task.is_waiting().then_some(Requeue::Stored(task));
         }
-        let is_isolating = &self.runner.registry.is_isolating;
-        if task.is_isolated() && is_isolating.send_replace(true) {
-            drop(capacity);
-            drop(
-                is_isolating
-                    .subscribe()
-                    .wait_for(|is_isolating| !is_isolating)
-                    .await,
-            );
-            return Some(Requeue::Later);
+        let mut isolation = None;
+        if let Some(group) = task.suspect_group() {
+            let suspects = &self.runner.registry.suspects;
+            isolation = suspects.try_join(group);
+            if isolation.is_none() {
+                drop((capacity, patience));
+                suspects.vacancy(group).await;
+                return Some(Requeue::Later);
+            }
         }
-        let isolation = task.is_isolated().then(|| Isolation(is_isolating));
         let stalled = tokio::select! {
             biased;
             () = self.watch_while(StoredTask::can_be_claimed_by) => return None,
             () = self.commit(Action::Claim) => None,
             role = self.claim_is_late() => Some(role),
         };
+        drop(patience);
         if let Some(role) = stalled {
             // A grain that is stuck must not keep the capacity from the tasks of others.
             drop((isolation, capacity));
@@ -271,6 +263,25 @@ impl Attempt {
         )
         .await;
         None
+    }
+
+    /// Fails if the attempt must first wait for its grain, without capacity.
+    fn begin_claim(&self) -> Result<Option<PatientClaim<'_>>, Recovery> {
+        if let Some(recovery) = self.kind.stalled.recovery(&self.entity.key) {
+            return Err(recovery);
+        }
+        if !self.entry.is_patient {
+            return Ok(None);
+        }
+        self.kind.patient_claims.add(&self.entity.key).map(Some)
+    }
+
+    async fn wait_for(&self, recovery: Recovery) -> Requeue {
+        tokio::select! {
+            biased;
+            () = self.runner.registry.stopping() => Requeue::Later,
+            () = recovery.wait() => Requeue::Recovered,
+        }
     }
 
     /// Completes when the attempt must stop waiting for its claim. Returns `None` if too many grains are stalled.
@@ -357,6 +368,7 @@ impl Attempt {
         let action = match select(self.work_with_timeout(task).boxed(), grace_period.boxed()).await
         {
             Either::Left((Ok(StoredCall { method, body, .. }), _)) => {
+                self.note_finished();
                 Action::Finish { method, body }
             }
             Either::Left((Err(Unfinished::Failed(failure)), _)) => Action::Fail(failure),
@@ -432,6 +444,7 @@ impl Attempt {
     async fn watch_while(&self, condition: fn(&StoredTask, &AttemptId) -> bool) {
         loop {
             time::within(TASK_CHECK_INTERVAL, self.recheck.notified()).await;
+            self.log_if_silent();
             if let Ok(task) = self.read().await
                 && task.is_none_or(|task| !condition(&task, &self.id))
             {
@@ -457,6 +470,7 @@ impl Attempt {
     }
 
     pub(super) fn progress(&self, call: Result<StoredCall, StoreError>) -> BoxFuture<'_, ()> {
+        self.liveness.note_report();
         Box::pin(async move {
             match call {
                 Ok(StoredCall { method, body, .. }) => {
@@ -490,6 +504,7 @@ impl Attempt {
         input: Result<Bytes, StoreError>,
         is_repeated: bool,
     ) -> BoxFuture<'_, Result<(), StoreError>> {
+        self.liveness.note_report();
         Box::pin(async move {
             let input = self.add_unknown_fields(input?)?;
             self.commit(Action::Checkpoint { input, is_repeated }).await;

@@ -14,7 +14,7 @@ use super::attempt::Attempt;
 use super::limit::{LimitKey, Limits};
 use super::protocol::{Entry, Job, TermId};
 use super::queue::Queue;
-use super::stalled::StalledGrains;
+use super::stalled::{PatientClaims, StalledGrains};
 use crate::actor::ActorPath;
 use crate::base::limits::{TASK_EARLY_CLAIMS, TASK_QUEUE};
 use crate::base::panic::{catch, discard};
@@ -57,8 +57,7 @@ impl Spec {
         let named = catch(|| system.enter(|| (self.limit_key)(&task.input)));
         let limit_key = match named.map_err(discard) {
             Ok(Some(key)) => LimitKey::named(&key),
-            Ok(None) if self.limits.is_any_set() => LimitKey::of_grain(&job.location.owner_key),
-            _ => LimitKey::default(),
+            Ok(None) | Err(()) => LimitKey::of_grain(&job.location.owner_key),
         };
         let since = task.place.or(task.since).unwrap_or_default();
         Entry {
@@ -80,6 +79,9 @@ pub(super) struct Kind {
     pub(super) term: Mutex<Option<TermId>>,
     pub(super) queue: Mutex<Queue>,
     pub(super) stalled: StalledGrains,
+    pub(super) patient_claims: PatientClaims,
+    /// The longest time that an attempt on this node has taken to finish its task.
+    pub(super) longest_attempt: Mutex<Duration>,
     /// Wakes this node's scheduler.
     pub(super) changed: Notify,
     /// Asks for a scan. The types of one owner share it.
@@ -95,6 +97,8 @@ impl Kind {
             term: Mutex::default(),
             queue: Mutex::new(Queue::new(spec.limits, TASK_QUEUE)),
             stalled: StalledGrains::default(),
+            patient_claims: PatientClaims::new(spec.node_limit),
+            longest_attempt: Mutex::default(),
             changed: Notify::new(),
             rescan,
             hosts: Mutex::default(),

@@ -22,8 +22,10 @@ mod registry;
 mod runner;
 mod scan;
 mod scheduler;
+mod silence;
 mod stalled;
 mod start_log;
+mod suspects;
 
 use std::any::TypeId;
 use std::fmt;
@@ -43,6 +45,8 @@ use self::protocol::Stage;
 use self::registry::Registry;
 pub(super) use self::registry::{drain, is_reserved, markers};
 pub(super) use self::runner::Runner;
+#[cfg(feature = "admin")]
+pub(crate) use self::silence::silent_tasks;
 use super::service::Service;
 use super::spec::kind_of;
 use super::vtable::KindVTable;
@@ -139,7 +143,7 @@ pub trait Task: Wire {
     fn run(self, task: TaskContext<Self>) -> impl Future<Output = Finished<Self>> + Send;
 
     /// Returns the tenant or account that [`KEY_LIMIT`](Self::KEY_LIMIT) applies to. Keys with waiting tasks
-    /// take turns. With `None`, which is the default, each grain is a key if the type has a cluster-wide limit.
+    /// take turns. With `None`, which is the default, each grain is a key.
     ///
     /// It is called whenever a waiting task is read, so it should only copy a field.
     fn limit_key(&self) -> Option<String> {

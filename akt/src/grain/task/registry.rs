@@ -15,6 +15,7 @@ use super::kind::{Kind, Spec};
 use super::protocol::{Job, Location};
 use super::runner::Runner;
 use super::scan;
+use super::suspects::Suspects;
 use crate::base::limits::TASK_RESULT_GRACE;
 use crate::base::time;
 use crate::dispatch::task::TaskHandle;
@@ -37,8 +38,7 @@ pub(super) struct Registry {
     /// The attempts that have yet to commit their outcome. Removing one aborts it.
     pub(super) jobs: Mutex<BTreeMap<Job, Spawned>>,
     pub(super) is_stopping: watch::Sender<bool>,
-    /// Set while the node runs a task that may be crashing its nodes.
-    pub(super) is_isolating: watch::Sender<bool>,
+    pub(super) suspects: Suspects,
 }
 
 /// Returns the attempts of one grain's tasks with one name, whatever their types.

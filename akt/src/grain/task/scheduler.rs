@@ -22,9 +22,9 @@ use futures_util::{FutureExt, StreamExt};
 use super::attempt::Launch;
 use super::kind::Kind;
 use super::limit::LimitKey;
-use super::protocol::{Command, Entry, NoReply, Reply, Stage, TermId};
+use super::protocol::{Command, Entry, Job, NoReply, Reply, Stage, TermId};
 use super::runner::Runner;
-use super::start_log::{Start, StartLog};
+use super::start_log::{Start, StartLog, Unsettled};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::join::join_all;
@@ -33,6 +33,7 @@ use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::persistence::data::dropped::Activations;
 use crate::persistence::journal::{Journal, unavailable};
+use crate::persistence::task::StoredTask;
 
 /// The pause after a term or a request has failed.
 const RETRY: Duration = Duration::from_secs(1);
@@ -112,6 +113,18 @@ struct Tracked {
 struct Observed {
     attempt: Tracked,
     reply: Result<Reply, NoReply>,
+    /// The reply leaves open whether the attempt began, and the store shows that it did not.
+    is_unclaimed: bool,
+}
+
+/// Returns `true` if the task still waits for this attempt, which therefore has not begun.
+async fn is_unclaimed(runner: &Runner, job: &Job) -> bool {
+    let name = job.location.name.clone().into();
+    let journal = Journal::of(runner.system());
+    let stored = StoredTask::read(&journal, &job.location.entity(), &name).await;
+    stored.ok().flatten().is_some_and(|task| {
+        task.node.is_none() && task.key == job.key && task.next_attempt() == job.attempt
+    })
 }
 
 fn superseded() -> StoreError {
@@ -217,16 +230,35 @@ impl<'a> Term<'a> {
                     .add_start(start.key, Duration::from_millis(start.time))
             };
             let now = self.now();
-            self.log = Some(StartLog::open(store, key, period, now, &count).await?);
+            let mut log = StartLog::open(store, key, period, now, &count).await?;
+            let unsettled = log.take_unsettled();
+            self.log = Some(log);
+            self.count_unsettled(unsettled, &attempts).await;
         }
         for attempt in attempts {
             self.hold(&attempt);
             if attempt.stage == Stage::Running {
-                self.settle(attempt.entry.limit_key, None);
+                self.settle(&attempt.entry, None);
             }
             self.watch(attempt);
         }
         Ok(())
+    }
+
+    /// Counts the previous scheduler's last attempts as of now, unless they are known not to have begun.
+    async fn count_unsettled(&mut self, unsettled: Vec<Unsettled>, listed: &[Tracked]) {
+        for Unsettled { key, job } in unsettled {
+            if let Some(job) = job {
+                // This term counts such an attempt when it begins.
+                let is_starting = listed
+                    .iter()
+                    .any(|attempt| attempt.entry.job == job && attempt.stage == Stage::Starting);
+                if is_starting || is_unclaimed(self.runner, &job).await {
+                    continue;
+                }
+            }
+            self.add_start(key, self.now());
+        }
     }
 
     /// Returns `None` if no task can start.
@@ -276,28 +308,47 @@ impl<'a> Term<'a> {
 
     fn send(&self, attempt: Tracked, command: Command) {
         let reply = self.runner.command(attempt.node, self.kind, command);
+        let runner = self.runner;
+        let may_be_counted = self.log.is_some() && attempt.stage == Stage::Starting;
         self.requests.push(Box::pin(async move {
             let reply = reply.await;
             if matches!(reply, Err(NoReply::Silent)) {
                 time::sleep(RETRY).await;
             }
-            Observed { attempt, reply }
+            // A node does not remember whether an attempt that it no longer has was skipped.
+            let is_gone = matches!(reply, Ok(Reply::Stage(Stage::Ended)) | Err(NoReply::Absent));
+            let is_unclaimed =
+                may_be_counted && is_gone && is_unclaimed(runner, &attempt.entry.job).await;
+            Observed {
+                attempt,
+                reply,
+                is_unclaimed,
+            }
         }));
     }
 
-    fn observe(&mut self, Observed { mut attempt, reply }: Observed) -> Result<(), StoreError> {
+    fn observe(&mut self, observed: Observed) -> Result<(), StoreError> {
+        let Observed {
+            mut attempt,
+            reply,
+            is_unclaimed,
+        } = observed;
         let now = self.now();
         let key = attempt.entry.limit_key;
         let was_starting = attempt.stage == Stage::Starting;
         attempt.stage = match reply {
             Ok(Reply::Superseded) => return Err(superseded()),
+            _ if is_unclaimed => Stage::Skipped,
             Ok(Reply::Stage(stage)) => stage,
             Ok(_) => Stage::Skipped,
             Err(NoReply::Absent) => Stage::Ended,
             Err(NoReply::Silent) => attempt.stage,
         };
         if was_starting && attempt.stage != Stage::Starting {
-            self.settle(key, (attempt.stage != Stage::Skipped).then_some(now));
+            self.settle(
+                &attempt.entry,
+                (attempt.stage != Stage::Skipped).then_some(now),
+            );
         }
         let mut other = Host::default();
         let host = self.hosts.get_mut(&attempt.node).unwrap_or(&mut other);
@@ -322,22 +373,26 @@ impl<'a> Term<'a> {
     fn hold(&mut self, attempt: &Tracked) {
         self.kind.queue.lock().hold(attempt.entry.limit_key);
         if let Some(log) = &mut self.log {
-            log.hold(attempt.entry.limit_key);
+            log.hold(&attempt.entry);
         }
         if let Some(host) = self.hosts.get_mut(&attempt.node) {
             host.running += 1;
         }
     }
 
-    fn settle(&mut self, key: LimitKey, begun: Option<Duration>) {
-        let mut queue = self.kind.queue.lock();
-        queue.settle(key);
-        let Some(log) = &mut self.log else {
-            return;
-        };
-        log.settle(key);
+    fn settle(&mut self, entry: &Entry, begun: Option<Duration>) {
+        self.kind.queue.lock().settle(entry.limit_key);
+        if let Some(log) = &mut self.log {
+            log.settle(&entry.job);
+        }
         if let Some(time) = begun {
-            queue.add_start(key, time);
+            self.add_start(entry.limit_key, time);
+        }
+    }
+
+    fn add_start(&mut self, key: LimitKey, time: Duration) {
+        if let Some(log) = &mut self.log {
+            self.kind.queue.lock().add_start(key, time);
             log.add_start(key, time);
         }
     }

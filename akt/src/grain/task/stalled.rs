@@ -1,9 +1,10 @@
 //! Remembers the grains that do not commit the claims of their tasks, so that those wait without capacity.
 //!
 //! The first attempt whose claim takes too long becomes its grain's *probe*, and keeps sending a report. The
-//! grain's other attempts on this node send nothing until the probe has ended.
+//! grain's other attempts on this node send nothing until the probe has ended. Their next claims are
+//! *patient*: they keep their capacity for longer, so one grain may have only a few of those.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -35,7 +36,7 @@ impl Drop for Probe<'_> {
 pub(super) struct Recovery(watch::Receiver<()>);
 
 impl Recovery {
-    /// Completes when the grain's probe has ended.
+    /// Completes when the grain's probe, or one of its patient claims, has ended.
     pub(super) async fn wait(mut self) {
         // Nothing is ever sent, so this returns when the sender is dropped.
         let _ = self.0.changed().await;
@@ -61,5 +62,64 @@ impl StalledGrains {
         }
         grains.insert(key.to_vec(), watch::Sender::new(()));
         Some(Role::Probe(Probe { grains: self, key }))
+    }
+}
+
+/// One grain's patient claims may hold this fraction of a node's capacity.
+const PATIENT_SHARE: usize = 4;
+
+/// The patient claims of one task type on this node.
+pub(super) struct PatientClaims {
+    most_per_grain: usize,
+    grains: Mutex<BTreeMap<Vec<u8>, GrainClaims>>,
+}
+
+#[derive(Default)]
+struct GrainClaims {
+    pending: usize,
+    /// Dropping one ends the wait of an attempt.
+    waiters: VecDeque<watch::Sender<()>>,
+}
+
+/// Counts a patient claim until it is dropped.
+pub(super) struct PatientClaim<'a> {
+    claims: &'a PatientClaims,
+    key: &'a [u8],
+}
+
+impl PatientClaims {
+    pub(super) fn new(node_limit: usize) -> Self {
+        Self {
+            most_per_grain: node_limit.div_ceil(PATIENT_SHARE),
+            grains: Mutex::default(),
+        }
+    }
+
+    /// If the grain has too many, this returns the wait for one of them to end.
+    pub(super) fn add<'a>(&'a self, key: &'a [u8]) -> Result<PatientClaim<'a>, Recovery> {
+        let mut grains = self.grains.lock();
+        let grain = grains.entry(key.to_vec()).or_default();
+        if grain.pending >= self.most_per_grain {
+            let (sender, receiver) = watch::channel(());
+            grain.waiters.push_back(sender);
+            return Err(Recovery(receiver));
+        }
+        grain.pending += 1;
+        Ok(PatientClaim { claims: self, key })
+    }
+}
+
+impl Drop for PatientClaim<'_> {
+    fn drop(&mut self) {
+        let mut grains = self.claims.grains.lock();
+        let Some(grain) = grains.get_mut(self.key) else {
+            return;
+        };
+        grain.pending -= 1;
+        grain.waiters.pop_front();
+        // A woken attempt may go to another node, so the last claim wakes all.
+        if grain.pending == 0 {
+            grains.remove(self.key);
+        }
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! The log is one entity, whose epoch fences earlier schedulers. Its records are pages of starts, and only
 //! the last one is rewritten. That also lists the attempts that are starting, before their nodes hear of them.
+//! The next scheduler finds out which of those have begun.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::limit::LimitKey;
+use super::protocol::{Entry, Job};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::format::TASK_STARTS_KIND;
@@ -28,6 +30,14 @@ const PAGE_STARTS: usize = 32;
 struct Page {
     starts: Vec<Start>,
     starting: Vec<LimitKey>,
+    /// The job of each of those. Version 0.1.4 ignores it, and drops it when it rewrites the page.
+    jobs: Vec<Job>,
+}
+
+/// An attempt that was starting when the previous scheduler last wrote the log.
+pub(super) struct Unsettled {
+    pub(super) key: LimitKey,
+    pub(super) job: Option<Job>,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -55,7 +65,7 @@ pub(super) struct StartLog {
 }
 
 impl StartLog {
-    /// Takes the log over, and passes its starts to `count`. Those that were starting count as of `now`.
+    /// Takes the log over, and passes its starts to `count`. [`take_unsettled`](Self::take_unsettled) must follow.
     pub(super) async fn open(
         store: Arc<dyn Store>,
         key: String,
@@ -89,28 +99,33 @@ impl StartLog {
                 count(*start);
             }
         }
-        for key in std::mem::take(&mut log.last.starting) {
-            log.add_start(key, now);
-            count(Start {
-                key,
-                time: millis(now),
-            });
-        }
         Ok(log)
     }
 
-    pub(super) fn hold(&mut self, key: LimitKey) {
-        self.last.starting.push(key);
+    pub(super) fn take_unsettled(&mut self) -> Vec<Unsettled> {
+        let keys = std::mem::take(&mut self.last.starting);
+        let mut jobs = std::mem::take(&mut self.last.jobs).into_iter();
+        self.is_changed |= !keys.is_empty();
+        let unsettled = |key| Unsettled {
+            key,
+            job: jobs.next(),
+        };
+        keys.into_iter().map(unsettled).collect()
+    }
+
+    pub(super) fn hold(&mut self, entry: &Entry) {
+        self.last.starting.push(entry.limit_key);
+        self.last.jobs.push(entry.job.clone());
         self.is_changed = true;
     }
 
-    pub(super) fn settle(&mut self, key: LimitKey) {
-        let held = self
-            .last
-            .starting
-            .extract_if(.., |other| *other == key)
-            .next();
-        debug_assert!(held.is_some(), "an attempt is settled once");
+    pub(super) fn settle(&mut self, job: &Job) {
+        let index = self.last.jobs.iter().position(|held| held == job);
+        debug_assert!(index.is_some(), "an attempt is settled once");
+        if let Some(index) = index {
+            self.last.starting.remove(index);
+            self.last.jobs.remove(index);
+        }
         self.is_changed = true;
     }
 
@@ -127,6 +142,19 @@ impl StartLog {
             .extend(self.last_name.take().map(|name| FullPage { name, time }));
     }
 
+    /// Adds the last page to `write`. The names of new pages sort in the order of their creation.
+    fn put_last(&mut self, write: &mut Write, data: Bytes) {
+        let is_second = [u8::from(!write.put.is_empty())];
+        let new_name = || RecordKind::TaskStarts.name(&[&write.sequence.to_be_bytes(), &is_second]);
+        let name = self.last_name.get_or_insert_with(new_name).clone();
+        write.put.push(Record {
+            entity: write.entity.clone(),
+            name,
+            data,
+            due: None,
+        });
+    }
+
     /// Stores the changes, and deletes expired pages. After an error, the log must be opened again.
     pub(super) async fn flush(&mut self, now: Duration) -> Result<(), StoreError> {
         if !std::mem::take(&mut self.is_changed) {
@@ -134,13 +162,7 @@ impl StartLog {
         }
         let mut write = self.next_write.clone();
         self.next_write.sequence += 1;
-        let new_name = || RecordKind::TaskStarts.name(&[&write.sequence.to_be_bytes()]);
-        write.put.push(Record {
-            entity: write.entity.clone(),
-            name: self.last_name.get_or_insert_with(new_name).clone(),
-            data: cbor::encode(&self.last).into(),
-            due: None,
-        });
+        // This comes first, so that the write does not delete a page that it also puts.
         let oldest = millis(now.saturating_sub(self.period));
         while write.delete.len() < STORE_PAGE
             && let Some(page) = self.full.pop_front_if(|page| page.time < oldest)
@@ -148,8 +170,15 @@ impl StartLog {
             write.delete.push(page.name);
         }
         if self.last.starts.len() >= PAGE_STARTS {
+            // A full page stays for a whole period, and must not keep the keys of grains for that long.
+            let full = Page {
+                starts: self.last.starts.clone(),
+                ..Page::default()
+            };
+            self.put_last(&mut write, cbor::encode(&full).into());
             self.close_page();
         }
+        self.put_last(&mut write, cbor::encode(&self.last).into());
         if bounded(self.store.commit(vec![write])).await? != [WriteOutcome::Committed] {
             return Err(unavailable("another node schedules the tasks"));
         }

@@ -80,8 +80,8 @@ impl WaitingCall {
     pub fn is_failing(&self) -> bool {
         // akt 0.1.1 postpones a send without counting the failure.
         let is_postponed_send = self.reminder.is_none() && self.due.is_some();
-        let is_isolated = self.summary.as_ref().is_some_and(|task| task.is_isolated);
-        self.failures > 0 || is_isolated || self.error.is_some() || is_postponed_send
+        let is_suspect = self.summary.as_ref().is_some_and(|task| task.is_suspect);
+        self.failures > 0 || is_suspect || self.error.is_some() || is_postponed_send
     }
 }
 

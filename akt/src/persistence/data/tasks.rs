@@ -21,7 +21,7 @@ pub(crate) struct TaskSummary {
     pub(crate) since: Option<u64>,
     pub(crate) attempt: u32,
     pub(crate) node: Option<String>,
-    pub(crate) is_isolated: bool,
+    pub(crate) is_suspect: bool,
     pub(crate) error: Option<String>,
 }
 
@@ -41,7 +41,7 @@ impl TaskSummary {
             since,
             attempt: task.attempt,
             node: task.node.clone(),
-            is_isolated: task.is_isolated(),
+            is_suspect: task.suspect_group().is_some(),
             error: task.error.clone(),
         }
     }

@@ -112,6 +112,7 @@ pub(super) fn request_turn(entity: &Entity, budget: Option<TimeBudget>) -> Decis
     let request = Request {
         lane: Lane::Write,
         budget,
+        is_ask: budget.is_some(),
         is_returnable: false,
     };
     // Held across `enter`, so that the lane cannot end the wait before it is recorded.
@@ -119,7 +120,7 @@ pub(super) fn request_turn(entity: &Entity, budget: Option<TimeBudget>) -> Decis
     match entity
         .journal
         .admission
-        .enter(request, || entity.to_arc() as _)
+        .enter(entity.actor.type_name(), request, || entity.to_arc() as _)
     {
         Ok(Some(_permit)) => Decision::Run,
         Ok(None) => {

@@ -27,6 +27,13 @@ pub(crate) struct Env {
 }
 
 impl Env {
+    /// Returns `None` if the log already has enough recent lines about such failures.
+    pub(super) fn line_for_failure(&self, topic: &'static str) -> Option<crate::system::Line> {
+        let kind = self.actor.type_name();
+        self.system
+            .line_for_failure(topic, kind, self.path().as_str())
+    }
+
     pub(super) fn new(
         actor: AnyRef,
         options: &'static DurableOptions,

@@ -98,6 +98,30 @@ impl Request for Probe {
     }
 }
 
+/// The target of a pending ask on another node.
+#[cfg(feature = "cluster")]
+pub(crate) struct RemoteCallee {
+    pub(crate) node: SocketAddr,
+    /// The kind and the encoded key, if it is a grain.
+    pub(crate) grain: Option<(KindId, Bytes)>,
+}
+
+#[cfg(feature = "cluster")]
+impl RemoteCallee {
+    /// Returns `None` once the ask has ended.
+    pub(crate) fn of(ask: &crate::actor::cell::deadlock::remote::RemoteAsk) -> Option<Self> {
+        let edge = ask.upgrade()?.downcast::<Edge>().ok()?;
+        let grain = match &edge.callee {
+            Callee::Actor(_) => None,
+            Callee::Grain(kind, key) => Some((*kind, key.clone())),
+        };
+        Some(Self {
+            node: edge.peer,
+            grain,
+        })
+    }
+}
+
 impl Tracked {
     pub(super) fn new(target: Target<'_>) -> Self {
         let callee = match target {

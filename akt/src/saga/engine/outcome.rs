@@ -117,11 +117,16 @@ impl Engine<'_> {
     }
 
     pub(super) fn log_failure(&self, step: &Step, reason: &str) {
+        let system = self.system;
+        let Some(line) = system.line_for_failure("saga step", self.kind.name, &step.label) else {
+            return;
+        };
         tracing::warn!(
             saga = self.kind.name,
             id = ?self.id,
             step = %Sanitized(&step.label),
             reason = %Sanitized(&reason),
+            omitted = line.omitted,
             "saga step failed"
         );
     }

@@ -55,6 +55,25 @@ impl Waits {
     }
 }
 
+/// What the running handler of an actor waits for.
+#[cfg(feature = "cluster")]
+pub(crate) enum Awaited {
+    Local(crate::actor::ActorPath),
+    Remote(RemoteAsk),
+}
+
+/// Returns one of the asks that the running handler of `actor` waits for.
+#[cfg(feature = "cluster")]
+pub(crate) fn awaited_by(actor: &AnyRef) -> Option<Awaited> {
+    let edges = actor.base().asks_if_any()?.lock().clone();
+    let message = Some(actor.processed());
+    let mut current = edges.iter().filter(|waits| waits.blocks(message, true));
+    current.find_map(|waits| match &waits.remote {
+        Some(ask) => Some(Awaited::Remote(ask.clone())),
+        None => Some(Awaited::Local(name(&waits.follow(0)?.actor))),
+    })
+}
+
 /// A remote ask that blocks a local actor.
 pub(crate) struct Exit {
     pub(crate) ask: RemoteAsk,

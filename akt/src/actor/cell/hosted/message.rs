@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::SuspendedHandler;
 use super::eviction::EvictionRequest;
 use crate::actor::cell::turn::Turn;
 
@@ -14,6 +15,8 @@ pub(crate) enum HostedMessage {
     Depart,
     /// Stop waiting for those pipes.
     InterruptPipes,
+    /// Tell which handler is suspended.
+    NameHandler(SuspendedHandler),
 }
 
 impl Turn<'_> {
@@ -26,6 +29,7 @@ impl Turn<'_> {
             }
             HostedMessage::Depart => self.depart(),
             HostedMessage::InterruptPipes => self.begin_interruption(),
+            HostedMessage::NameHandler(request) => self.name_handler(&request),
         }
     }
 }

@@ -14,6 +14,8 @@ mod message;
 mod points;
 #[cfg(feature = "cluster")]
 pub(crate) mod subscribers;
+#[cfg(feature = "cluster")]
+mod waiting;
 
 use super::Base;
 
@@ -21,6 +23,8 @@ pub(super) use points::start_hook_or_recovery;
 
 #[cfg(feature = "cluster")]
 pub(crate) use message::HostedMessage;
+#[cfg(feature = "cluster")]
+pub(crate) use waiting::SuspendedHandler;
 
 /// Checks this thread's sends against the actor's grant, if it has one, until it is dropped.
 pub(super) struct Fence {

@@ -88,6 +88,10 @@ impl Turn<'_> {
     fn note_failure(&self, failure: &ErasedFailure) {
         let base = self.base();
         base.count_failure();
+        #[cfg(feature = "admin")]
+        if let Some(owner) = base.owner() {
+            owner.note_failure();
+        }
         base.event(|path, uid| Lifecycle::Failed {
             path,
             uid,
@@ -137,6 +141,11 @@ impl Turn<'_> {
             Failure::Start(error) => self.notify_handoff(error),
             other => self.notify_handoff(other),
         }
+        // A grain has no spawner, and its callers may be on other nodes or send only tells.
+        let base = self.base();
+        if base.owner().is_some_and(|owner| owner.may_log_failure()) {
+            log::error(&base.log_path(), Some(&failure), "a grain failed to start");
+        }
         // The spawner is notified later, once the children have terminated and the name is free.
         self.stop_as_failed(&failure);
     }
@@ -183,20 +192,28 @@ impl Turn<'_> {
 
     fn apply_verdict(&mut self, verdict: Verdict, failure: ErasedFailure) {
         let path = self.base().log_path();
+        let base = self.base();
+        let may_log = || base.owner().is_none_or(|owner| owner.may_log_failure());
         match verdict {
             Verdict::Resume => {
-                log::warn(&path, Some(&failure), "actor failed; resuming");
+                if may_log() {
+                    log::warn(&path, Some(&failure), "actor failed; resuming");
+                }
                 if let Failure::Child(child) = &*failure {
                     self.reinstate_children(&[child.uid]);
                 }
             }
             Verdict::Restart(pause) => {
-                log::restart(&path, &failure, pause);
+                if may_log() {
+                    log::restart(&path, &failure, pause);
+                }
                 self.order_siblings(Order::Restart(pause));
                 self.restart_after(pause);
             }
             Verdict::Stop => {
-                log::error(&path, Some(&failure), "actor failed; stopping");
+                if may_log() {
+                    log::error(&path, Some(&failure), "actor failed; stopping");
+                }
                 self.order_siblings(Order::Stop);
                 if matches!(self.lifecycle().phase(), Phase::New | Phase::Restarting) {
                     self.notify_handoff(&failure);

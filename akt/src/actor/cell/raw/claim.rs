@@ -107,6 +107,12 @@ impl<'t> Claim<'t> {
         unsafe { &mut (*self.body()).parked }
     }
 
+    /// Returns the name of the handler whose future is parked.
+    #[cfg(feature = "cluster")]
+    pub(in crate::actor::cell) fn parked_handler(&mut self) -> Option<&'static str> {
+        self.parked().as_ref().map(Parked::handler)
+    }
+
     /// Polls the parked future, and drops it if it is ready. Without one, the result is ready.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(in crate::actor::cell) fn poll_parked(&mut self) -> Poll<Outcome> {

@@ -33,6 +33,22 @@ struct FutureVTable {
     poll: unsafe fn(NonNull<BlockHead>, &mut Context<'_>) -> Poll<Outcome>,
     drop: unsafe fn(NonNull<BlockHead>),
     layout: Layout,
+    #[cfg(feature = "cluster")]
+    handler: &'static str,
+}
+
+/// The name of an async handler, for reports of one that is stuck. Generated code implements it.
+pub trait HandlerName {
+    /// The name of the handler's method.
+    const NAME: &'static str;
+}
+
+/// The name of a hook, or of a handler that is not generated.
+#[derive(Debug)]
+pub struct Unnamed;
+
+impl HandlerName for Unnamed {
+    const NAME: &'static str = "<unnamed>";
 }
 
 /// A block's header. Storing the vtable here instead of in the cell saves a word per idle actor.
@@ -59,6 +75,11 @@ impl Parked {
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Outcome> {
         // SAFETY: the block holds the future that the vtable is for, until `self` is dropped.
         with_own_budget(|| unsafe { (self.vtable().poll)(self.0, cx) })
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(super) fn handler(&self) -> &'static str {
+        self.vtable().handler
     }
 
     fn vtable(&self) -> &'static FutureVTable {
@@ -105,11 +126,11 @@ impl IntoOutcome for Outcome {
     }
 }
 
-/// The vtable of a block that holds an `F`.
-struct VTableOf<F>(PhantomData<F>);
+/// The vtable of a block that holds an `F` of the handler `N`.
+struct VTableOf<F, N>(PhantomData<(F, N)>);
 
 #[allow(unsafe_code)]
-impl<F: Future<Output: IntoOutcome>> VTableOf<F> {
+impl<F: Future<Output: IntoOutcome>, N: HandlerName> VTableOf<F, N> {
     const VTABLE: FutureVTable = FutureVTable {
         poll: |block, cx| {
             // SAFETY: `park` wrote an F there.
@@ -123,14 +144,16 @@ impl<F: Future<Output: IntoOutcome>> VTableOf<F> {
             unsafe { block.cast::<Block<F>>().drop_in_place() };
         },
         layout: Layout::new::<Block<F>>(),
+        #[cfg(feature = "cluster")]
+        handler: N::NAME,
     };
 }
 
 /// Puts a future into pooled memory. The lifetime is erased: see the module docs.
 #[allow(unsafe_code)]
 #[inline]
-fn park<F: Future<Output: IntoOutcome> + Send>(future: F) -> Parked {
-    let vtable: &'static FutureVTable = const { &VTableOf::<F>::VTABLE };
+fn park<F: Future<Output: IntoOutcome> + Send, N: HandlerName>(future: F) -> Parked {
+    let vtable: &'static FutureVTable = const { &VTableOf::<F, N>::VTABLE };
     let memory = pool::raw_alloc(vtable.layout);
     let head = BlockHead { vtable };
     // SAFETY: fresh memory of this layout.
@@ -170,10 +193,11 @@ pub struct Step<'a>(PhantomData<&'a mut ()>);
 type Exactly<'a> = PhantomData<fn(&'a ()) -> &'a ()>;
 
 /// Storage for a handler's future.
-pub struct Slot<'a> {
+pub struct Slot<'a, N = Unnamed> {
     place: &'a mut Option<Parked>,
     waker: &'a Waker,
     exact: Exactly<'a>,
+    name: PhantomData<fn() -> N>,
 }
 
 impl<'a> Slot<'a> {
@@ -182,9 +206,35 @@ impl<'a> Slot<'a> {
             place,
             waker,
             exact: PhantomData,
+            name: PhantomData,
         }
     }
 
+    /// Names the handler that runs in this slot.
+    #[inline]
+    #[must_use]
+    pub fn named<N: HandlerName>(self) -> Slot<'a, N> {
+        Slot {
+            place: self.place,
+            waker: self.waker,
+            exact: self.exact,
+            name: PhantomData,
+        }
+    }
+
+    /// It is not generic, so that it is compiled once.
+    fn run_parked(self, mut parked: Parked) -> Step<'a> {
+        if parked
+            .poll(&mut Context::from_waker(self.waker))
+            .is_pending()
+        {
+            *self.place = Some(parked);
+        }
+        Step(PhantomData)
+    }
+}
+
+impl<'a, N: HandlerName> Slot<'a, N> {
     /// Marks the message as handled synchronously.
     #[inline]
     pub fn done(self) -> Step<'a> {
@@ -200,21 +250,11 @@ impl<'a> Slot<'a> {
     where
         F: Future<Output = ()> + Send + 'a, // drop non-`Send` values before `.await`
     {
-        self.run_parked(park(future))
-    }
-
-    fn run_parked(self, mut parked: Parked) -> Step<'a> {
-        if parked
-            .poll(&mut Context::from_waker(self.waker))
-            .is_pending()
-        {
-            *self.place = Some(parked);
-        }
-        Step(PhantomData)
+        Slot::new(self.place, self.waker).run_parked(park::<F, N>(future))
     }
 }
 
-impl std::fmt::Debug for Slot<'_> {
+impl<N> std::fmt::Debug for Slot<'_, N> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Slot")
     }
@@ -253,7 +293,7 @@ impl<'a> HookSlot<'a> {
     where
         F: Future<Output = Result<(), StartError>> + Send + 'a, // drop non-`Send` values before `.await`
     {
-        self.run_parked(park(future))
+        self.run_parked(park::<F, Unnamed>(future))
     }
 
     fn run_parked(self, mut parked: Parked) -> Step<'a> {

@@ -66,7 +66,7 @@ pub(crate) use alloc::{CellInit, abort, create};
 pub(super) use claim::Claim;
 pub(super) use context::Lent;
 pub(super) use future::Outcome;
-pub use future::{HookSlot, Slot, Step};
+pub use future::{HandlerName, HookSlot, Slot, Step};
 pub(crate) use weak::WeakPlace;
 
 /// The type-erased part of a cell.

@@ -215,7 +215,7 @@ fn task_row(call: &WaitingCall) -> Option<Value> {
         "id": call.id.to_string(),
         "task": task.kind,
         "name": task.name,
-        "status": if task.is_isolated { "crashing" } else { status(call) },
+        "status": if task.is_suspect { "crashing" } else { status(call) },
         "start": task.since,
         "node": task.node,
         "attempts": task.attempt,

@@ -1,7 +1,8 @@
 //! Decides which waiting task of a type starts next. It does no I/O, and reads no clock.
 //!
 //! Of the keys that are within their limits, the one with the fewest running attempts goes first, and
-//! equal ones take turns. Within a key, the oldest task goes first.
+//! equal ones take turns. A key's first turn depends on the age of its oldest task, and its next one follows
+//! all keys that already wait. Within a key, the oldest task goes first.
 //!
 //! The queue is a cache of the store. When it is full, it drops the newest tasks of the longest key, and
 //! asks for a scan before it runs out of them.
@@ -35,6 +36,8 @@ pub(super) struct Queue {
     key_starts: VecDeque<Start>,
     /// Numbers arrivals and turns.
     counter: u64,
+    /// The latest `since` of all tasks so far.
+    newest: u64,
     has_overflowed: bool,
     needs_scan: bool,
 }
@@ -50,21 +53,30 @@ struct Position {
 struct Key {
     waiting: usize,
     usage: Usage,
-    turn: u64,
+    turn: Turn,
+    has_had_turn: bool,
     /// If tasks were dropped, the length at which they must be read again.
     refill_at: Option<usize>,
+}
+
+/// A key's place among those with as many running attempts.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Turn {
+    since: u64,
+    arrival: u64,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     running: usize,
-    turn: u64,
+    turn: Turn,
     key: LimitKey,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Length {
     waiting: usize,
+    turn: Turn,
     key: LimitKey,
 }
 
@@ -110,6 +122,7 @@ impl Queue {
             total_starts: VecDeque::new(),
             key_starts: VecDeque::new(),
             counter: 0,
+            newest: 0,
             has_overflowed: false,
             needs_scan: false,
         }
@@ -158,16 +171,22 @@ impl Queue {
         }
         self.waiting.insert(position, Box::new(entry));
         self.positions.insert(record, position);
-        self.update(position.key, &|key| key.waiting += 1);
+        self.newest = self.newest.max(position.since);
+        self.update(position.key, &|key| {
+            key.waiting += 1;
+            if !key.has_had_turn {
+                key.turn.since = key.turn.since.min(position.since);
+            }
+        });
     }
 
     /// Returns `false` if the task to drop is the new one.
     fn drop_one_for(&mut self, new: Position) -> bool {
         let own = self.keys.get(&new.key).map_or(0, |key| key.waiting);
-        let longer = self
-            .lengths
-            .last()
-            .filter(|longest| longest.waiting > own + 1);
+        let longer = self.lengths.last().filter(|longest| {
+            // If each key has a single task, the newest of all is dropped.
+            longest.waiting > own + 1 || (own == 0 && longest.turn.since > new.since)
+        });
         let key = longer.map_or(new.key, |longest| longest.key);
         let newest = self.positions_of(key).next_back();
         let dropped = newest.filter(|newest| key != new.key || *newest > new);
@@ -192,14 +211,30 @@ impl Queue {
         !self.ready.is_empty() && self.total.is_below(self.limits.total)
     }
 
+    /// Returns `true` if as many attempts run as the cluster-wide limit allows.
+    pub(super) fn is_at_running_limit(&self) -> bool {
+        let limit = self.limits.total.running;
+        limit.is_some_and(|limit| self.total.running >= limit)
+    }
+
     /// Removes the next task. It counts toward the limits only after [`hold`](Self::hold).
     pub(super) fn pop(&mut self) -> Option<Entry> {
         let key = self.ready.first().filter(|_| self.can_pop())?.key;
         let oldest = self.positions_of(key).next()?;
         self.counter += 1;
-        let turn = self.counter;
-        self.update(key, &|key| key.turn = turn);
+        let turn = self.last_turn();
+        self.update(key, &|key| {
+            key.turn = turn;
+            key.has_had_turn = true;
+        });
         self.take(oldest)
+    }
+
+    fn last_turn(&self) -> Turn {
+        Turn {
+            since: self.newest,
+            arrival: self.counter,
+        }
     }
 
     fn positions_of(&self, key: LimitKey) -> impl DoubleEndedIterator<Item = Position> {
@@ -285,10 +320,12 @@ impl Queue {
         };
         let length = |state: &Key| Length {
             waiting: state.waiting,
+            turn: state.turn,
             key,
         };
+        let turn = self.last_turn();
         let state = self.keys.entry(key).or_insert(Key {
-            turn: self.counter,
+            turn,
             ..Key::default()
         });
         self.ready.remove(&rank(state));

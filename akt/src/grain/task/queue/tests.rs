@@ -71,3 +71,15 @@ fn full_queue_keeps_the_oldest_tasks_and_admits_a_new_key() {
         .collect();
     assert_eq!(order, [0, 100, 1, 2, 3, 4, 5, 6]);
 }
+
+#[test]
+fn keys_with_one_task_each_keep_the_order_of_their_tasks() {
+    let mut queue = Queue::new(Limits::default(), CAPACITY);
+    for number in (0..100_u16).map(|number| number * 37 % 100) {
+        queue.push(entry(number.into(), u8::try_from(number).unwrap()));
+    }
+    let order: Vec<_> = std::iter::from_fn(|| queue.pop())
+        .map(|entry| entry.since)
+        .collect();
+    assert_eq!(order, [0, 1, 2, 3, 4, 5, 6, 7]);
+}

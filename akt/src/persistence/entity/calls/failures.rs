@@ -152,15 +152,18 @@ pub(super) fn postponed(entity: &Env, mut record: Record, reason: &dyn Display) 
         record.data = call.encode().unwrap_or(record.data);
     }
     let delay = BACKOFF.delay(failures - 1, 0);
-    tracing::error!(
-        entity = ?entity.path(),
-        method,
-        reminder = reminder_name(&record),
-        failures,
-        retry_in = ?delay,
-        reason = %Sanitized(&reason),
-        "postponing a reminder or durable send"
-    );
+    if let Some(line) = entity.line_for_failure("postponed call") {
+        tracing::error!(
+            entity = ?entity.path(),
+            method,
+            reminder = reminder_name(&record),
+            failures,
+            retry_in = ?delay,
+            reason = %Sanitized(&reason),
+            omitted = line.omitted,
+            "postponing a reminder or durable send"
+        );
+    }
     entity
         .system
         .count(Measure::CALL_POSTPONED, entity.actor.type_name(), 1);

@@ -250,16 +250,19 @@ pub(super) fn result_exhausted(entity: &Entity, name: &Bytes, call: &StoredCall)
 }
 
 fn report_retry(entity: &Env, name: &[u8], task: &StoredTask, failure: &Failure, delay: Duration) {
-    tracing::warn!(
-        entity = ?entity.path(),
-        task = task.kind,
-        name = name_in(name),
-        attempt = task.attempt,
-        failures = task.failures,
-        retry_in = ?delay,
-        error = %Sanitized(&failure.message),
-        "retrying a task"
-    );
+    if let Some(line) = entity.line_for_failure("retried task") {
+        tracing::warn!(
+            entity = ?entity.path(),
+            task = task.kind,
+            name = name_in(name),
+            attempt = task.attempt,
+            failures = task.failures,
+            retry_in = ?delay,
+            error = %Sanitized(&failure.message),
+            omitted = line.omitted,
+            "retrying a task"
+        );
+    }
     // An alert fires on this counter, so it leaves out the retries that need no fix.
     if !matches!(
         failure.kind,

@@ -119,6 +119,9 @@ pub(super) fn report_failed_write(
     error: &StoreError,
     last_step: StepNumber,
 ) -> StoreError {
+    if error.is_locked() {
+        report_lock(entity);
+    }
     let error = entity.named(error);
     if error.kind() == StoreErrorKind::Superseded {
         tracing::warn!(error = %Sanitized(&error), "dropping a superseded activation");
@@ -136,6 +139,17 @@ pub(super) fn report_failed_write(
         );
     }
     error
+}
+
+/// The batcher logs other failures, but cannot name the grain that a lock concerns.
+fn report_lock(entity: &Entity) {
+    if let Some(line) = entity.line_for_failure("locked row") {
+        tracing::warn!(
+            entity = ?entity.path(),
+            omitted = line.omitted,
+            "a write failed, because another transaction keeps a row that it needs locked"
+        );
+    }
 }
 
 async fn check_absent(entity: &Entity) -> Result<(), StoreError> {

@@ -27,6 +27,7 @@ pub(super) enum Sharing {
 pub(crate) struct WriteNotice {
     /// The row as the write expects it.
     pub(crate) row: Confirmed,
+    has_events: bool,
     due: Vec<DueRecord>,
 }
 
@@ -44,6 +45,7 @@ impl WriteNotice {
         });
         Self {
             row: env.row_of(write),
+            has_events: !write.events.is_empty(),
             due: due.collect(),
         }
     }
@@ -51,7 +53,9 @@ impl WriteNotice {
     pub(crate) fn announce(mut self, env: &Env) {
         self.row.sequence += 1;
         env.journal.restore_detector.note_write(self.row);
-        env.journal.notify_written(&env.id.kind);
+        if self.has_events {
+            env.journal.notify_written(&env.id.kind);
+        }
         if let Some(grains) = env.journal.grains.get() {
             for due in self.due {
                 Arc::clone(grains).scheduled(&due.entity, due.time);
@@ -182,6 +186,9 @@ pub(super) async fn submit(entity: &Entity, write: Box<Write>) -> Result<(), Sto
         let outcome = connection.writes.submit(entity.id.clone(), *write, bytes);
         outcome.await
     };
+    if notice.has_events && outcome.as_ref().is_err_and(StoreError::may_have_written) {
+        entity.journal.notify_written(&entity.id.kind);
+    }
     match outcome? {
         WriteOutcome::Committed => notice.announce(entity),
         WriteOutcome::Conflict => return Err(Box::pin(explain_conflict(entity, &notice.row)).await),

@@ -2,6 +2,12 @@
 //!
 //! Every change to entities is a single statement. It takes one round trip, and a paused client
 //! holds no locks.
+//!
+//! A plan must not depend on statistics, because a table outgrows them and the plan is kept. Given a plain
+//! join of a batch and a table that seems empty, the planner reads the table's whole index for each batch. So a
+//! query looks each row up in a `LATERAL` subquery with `OFFSET 0`. An `UPDATE` or a `DELETE` cannot, and
+//! joins on `kind = ANY (ARRAY[w.kind])` instead. Unlike an equality, that gives the planner no use for the
+//! order of the index, and so no reason to consider reading all of it.
 
 mod budget;
 mod certificate;
@@ -63,7 +69,7 @@ use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::dispatch::task;
 use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::{epochs, startup};
+use crate::persistence::{epochs, polling, startup};
 
 const SCHEMA: Schema = Schema {
     meta: "akt_meta",
@@ -317,13 +323,16 @@ impl Store for PostgresStore {
                 CASE WHEN $3::boolean THEN set_config('synchronous_commit', 'off', true) END
             FROM raised";
         const READ: &str = "
-            SELECT kind, key, w.epoch, sequence, last_event, state_event, state
-            FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch)
-            JOIN akt_entities USING (kind, key)";
+            SELECT w.kind, w.key, w.epoch, sequence, last_event, state_event, state
+            FROM unnest($1::text[], $2::bytea[], $3::bigint[]) w (kind, key, epoch), LATERAL (
+                SELECT * FROM akt_entities WHERE kind = w.kind AND key = w.key OFFSET 0
+            ) e";
         // The bound is `ENTRY_PREFIX`.
         const RECORDS: &str = "
-            SELECT kind, key, name, data, due FROM unnest($1::text[], $2::bytea[]) w (kind, key)
-            JOIN akt_records USING (kind, key) WHERE name < decode('fe', 'hex') AND due IS NULL";
+            SELECT r.* FROM unnest($1::text[], $2::bytea[]) w (kind, key), LATERAL (
+                SELECT kind, key, name, data, due FROM akt_records
+                WHERE kind = w.kind AND key = w.key AND name < decode('fe', 'hex') AND due IS NULL OFFSET 0
+            ) r";
         Box::pin(async move {
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
             sorted.sort();
@@ -483,20 +492,23 @@ impl Store for PostgresStore {
     ) -> StoreFuture<'a, Claimed> {
         const CLAIM: &str = "
             UPDATE akt_records SET wake = $3 WHERE ctid = ANY (ARRAY (
-                SELECT ctid FROM akt_records WHERE kind = $1 AND wake <= $2
+                SELECT ctid FROM akt_records WHERE kind = $1 AND wake BETWEEN $5 AND $2
                 ORDER BY wake LIMIT $4 FOR UPDATE SKIP LOCKED
             )) RETURNING key";
         const NEXT: &str = "
-            SELECT wake FROM akt_records WHERE kind = $1 AND wake IS NOT NULL ORDER BY wake LIMIT 1";
+            SELECT wake FROM akt_records WHERE kind = $1 AND wake BETWEEN $2 AND $3 ORDER BY wake LIMIT 1";
         Box::pin(async move {
             if let Some(claimed) = polls::empty_claim(&self.readers, kind, now).await {
                 return Ok(claimed);
             }
+            let wake_times = polling::wake_times();
+            let first = int(*wake_times.start());
+            let last = int(*wake_times.end());
             let claimed = self
                 .readers
-                .query(CLAIM, &[&kind, &int(now), &int(until), &int(limit)])
+                .query(CLAIM, &[&kind, &int(now), &int(until), &int(limit), &first])
                 .await?;
-            let next = self.readers.query(NEXT, &[&kind]).await?;
+            let next = self.readers.query(NEXT, &[&kind, &first, &last]).await?;
             Ok(Claimed {
                 keys: claimed.iter().map(|row| bytes(row, 0)).collect(),
                 next: next.first().map(|row| number(row, 0)),

@@ -27,18 +27,19 @@ use crate::persistence::store::{
 /// Each part of the statement selects `n` and the fields of [`Found`] for one operation.
 const READS: &str = "
     WITH w AS (
-        SELECT * FROM unnest($1::text[], $2::text[], $3::bytea[], $4::bytea[], $5::bytea[], $6::bigint[])
-        WITH ORDINALITY w (operation, kind, key, after, before, most, n)
+        SELECT * FROM unnest($1::text[], $2::text[], $3::bytea[], $4::bytea[], $5::bytea[], $6::bigint[], $7::bigint[])
+        WITH ORDINALITY w (operation, kind, key, after, before, most, first_wake, n)
     ) SELECT 0::bigint, ''::bytea, ''::bytea, '{}'::bigint[] WHERE false";
 
 const STORE_PARTS: &str = "
-    UNION ALL SELECT n, '', '', ARRAY[slice, position]
-    FROM w, LATERAL (SELECT * FROM akt_slices WHERE kind = w.kind OFFSET 0) s WHERE operation = 'heads'
+    UNION ALL SELECT n, '', '', (
+        SELECT coalesce(array_agg(slice) || array_agg(position), '{}') FROM akt_slices WHERE kind = w.kind
+    ) FROM w WHERE operation = 'heads'
     UNION ALL SELECT n, convert_to(p.kind, 'UTF8'), data, version || ARRAY (
         SELECT position FROM akt_offsets o WHERE (o.kind, o.projection) = (p.kind, p.name) ORDER BY slice
     ) FROM w, LATERAL (SELECT * FROM akt_projections WHERE name = w.kind LIMIT 1) p WHERE operation = 'projection'
     UNION ALL SELECT n, '', '', ARRAY (
-        SELECT wake FROM akt_records WHERE kind = w.kind AND wake IS NOT NULL ORDER BY wake LIMIT 1
+        SELECT wake FROM akt_records WHERE kind = w.kind AND wake BETWEEN w.first_wake AND w.most ORDER BY wake LIMIT 1
     ) FROM w WHERE operation = 'claim'
         AND NOT current_setting('transaction_read_only')::bool AND has_table_privilege('akt_records', 'UPDATE')
     UNION ALL SELECT n, name, data, ARRAY[due] FROM w, LATERAL (
@@ -81,7 +82,9 @@ struct Read {
     /// The name of a record, or the lower bound of a range of names.
     after: Vec<u8>,
     before: Vec<u8>,
+    /// The most rows, or the last wake time of a claim.
     limit: i64,
+    first_wake: i64,
 }
 
 struct Waiting {
@@ -212,8 +215,16 @@ async fn select(pool: &Pool, batch: &[Waiting]) -> Option<Vec<Row>> {
     let after = column(batch, |read| read.after.as_slice());
     let before = column(batch, |read| read.before.as_slice());
     let limits = column(batch, |read| read.limit);
-    let parameters: [&(dyn ToSql + Sync); _] =
-        [&operations, &kinds, &keys, &after, &before, &limits];
+    let first_wakes = column(batch, |read| read.first_wake);
+    let parameters: [&(dyn ToSql + Sync); _] = [
+        &operations,
+        &kinds,
+        &keys,
+        &after,
+        &before,
+        &limits,
+        &first_wakes,
+    ];
     let sql = pool.database.polls.statement(&operations);
     let query = Box::pin(pool.query(&sql, &parameters));
     let query = crate::persistence::batch::without_lock_retries(query);
@@ -234,8 +245,10 @@ async fn run_batch(pool: Pool, batch: Vec<Waiting>) {
 }
 
 pub(super) async fn heads(pool: &Pool, kind: &str) -> Option<Positions> {
-    let rows = Read::new("heads", kind)?.run(pool).await?;
-    let pairs = rows.iter().map(|row| (row.number(0), row.number(1)));
+    let row = Read::new("heads", kind)?.run(pool).await?.pop()?;
+    // The slices are followed by their positions.
+    let slices = row.numbers.len() / 2;
+    let pairs = (0..slices).map(|index| (row.number(index), row.number(slices + index)));
     Some(positions(pairs))
 }
 
@@ -255,7 +268,11 @@ pub(super) async fn projection(pool: &Pool, name: Option<&str>) -> Option<Stored
 
 /// Returns the result of a claim that the server would accept, and that would find nothing.
 pub(super) async fn empty_claim(pool: &Pool, kind: &str, now: u64) -> Option<Claimed> {
-    let row = Read::new("claim", kind)?.run(pool).await?.pop()?;
+    let mut read = Read::new("claim", kind)?;
+    let wake_times = polling::wake_times();
+    read.first_wake = int(*wake_times.start());
+    read.limit = int(*wake_times.end());
+    let row = read.run(pool).await?.pop()?;
     let next = row.optional(0);
     let keys = Vec::new();
     next.is_none_or(|wake| wake > now)

@@ -1,0 +1,6 @@
+//! A grain, key or job that is in trouble delays only itself, and the log names it.
+
+mod app;
+mod diagnosis;
+mod processes;
+mod table;

@@ -1,0 +1,403 @@
+//! Statements, buffers and log bytes follow the work, not the number of kinds, stored rows or dead rows.
+//!
+//! The counts are the server's own. A slow host does less work in a second, so it only lowers the rates.
+
+use std::time::Duration;
+
+use akt::grain::Grain;
+use akt::node::NodeBuilder;
+use akt::projection::{Feed, Projection};
+use akt_tests::support::eventually;
+use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio_postgres::Client;
+
+use crate::durable::cluster::identity;
+use crate::durable::fixtures::*;
+use crate::durable::postgres::{connect, database};
+
+/// Covers several periods of the frequent polls. The poll of the whole past adds at most one statement for each node.
+const PERIOD: Duration = Duration::from_secs(10);
+
+/// Selects the test's own database, without the test's own statements.
+const OWN: &str = "dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
+    AND query NOT LIKE '%pg_stat_statements%'";
+
+struct Meter {
+    url: String,
+    client: Client,
+}
+
+#[derive(Debug)]
+struct Cost {
+    statements: f64,
+    rows: f64,
+    buffers: f64,
+    log_bytes: f64,
+}
+
+impl Meter {
+    async fn new(name: &str) -> Self {
+        let url = database(name).await;
+        let client = connect(&url).await;
+        let meter = Self { url, client };
+        meter.run("CREATE EXTENSION pg_stat_statements").await;
+        meter
+    }
+
+    async fn run(&self, sql: &str) {
+        self.client.batch_execute(sql).await.unwrap();
+    }
+
+    async fn reset(&self) {
+        self.run(
+            "SELECT pg_stat_statements_reset(0, oid, 0) FROM pg_database WHERE datname = current_database()",
+        )
+        .await;
+    }
+
+    /// Returns the cost since the last reset, divided by `units`.
+    async fn cost_per(&self, units: f64) -> Cost {
+        let sql = format!(
+            "SELECT sum(calls)::float8, sum(rows)::float8, sum(shared_blks_hit + shared_blks_read)::float8,
+                sum(wal_bytes)::float8 FROM pg_stat_statements WHERE {OWN}"
+        );
+        let row = self.client.query_one(&sql, &[]).await.unwrap();
+        let [statements, rows, buffers, log_bytes] =
+            [0, 1, 2, 3].map(|column| row.get::<_, f64>(column) / units);
+        Cost {
+            statements,
+            rows,
+            buffers,
+            log_bytes,
+        }
+    }
+
+    /// Returns the cost per second of doing `work` ten times a second.
+    async fn measure(&self, what: &str, work: impl AsyncFn(u64)) -> Cost {
+        let mut ticks = interval(Duration::from_millis(100));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        self.reset().await;
+        let began = Instant::now();
+        for number in 0..10 * PERIOD.as_secs() {
+            ticks.tick().await;
+            work(number).await;
+        }
+        let cost = self.cost_per(began.elapsed().as_secs_f64()).await;
+        println!("{what}, per second: {cost:.0?}");
+        cost
+    }
+
+    async fn count(&self, table: &str) -> i64 {
+        let sql = format!("SELECT count(*) FROM {table} /* pg_stat_statements */");
+        self.client.query_one(&sql, &[]).await.unwrap().get(0)
+    }
+}
+
+fn projection<G>(name: &'static str) -> Projection<u64, u64>
+where
+    G: Grain<Key = u64> + akt::persistence::EventSourced<Event = u64>,
+{
+    let projection = Projection::sql(name, Feed::events::<G>(), |event, sql| {
+        sql.execute("INSERT INTO seen VALUES ($1)", (event.id(),));
+        Ok(())
+    });
+    projection.setup_sql(["SELECT 1"])
+}
+
+macro_rules! kinds {
+    ($($kind:ident)*) => {
+        $(
+            #[grain(key = u64, durable(events = u64))]
+            #[derive(Default)]
+            struct $kind;
+
+            #[handlers]
+            impl $kind {
+                #[on(event)]
+                fn apply(&mut self, _event: u64) {}
+
+                #[handler]
+                pub fn add(&self, ctx: &mut Ctx<Self>) {
+                    ctx.emit(1);
+                }
+            }
+        )*
+
+        fn with_all_kinds(node: NodeBuilder) -> NodeBuilder {
+            node$(.grain::<$kind>().projection(projection::<$kind>(stringify!($kind))))*
+        }
+
+        /// Adds an event to each of the kinds in turn.
+        async fn add_event(node: &Node, number: u64) {
+            let names = [$(stringify!($kind)),*];
+            let name = names[number as usize % names.len()];
+            $(if name == stringify!($kind) {
+                node.grain::<$kind>(number).add().await.unwrap();
+            })*
+        }
+    };
+}
+
+kinds! {
+    Kind0 Kind1 Kind2 Kind3 Kind4 Kind5 Kind6 Kind7 Kind8 Kind9 Kind10 Kind11 Kind12 Kind13 Kind14
+    Kind15 Kind16 Kind17 Kind18 Kind19 Kind20 Kind21 Kind22 Kind23 Kind24 Kind25 Kind26 Kind27 Kind28 Kind29
+}
+
+/// Each commit deletes an event.
+#[grain(key = u64, name = "Gauge", durable(events = u64, snapshot_every = 1, keep_events = 0))]
+#[derive(Default)]
+struct Gauge(u64);
+
+#[handlers]
+impl Gauge {
+    #[on(event)]
+    fn apply(&mut self, value: u64) {
+        self.0 = value;
+    }
+
+    #[handler]
+    pub fn set(&self, value: u64, ctx: &mut Ctx<Self>) {
+        ctx.emit(value);
+    }
+}
+
+#[grain(key = u64, name = "Document", durable)]
+#[derive(Default)]
+struct Document {
+    content: Vec<u8>,
+    reviews: u64,
+}
+
+#[handlers]
+impl Document {
+    #[handler]
+    pub fn save(&mut self, content: Vec<u8>) {
+        self.content = content;
+    }
+
+    #[handler]
+    pub fn review_in(&mut self, delay: Duration, ctx: &mut Ctx<Self>) {
+        ctx.reminder("review").once(delay, |this| this.review());
+    }
+
+    #[handler]
+    pub fn forward(&mut self, to: u64, ctx: &mut Ctx<Self>) {
+        ctx.send_durable(ctx.grain::<Self>(to).review());
+    }
+
+    #[handler]
+    pub fn review(&mut self) {
+        self.reviews += 1;
+    }
+
+    #[handler]
+    pub fn reviews(&self) -> u64 {
+        self.reviews
+    }
+
+    #[handler]
+    pub fn content(&self) -> Vec<u8> {
+        self.content.clone()
+    }
+}
+
+async fn remind(node: &Node, key: u64) {
+    let document = node.grain::<Document>(key);
+    document.review_in(secs(1)).await.unwrap();
+}
+
+async fn await_review(node: &Node, key: u64) {
+    let document = node.grain::<Document>(key);
+    eventually("a review", async || document.reviews().await.unwrap() > 0).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn quiet_cluster_with_many_kinds_is_cheap() {
+    let meter = Meter::new("quiet_cost").await;
+    meter.run("CREATE TABLE seen (id TEXT)").await;
+    let mut nodes: Vec<Node> = Vec::new();
+    for _ in 0..3 {
+        let seed = nodes.first().map(|seed| seed.cluster().local_node().addr);
+        let node = builder(&*meter.url).listen("127.0.0.1:0").seeds(seed);
+        let node = with_all_kinds(node.identity(identity())).grain::<Document>();
+        nodes.push(node.start().await.unwrap());
+    }
+    let node = &nodes[0];
+    // This lets the slices of all projections reach their owners.
+    for number in 1000..1090 {
+        add_event(node, number).await;
+    }
+    eventually("the first events", async || meter.count("seen").await == 90).await;
+
+    let events = meter.measure("events", async |number| add_event(node, number).await);
+    assert!(events.await.statements <= 350.0);
+    eventually("all events", async || meter.count("seen").await == 190).await;
+
+    let reminders = meter.measure("reminders", async |key| remind(node, key).await);
+    assert!(reminders.await.statements <= 250.0);
+    await_review(node, 99).await;
+
+    assert!(meter.measure("idle", async |_| {}).await.rows <= 2500.0);
+    join_all(nodes.iter().map(Node::shutdown)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn dead_records_under_an_old_snapshot_cost_little() {
+    let meter = Meter::new("dead_records").await;
+    let node = builder(&*meter.url).grain::<Document>().start().await;
+    let node = &node.unwrap();
+    let clean = meter.measure("clean", async |key| remind(node, key).await);
+    let clean = clean.await;
+
+    // These rows are what 50,000 durable sends leave behind.
+    let dump = connect(&meter.url).await;
+    let snapshot = "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM akt_meta";
+    dump.batch_execute(snapshot).await.unwrap();
+    meter.run(
+        "INSERT INTO akt_records (kind, key, name, due, wake, data)
+        SELECT 'Document', int8send(n), 'send', 0, extract(epoch FROM now()) * 1000 - 60000 + n % 5000, ''
+        FROM generate_series(1, 50000) n; DELETE FROM akt_records WHERE name = 'send'",
+    )
+    .await;
+    let dead = meter.measure("dead", async |key| remind(node, 100 + key).await);
+    assert!(dead.await.buffers <= 20.0 * clean.buffers);
+    await_review(node, 199).await;
+
+    // A record that is older than any poll's range, as after a restore, is still found.
+    let document = node.grain::<Document>(1000);
+    document.review_in(secs(3600)).await.unwrap();
+    meter
+        .run("UPDATE akt_records SET due = 1, wake = 1 WHERE due > 0")
+        .await;
+    await_review(node, 1000).await;
+    node.shutdown().await;
+}
+
+/// Makes a node run its recurring statements, mostly for several grains at once.
+async fn exercise(meter: &Meter, node: &Node, first_key: u64) {
+    let seen = meter.count("seen").await;
+    let use_grains = async |key: u64| {
+        let document = node.grain::<Document>(key);
+        let other = node.grain::<Document>(key + 100);
+        let save = document.save(vec![1]).idempotency_key("save");
+        save.await.unwrap();
+        document.forward(key + 100).await.unwrap();
+        remind(node, key).await;
+        let both = (document.save(vec![2]), other.save(vec![2]));
+        node.transaction(both).await.unwrap();
+        node.grain::<Kind0>(key).add().await.unwrap();
+        for value in 0..2 {
+            node.grain::<Gauge>(key).set(value).await.unwrap();
+        }
+        await_review(node, key).await;
+        await_review(node, key + 100).await;
+        document.stop();
+        document.review().idempotency_key("review").await.unwrap();
+    };
+    join_all((first_key..first_key + 4).map(use_grains)).await;
+    use_grains(first_key + 4).await;
+    eventually("the events", async || meter.count("seen").await == seen + 5).await;
+}
+
+fn fill(first: u64, rows: u64) -> String {
+    let numbers = format!("generate_series({first}, {first} + {rows} - 1) n");
+    format!(
+        "INSERT INTO akt_entities (kind, key) SELECT 'Document', 'f' || int8send(n) FROM {numbers};
+        INSERT INTO akt_records (kind, key, name, due, wake, data)
+        SELECT 'Document', 'f' || int8send(n), 'r', 1e15, 1e15, '' FROM {numbers};
+        INSERT INTO akt_events SELECT (ARRAY['Document', 'Gauge'])[n % 2 + 1], 'f' || int8send(n), 1, n % 64, n, 0, '' FROM {numbers};"
+    )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn no_plan_depends_on_the_statistics() {
+    const ROWS: u64 = 100_000;
+    /// The index of any table has more pages than this.
+    const MOST_BUFFERS: f64 = 300.0;
+    const TABLES: [&str; 3] = ["akt_entities", "akt_records", "akt_events"];
+
+    for analyzed_rows in [None, Some(0), Some(3), Some(1000), Some(ROWS)] {
+        let meter = Meter::new("plans").await;
+        meter.run("CREATE TABLE seen (id TEXT)").await;
+        drop(
+            akt::persistence::PostgresStore::connect(&meter.url)
+                .await
+                .unwrap(),
+        );
+        for table in TABLES {
+            let manual = format!("ALTER TABLE {table} SET (autovacuum_enabled = off)");
+            meter.run(&manual).await;
+        }
+        if let Some(rows) = analyzed_rows {
+            meter.run(&fill(1, rows)).await;
+            meter
+                .run(&format!("VACUUM ANALYZE {}", TABLES.join(", ")))
+                .await;
+        }
+
+        // The connections keep the plans that they make now.
+        let node = builder(format!("{}?pool_idle_timeout=0", meter.url));
+        let node = node.grain::<Document>().grain::<Kind0>().grain::<Gauge>();
+        let node = node.projection(projection::<Kind0>("seen")).start().await;
+        let node = node.unwrap();
+        exercise(&meter, &node, 0).await;
+        meter.run(&fill(2 * ROWS, ROWS)).await;
+        meter.reset().await;
+        exercise(&meter, &node, 10).await;
+
+        let sql = format!(
+            "SELECT (shared_blks_hit + shared_blks_read)::float8 / calls, query FROM pg_stat_statements
+            WHERE {OWN} ORDER BY 1 DESC LIMIT 1"
+        );
+        let worst = meter.client.query_one(&sql, &[]).await.unwrap();
+        let buffers: f64 = worst.get(0);
+        let query: &str = worst.get(1);
+        println!("{analyzed_rows:?} rows analyzed: at most {buffers:.0} buffers");
+        assert!(buffers <= MOST_BUFFERS, "{query}");
+
+        // An activation of a stored grain reads a few pages of two indexes.
+        let document = node.grain::<Document>(0);
+        document.stop();
+        meter.reset().await;
+        document.reviews().await.unwrap();
+        let sql = format!(
+            "SELECT sum(shared_blks_hit + shared_blks_read)::float8 FROM pg_stat_statements WHERE {OWN}
+            AND (query LIKE '%raised%' OR query LIKE '%w.epoch%' OR query LIKE '%due IS NULL%')"
+        );
+        let load: f64 = meter.client.query_one(&sql, &[]).await.unwrap().get(0);
+        println!("an activation: {load} buffers");
+        assert!(load <= 30.0);
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn unchanged_state_is_not_logged_again_and_a_changed_byte_is() {
+    const WRITES: u32 = 200;
+    let meter = Meter::new("unchanged_state").await;
+    let start = || builder(&*meter.url).grain::<Document>().start();
+    let node = start().await.unwrap();
+    let mut random = akt_tests::support::Seeded::from(1);
+    let mut content: Vec<u8> = (0..200_000).map(|_| random.below(256) as u8).collect();
+    let document = node.grain::<Document>(1);
+    document.save(content.clone()).await.unwrap();
+
+    meter.reset().await;
+    for _ in 0..WRITES / 2 {
+        document.save(content.clone()).await.unwrap();
+        document.review_in(secs(3600)).await.unwrap();
+    }
+    let cost = meter.cost_per(WRITES.into()).await;
+    println!("per write: {cost:.0?}");
+    assert!(cost.log_bytes <= 1000.0);
+
+    content[100_000] ^= 1;
+    document.save(content.clone()).await.unwrap();
+    node.shutdown().await;
+    let node = start().await.unwrap();
+    assert!(node.grain::<Document>(1).content().await.unwrap() == content);
+}
