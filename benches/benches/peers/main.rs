@@ -88,6 +88,10 @@ const WORKLOADS: [&str; 17] = [
     "stop",
 ];
 
+/// The workloads in which some frameworks must do more than others. ractor awaits each spawn, GoAkt also
+/// names it, and the asks of GoAkt and Pekko have a timeout. `akt-guarded` does all of that.
+const GUARDED: [&str; 4] = ["ask", "ask-actors", "ask-64", "spawn"];
+
 /// A framework linked into this binary.
 struct Native {
     name: &'static str,
@@ -127,8 +131,12 @@ const fn floor(
     }
 }
 
-const NATIVE: [Native; 11] = [
+const NATIVE: [Native; 12] = [
     peer("akt", akt::HOW, run::<Akt>),
+    Native {
+        package: "akt",
+        ..peer("akt-guarded", akt::HOW_GUARDED, run::<Akt<true>>)
+    },
     peer("kameo", kameo::HOW, run::<kameo::Kameo>),
     peer("ractor", ractor::HOW, run::<ractor::Ractor>),
     peer("actix", actix::HOW, run::<actix::Actix>),
@@ -172,6 +180,7 @@ fn entrants() -> Vec<Entrant> {
         workloads: WORKLOADS
             .iter()
             .filter(|&&workload| native.name != "queue" || workload == "tell-thread")
+            .filter(|&workload| native.name != "akt-guarded" || GUARDED.contains(workload))
             .map(|&workload| workload.to_owned())
             .collect(),
     });

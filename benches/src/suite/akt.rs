@@ -9,6 +9,9 @@
     reason = "handlers are `pub` by their meaning, and a bench stops at the first failure"
 )]
 
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
 use crate::suite::count::{Branch, STARTED, Tally};
 use akt::prelude::*;
 use tokio::runtime::Runtime;
@@ -17,8 +20,14 @@ use crate::suite::frame::{Framework, Work, relay, tokio_runtime};
 
 pub const HOW: &str = "system.spawn(..).start(); actor.hit(value).tell(), actor.sum().await";
 
+pub const HOW_GUARDED: &str =
+    "system.spawn(..).name(..).await; actor.sum().timeout(..).await, as GoAkt requires";
+
+const ASK_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// With `IS_GUARDED`, each counter is named and its start is awaited, and each ask has a timeout.
 #[derive(Clone)]
-pub struct Akt {
+pub struct Akt<const IS_GUARDED: bool = false> {
     pub runtime: &'static Runtime,
     pub system: ActorSystem,
 }
@@ -119,12 +128,13 @@ impl Akt {
     }
 }
 
-impl Framework for Akt {
+impl<const IS_GUARDED: bool> Framework for Akt<IS_GUARDED> {
     type Counter = CounterRef;
     type Node = NodeRef;
 
     fn start() -> Self {
-        Self::on(tokio_runtime())
+        let Akt { runtime, system } = Akt::on(tokio_runtime());
+        Self { runtime, system }
     }
 
     fn task(&self, _lane: usize, work: impl Future<Output = ()> + Send + 'static) {
@@ -132,8 +142,13 @@ impl Framework for Akt {
     }
 
     async fn counter(&self, tally: Tally) -> CounterRef {
-        let counter = self.system.spawn(Counter(tally)).start();
-        counter.expect("the system runs")
+        static NEXT_NAME: AtomicU64 = AtomicU64::new(0);
+        let spawn = self.system.spawn(Counter(tally));
+        if IS_GUARDED {
+            let name = NEXT_NAME.fetch_add(1, Ordering::Relaxed).to_string();
+            return spawn.name(name).await.expect("the actor starts");
+        }
+        spawn.start().expect("the system runs")
     }
 
     #[inline]
@@ -142,6 +157,10 @@ impl Framework for Akt {
     }
 
     async fn sum(of: &CounterRef) -> u64 {
+        if IS_GUARDED {
+            let sum = of.sum().timeout(ASK_TIMEOUT).await;
+            return sum.expect("the actor answers");
+        }
         of.sum().await.expect("the actor answers")
     }
 
