@@ -63,7 +63,7 @@ pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
 pub(crate) use named::FieldUsage;
 pub(crate) use named::SetArguments;
 pub(crate) use named::differences;
-#[cfg(feature = "persistence")]
+#[cfg(any(feature = "cluster", feature = "persistence"))]
 pub(crate) use named::inspect;
 #[cfg(feature = "persistence")]
 pub(crate) use named::is_well_formed;

@@ -30,7 +30,11 @@ mod default;
 pub(crate) mod differences;
 #[cfg(feature = "persistence")]
 mod dropped;
-#[cfg(feature = "persistence")]
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+#[cfg_attr(
+    not(feature = "persistence"),
+    allow(dead_code, reason = "a cluster only describes replies")
+)]
 pub(crate) mod inspect;
 #[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
 pub(crate) mod json;
