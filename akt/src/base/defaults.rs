@@ -48,6 +48,9 @@ pub(crate) struct Switches {
     /// The schedules and event subscriptions of a start hook end with the actor's instance.
     pub(crate) ends_setup_with_instance: bool,
 
+    /// The tasks of one key do not take all of their type's capacity.
+    pub(crate) reserves_task_capacity: bool,
+
     /// Sagas derive their idempotency keys with SHA-256.
     pub(crate) uses_sha256_saga_keys: bool,
 
@@ -92,6 +95,8 @@ impl Defaults {
             expires_keys: since_v2,
 
             ends_setup_with_instance: since_v2,
+
+            reserves_task_capacity: since_v2,
 
             uses_sha256_saga_keys: since_v2,
 

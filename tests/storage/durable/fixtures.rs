@@ -270,7 +270,7 @@ pub fn metric(node: &Node, name: &str) -> u64 {
         .sum()
 }
 
-pub fn secs(seconds: u64) -> Duration {
+pub const fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 

@@ -9,12 +9,13 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use parking_lot::Mutex;
-use tokio::sync::{MutexGuard, Notify, OwnedSemaphorePermit, watch};
+use tokio::sync::{MutexGuard, Notify, watch};
 
 use super::kind::Kind;
 use super::protocol::{Entry, Stage};
 use super::runner::Runner;
 use super::silence::Liveness;
+use super::slots::Slot;
 use super::stalled::{PatientClaim, Recovery, Role};
 use super::{Outcome, Unfinished};
 use crate::actor::meter::Measure;
@@ -70,7 +71,7 @@ pub(super) struct Attempt {
 /// How an attempt has come to this node.
 pub(super) enum Launch {
     /// It has capacity, and must be claimed.
-    Queued(OwnedSemaphorePermit),
+    Queued(Slot),
     /// It was claimed by the commit that started its task, and needs capacity.
     Claimed {
         /// `None` if a handler may have canceled it since.
@@ -92,13 +93,13 @@ pub(super) enum Requeue {
 /// An attempt's share of the limits. It must be dropped after the task's future.
 struct Capacity<'a> {
     attempt: &'a Attempt,
-    permit: Option<OwnedSemaphorePermit>,
+    slot: Option<Slot>,
 }
 
 impl Drop for Capacity<'_> {
     fn drop(&mut self) {
         // Released first, because the scheduler starts the next attempt as soon as it is told.
-        self.permit = None;
+        self.slot = None;
         self.attempt.stage.send_modify(|stage| {
             *stage = if *stage == Stage::Starting {
                 Stage::Skipped
@@ -153,7 +154,7 @@ impl Attempt {
     /// Completes when the attempt's outcome is committed or no longer matters.
     pub(super) async fn run(self: &Arc<Self>, launch: Launch) -> Option<Requeue> {
         let work = match launch {
-            Launch::Queued(permit) => self.run_queued(self.capacity(permit)).boxed(),
+            Launch::Queued(slot) => self.run_queued(self.capacity(slot)).boxed(),
             Launch::Claimed { task, claim } => {
                 self.run_claimed(task.map(|task| *task), claim).boxed()
             }
@@ -165,10 +166,10 @@ impl Attempt {
         }
     }
 
-    fn capacity(&self, permit: OwnedSemaphorePermit) -> Capacity<'_> {
+    fn capacity(&self, slot: Slot) -> Capacity<'_> {
         Capacity {
             attempt: self,
-            permit: Some(permit),
+            slot: Some(slot),
         }
     }
 
@@ -177,14 +178,13 @@ impl Attempt {
         mut task: Option<StoredTask>,
         claim: EarlyClaim,
     ) -> Option<Requeue> {
-        let mut permit = Arc::clone(&self.kind.running).try_acquire_owned().ok();
-        if permit.is_none() {
-            let acquire = Arc::clone(&self.kind.running).acquire_owned();
-            permit = time::within(TASK_EARLY_CLAIM_WAIT, acquire)
-                .await
-                .and_then(Result::ok);
+        let Kind { slots, spec, .. } = &*self.kind;
+        let mut slot = slots.try_take(self.entry.limit_key, spec.share);
+        if slot.is_none() {
+            let take = slots.take(self.entry.limit_key);
+            slot = time::within(TASK_EARLY_CLAIM_WAIT, take).await.flatten();
         }
-        let Some(permit) = permit else {
+        let Some(slot) = slot else {
             self.commit(Action::Unclaim).await;
             return self
                 .read_with_retries()
@@ -194,7 +194,7 @@ impl Attempt {
         };
         drop(claim);
         task.take_if(|_| self.recheck.notified().now_or_never().is_some());
-        self.run_while_current(task, self.capacity(permit)).await;
+        self.run_while_current(task, self.capacity(slot)).await;
         None
     }
 

@@ -14,6 +14,7 @@ use super::attempt::Attempt;
 use super::limit::{LimitKey, Limits};
 use super::protocol::{Entry, Job, TermId};
 use super::queue::Queue;
+use super::slots::{Share, Slots};
 use super::stalled::{PatientClaims, StalledGrains};
 use crate::actor::ActorPath;
 use crate::base::limits::{TASK_EARLY_CLAIMS, TASK_QUEUE};
@@ -37,6 +38,7 @@ pub(super) struct Spec {
     pub(super) aliases: &'static [&'static str],
     pub(super) grace_period: Duration,
     pub(super) node_limit: usize,
+    pub(super) share: Share,
     pub(super) limits: Limits,
     pub(super) limit_key: fn(&[u8]) -> Option<String>,
     pub(super) run: fn(Arc<Attempt>, StoredTask) -> BoxFuture<'static, Outcome>,
@@ -72,8 +74,7 @@ impl Spec {
 /// A task type's state on this node.
 pub(super) struct Kind {
     pub(super) spec: Spec,
-    /// Enforces `Task::LIMIT`.
-    pub(super) running: Arc<Semaphore>,
+    pub(super) slots: Arc<Slots>,
     pub(super) early_claims: Arc<Semaphore>,
     /// The term whose attempts this node starts.
     pub(super) term: Mutex<Option<TermId>>,
@@ -92,7 +93,7 @@ pub(super) struct Kind {
 impl Kind {
     pub(super) fn new(spec: Spec, rescan: Arc<Notify>) -> Self {
         Self {
-            running: Arc::new(Semaphore::new(spec.node_limit)),
+            slots: Slots::new(spec.node_limit, spec.share),
             early_claims: Arc::new(Semaphore::new(TASK_EARLY_CLAIMS)),
             term: Mutex::default(),
             queue: Mutex::new(Queue::new(spec.limits, TASK_QUEUE)),

@@ -23,6 +23,7 @@ mod runner;
 mod scan;
 mod scheduler;
 mod silence;
+mod slots;
 mod stalled;
 mod start_log;
 mod suspects;
@@ -35,7 +36,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use tokio::sync::Semaphore;
 
 use self::attempt::Attempt;
 use self::kind::Spec;
@@ -47,6 +47,7 @@ pub(super) use self::registry::{drain, is_reserved, markers};
 pub(super) use self::runner::Runner;
 #[cfg(feature = "admin")]
 pub(crate) use self::silence::silent_tasks;
+use self::slots::Share;
 use super::service::Service;
 use super::spec::kind_of;
 use super::vtable::KindVTable;
@@ -110,6 +111,9 @@ pub trait Task: Wire {
     const ALIASES: &'static [&'static str] = &[];
 
     /// How many of these tasks one node runs at once. The others wait. Defaults to 64.
+    ///
+    /// Under [`Defaults::V2`](crate::Defaults::V2), the tasks with one [`limit_key`](Self::limit_key) leave
+    /// an eighth of the capacity to other keys, unless [`KEY_LIMIT`](Self::KEY_LIMIT) says how many may run.
     const LIMIT: usize = TASK_LIMIT;
 
     /// Limits all tasks of this type in the cluster. By default, only [`LIMIT`](Self::LIMIT) does.
@@ -407,6 +411,14 @@ fn not_registered(name: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Config, detail)
 }
 
+fn share_of<T: Task>(system: &ActorSystem) -> Share {
+    if system.switches().reserves_task_capacity && T::KEY_LIMIT.running.is_none() {
+        Share::Most
+    } else {
+        Share::All
+    }
+}
+
 impl GrainsBuilder {
     /// Runs tasks of this type on this node. Every host of their owner must register them.
     pub fn register_task<T: Task>(mut self) -> Self {
@@ -432,7 +444,8 @@ impl GrainsBuilder {
             timeout: T::TIMEOUT,
             aliases: T::ALIASES,
             grace_period: T::GRACE_PERIOD,
-            node_limit: T::LIMIT.min(Semaphore::MAX_PERMITS),
+            node_limit: T::LIMIT,
+            share: share_of::<T>(self.system()),
             limits: Limits {
                 total: T::CLUSTER_LIMIT,
                 per_key: T::KEY_LIMIT,

@@ -16,6 +16,7 @@ use super::protocol::{
     ask_member,
 };
 use super::registry::{Registry, Spawned, attempts_at};
+use super::slots::Share;
 use super::{scan, scheduler};
 use crate::base::limits::{TASK_COMMIT_TIMEOUT, TASK_SCANNED_CHECK_INTERVAL, TASK_WATCH_TIME};
 use crate::base::panic::discard;
@@ -136,7 +137,7 @@ impl Runner {
     pub(super) fn claim_early(&self, kind: &Kind) -> Option<EarlyClaim> {
         let must_wait = kind.spec.limits.is_any_set()
             || self.is_stopping()
-            || kind.running.available_permits() == 0
+            || !kind.slots.is_any_free()
             || !kind.queue.lock().is_empty();
         if must_wait {
             return None;
@@ -343,15 +344,18 @@ impl Runner {
                 term: Some(term), ..
             } if *current != Some(term) => Reply::Superseded,
             Command::List(_) => Reply::Attempts(self.list(kind)),
-            Command::Start { entry, .. } => match Arc::clone(&kind.running).try_acquire_owned() {
-                Ok(permit) if !self.is_stopping() => {
-                    match self.spawn(kind, entry, Launch::Queued(permit)) {
-                        Some(stage) => return next_stage(stage, Stage::Starting),
-                        None => Reply::Stage(Stage::Skipped),
+            // The scheduler has checked the key's share. A refusal would pause this host for all keys.
+            Command::Start { entry, .. } => {
+                match kind.slots.try_take(entry.limit_key, Share::All) {
+                    Some(slot) if !self.is_stopping() => {
+                        match self.spawn(kind, entry, Launch::Queued(slot)) {
+                            Some(stage) => return next_stage(stage, Stage::Starting),
+                            None => Reply::Stage(Stage::Skipped),
+                        }
                     }
+                    _ => Reply::Refused,
                 }
-                _ => Reply::Refused,
-            },
+            }
             Command::Watch { job, seen } => match self.registry.jobs.lock().get(&job) {
                 Some(spawned) => return next_stage(spawned.attempt.stage.subscribe(), seen),
                 None => Reply::Stage(Stage::Ended),

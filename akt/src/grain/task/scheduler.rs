@@ -18,11 +18,13 @@ use std::time::{Duration, UNIX_EPOCH};
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
+use parking_lot::MutexGuard;
 
 use super::attempt::Launch;
 use super::kind::Kind;
 use super::limit::LimitKey;
 use super::protocol::{Command, Entry, Job, NoReply, Reply, Stage, TermId};
+use super::queue::Queue;
 use super::runner::Runner;
 use super::start_log::{Start, StartLog, Unsettled};
 use crate::actor::StoreError;
@@ -34,6 +36,7 @@ use crate::base::time::{self, Instant};
 use crate::persistence::data::dropped::Activations;
 use crate::persistence::journal::{Journal, unavailable};
 use crate::persistence::task::StoredTask;
+use crate::system::Recurring;
 
 /// The pause after a term or a request has failed.
 const RETRY: Duration = Duration::from_secs(1);
@@ -263,28 +266,39 @@ impl<'a> Term<'a> {
 
     /// Returns `None` if no task can start.
     fn start_next(&mut self, now: Duration) -> Option<()> {
+        let Kind { slots, spec, .. } = &**self.kind;
         let mut queue = self.kind.queue.lock();
-        if !queue.can_pop() {
-            return None;
-        }
+        // It has the fewest attempts that the queue counts, so no other key can be further below its share.
+        let next = queue.peek()?.limit_key;
         if self.id.is_none() && !self.runner.is_stopping() {
-            if let Ok(permit) = Arc::clone(&self.kind.running).try_acquire_owned() {
-                let entry = queue.pop()?;
+            // While a slot is free, this skips only the few keys that hold many.
+            let slot = queue
+                .ready_keys()
+                .take_while(|_| slots.is_any_free())
+                .find_map(|key| slots.try_take(key, spec.share));
+            if let Some(slot) = slot {
+                let entry = queue.pop(slot.key())?;
                 drop(queue);
-                self.runner.spawn(self.kind, entry, Launch::Queued(permit));
+                self.runner.spawn(self.kind, entry, Launch::Queued(slot));
                 return Some(());
             }
             if queue.len() <= TASK_LOCAL_QUEUE {
+                if slots.is_any_free() {
+                    self.log_reserve(queue);
+                }
                 return None;
             }
         }
-        let is_free =
-            |host: &Host| host.paused_until <= now && host.running < self.kind.spec.node_limit;
+        let is_free = |host: &Host| host.paused_until <= now && host.running < spec.node_limit;
         let free = self.hosts.iter().filter(|(_, host)| is_free(host));
         let (node, _) = free.min_by_key(|(_, host)| host.running)?;
+        if !queue.has_room_for(next, spec.share, self.free_slots()) {
+            self.log_reserve(queue);
+            return None;
+        }
         let attempt = Tracked {
             node: *node,
-            entry: queue.pop()?,
+            entry: queue.pop(next)?,
             stage: Stage::Starting,
             is_unconfirmed: false,
         };
@@ -296,6 +310,36 @@ impl<'a> Term<'a> {
         };
         self.send(attempt, command);
         Some(())
+    }
+
+    /// Returns how many slots of the hosts this scheduler has not filled.
+    fn free_slots(&self) -> usize {
+        let free = |host: &Host| self.kind.spec.node_limit.saturating_sub(host.running);
+        self.hosts.values().map(free).fold(0, usize::saturating_add)
+    }
+
+    /// Logs that the next task waits although there is capacity.
+    fn log_reserve(&self, queue: MutexGuard<'_, Queue>) {
+        let spec = &self.kind.spec;
+        let problem = Recurring {
+            topic: "task reserve",
+            subject: spec.policy.name,
+            lines_per_minute: 1,
+        };
+        if let Some(next) = queue.peek()
+            && self.runner.system().line_for(problem).is_some()
+        {
+            let owner_key = next.job.location.owner_key.clone();
+            let waiting = queue.len();
+            // Formatting a key runs user code.
+            drop(queue);
+            tracing::info!(
+                entity = ?(spec.owner_path)(&owner_key),
+                task = spec.policy.name,
+                waiting,
+                "tasks wait because their key has its share of the capacity, and the rest is kept for other keys"
+            );
+        }
     }
 
     fn watch(&self, attempt: Tracked) {

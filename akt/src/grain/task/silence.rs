@@ -59,8 +59,13 @@ impl Attempt {
             return;
         };
         let waiting = self.kind.queue.lock().len();
-        let is_full = self.kind.running.available_permits() == 0
-            || self.kind.queue.lock().is_at_running_limit();
+        let key = self.entry.limit_key;
+        let is_full = !self.kind.slots.has_room_for(key)
+            || !self
+                .kind
+                .queue
+                .lock()
+                .has_room_for(key, self.kind.spec.share, usize::MAX);
         let is_unusual = age > *self.kind.longest_attempt.lock() * 2;
         let is_in_the_way = waiting > 0 && is_full && is_unusual;
         if !is_in_the_way && self.liveness.is_logged.load(Ordering::Relaxed) {
@@ -88,7 +93,7 @@ impl Attempt {
                 seconds,
                 waiting,
                 "a task has reported no progress for a long time, and others wait for its capacity; set \
-                 `Task::TIMEOUT` if it can hang, and `Task::KEY_LIMIT` to keep capacity for other grains"
+                 `Task::TIMEOUT` if it can hang"
             );
         } else {
             tracing::info!(

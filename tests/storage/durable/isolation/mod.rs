@@ -3,4 +3,5 @@
 mod app;
 mod diagnosis;
 mod processes;
+mod reserve;
 mod table;

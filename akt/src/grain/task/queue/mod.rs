@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use super::limit::{LimitKey, Limits, TaskLimit};
 use super::protocol::{Entry, Location};
+use super::slots::Share;
 use crate::base::identity::Identity;
 
 /// After an overflow, a scan is needed once the tasks have shrunk by this factor.
@@ -207,19 +208,34 @@ impl Queue {
     }
 
     /// Returns `true` if the limits allow some task to start.
-    pub(super) fn can_pop(&self) -> bool {
+    fn can_pop(&self) -> bool {
         !self.ready.is_empty() && self.total.is_below(self.limits.total)
     }
 
-    /// Returns `true` if as many attempts run as the cluster-wide limit allows.
-    pub(super) fn is_at_running_limit(&self) -> bool {
-        let limit = self.limits.total.running;
-        limit.is_some_and(|limit| self.total.running >= limit)
+    /// Returns `true` if `key` is within its share of the cluster-wide limit, and of the hosts' `free` slots.
+    pub(super) fn has_room_for(&self, key: LimitKey, share: Share, mut free: usize) -> bool {
+        if let Some(limit) = self.limits.total.running {
+            free = free.min(limit.saturating_sub(self.total.running));
+        }
+        let running = self.keys.get(&key).map_or(0, |key| key.usage.running);
+        share.allows(running, free)
     }
 
-    /// Removes the next task. It counts toward the limits only after [`hold`](Self::hold).
-    pub(super) fn pop(&mut self) -> Option<Entry> {
-        let key = self.ready.first().filter(|_| self.can_pop())?.key;
+    /// Returns the keys that have a task which their own limits allow to start, in the order of their turns.
+    pub(super) fn ready_keys(&self) -> impl Iterator<Item = LimitKey> {
+        self.ready.iter().map(|rank| rank.key)
+    }
+
+    /// Returns the task that is next, if any is allowed to start.
+    pub(super) fn peek(&self) -> Option<&Entry> {
+        let key = self.ready_keys().next().filter(|_| self.can_pop())?;
+        let oldest = self.positions_of(key).next()?;
+        self.waiting.get(&oldest).map(Box::as_ref)
+    }
+
+    /// Removes the oldest task of a key that is ready. It counts toward the limits only after
+    /// [`hold`](Self::hold).
+    pub(super) fn pop(&mut self, key: LimitKey) -> Option<Entry> {
         let oldest = self.positions_of(key).next()?;
         self.counter += 1;
         let turn = self.last_turn();

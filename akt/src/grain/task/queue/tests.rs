@@ -19,6 +19,10 @@ fn entry(number: usize, key: u8) -> Entry {
     }
 }
 
+fn pop(queue: &mut Queue) -> Option<Entry> {
+    queue.pop(queue.peek()?.limit_key)
+}
+
 proptest! {
     #[test]
     fn every_task_starts_once_within_the_limits(
@@ -38,7 +42,7 @@ proptest! {
                 prop_assert!(queue.len() <= CAPACITY);
             }
             queue.expire(now);
-            while let Some(entry) = queue.pop() {
+            while let Some(entry) = pop(&mut queue) {
                 let key = entry.limit_key;
                 prop_assert_eq!(store.extract_if(.., |stored| stored.job == entry.job).count(), 1);
                 queue.hold(key);
@@ -66,7 +70,7 @@ fn full_queue_keeps_the_oldest_tasks_and_admits_a_new_key() {
         queue.push(entry(number, 0));
     }
     queue.push(entry(100, 1));
-    let order: Vec<_> = std::iter::from_fn(|| queue.pop())
+    let order: Vec<_> = std::iter::from_fn(|| pop(&mut queue))
         .map(|entry| entry.since)
         .collect();
     assert_eq!(order, [0, 100, 1, 2, 3, 4, 5, 6]);
@@ -78,7 +82,7 @@ fn keys_with_one_task_each_keep_the_order_of_their_tasks() {
     for number in (0..100_u16).map(|number| number * 37 % 100) {
         queue.push(entry(number.into(), u8::try_from(number).unwrap()));
     }
-    let order: Vec<_> = std::iter::from_fn(|| queue.pop())
+    let order: Vec<_> = std::iter::from_fn(|| pop(&mut queue))
         .map(|entry| entry.since)
         .collect();
     assert_eq!(order, [0, 1, 2, 3, 4, 5, 6, 7]);
