@@ -18,6 +18,7 @@ mod schema;
 mod store_clock;
 mod stored;
 pub(crate) mod upgrade;
+mod wakeups;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

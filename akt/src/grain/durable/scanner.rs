@@ -18,10 +18,11 @@ use std::time::Duration;
 use futures_util::future::{join, select};
 use tokio::sync::{Notify, mpsc};
 
+use super::wakeups::Wakeups;
 use super::{DurableService, now, wake};
 use crate::actor::StoreError;
 use crate::base::join::join_all;
-use crate::base::limits::{REMINDER_POLL_INTERVAL, REMINDER_RETRY, STORE_PAGE};
+use crate::base::limits::{REMINDER_POLL_INTERVAL, STORE_PAGE};
 use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::format::OnDone;
@@ -90,12 +91,13 @@ async fn keep_scanning(
 ) {
     let cluster = &service.coordinator().cluster;
     let mut timer = PollTimer::default();
+    let mut wakeups = Wakeups::new(time::now());
     while durable.verified().await.is_ok() {
         let earliest = next_scan.time.swap(NEVER, Ordering::AcqRel);
         let mut is_complete = false;
         // A withdrawn node's claim would hide a record from an owner that it cannot wake.
         if !cluster.snapshot().exclusion.is_withdrawn {
-            match scan(service, journal, kind, earliest).await {
+            match scan(service, journal, kind, earliest, &mut wakeups).await {
                 Ok(next) => {
                     next_scan.time.fetch_min(next, Ordering::AcqRel);
                     is_complete = true;
@@ -178,10 +180,12 @@ async fn scan(
     journal: &Journal,
     kind: &str,
     earliest: u64,
+    wakeups: &mut Wakeups,
 ) -> Result<u64, StoreError> {
     let store = &journal.connect().await?.store;
     let now = now(service);
-    let claim = bounded(store.claim(kind, now, now + millis(REMINDER_RETRY), STORE_PAGE));
+    let hidden_until = now + millis(wakeups.begin_page(time::now()));
+    let claim = bounded(store.claim(kind, now, hidden_until, STORE_PAGE));
     let is_polled = !journal.poll_slack().is_zero();
     let mut claimed = if is_polled {
         polling::within_wake_times(earliest.min(now)..=now + millis(LOOKAHEAD), claim).await?
@@ -189,21 +193,24 @@ async fn scan(
         claim.await?
     };
 
-    let has_backlog = claimed.keys.len() >= STORE_PAGE;
-    claimed.keys.sort();
-    claimed.keys.dedup();
+    if claimed.keys.len() < STORE_PAGE {
+        claimed.keys.sort();
+        claimed.keys.dedup();
+        for key in claimed.keys {
+            // An ask, as in a backlog, so that the wakeup is admitted and routed in the same way.
+            wake(service, kind, &key, Some(Box::new(OnDone(|| ()))));
+        }
+        return Ok(claimed.next.unwrap_or(NEVER));
+    }
+
     let (waking, mut woken) = mpsc::channel::<()>(1);
-    for key in claimed.keys {
+    for (key, unanswered) in wakeups.add_full_page(claimed.keys) {
         let waking = waking.clone();
-        wake(
-            service,
-            kind,
-            &key,
-            Some(Box::new(OnDone(move || drop(waking)))),
-        );
+        let done = OnDone(move || drop((unanswered, waking)));
+        wake(service, kind, &key, Some(Box::new(done)));
     }
     drop(waking);
-    if has_backlog {
+    if wakeups.must_wait() {
         // Works off a backlog at the rate at which grains can be activated.
         time::within(REMINDER_POLL_INTERVAL, woken.recv()).await;
     }

@@ -127,6 +127,7 @@ impl Runner {
                 && self.may_handle(slice)
                 && position(&self.record.offsets, slice) == handled.range.after;
             if is_valid {
+                self.note_slow_page(&handled);
                 valid.push(handled);
             } else {
                 outdated.push(handled);

@@ -14,6 +14,7 @@ mod commit;
 mod deferred;
 mod detached;
 mod idle;
+mod lag;
 mod lost;
 mod ownership;
 mod retry;
@@ -26,6 +27,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use self::detached::Detached;
+use self::lag::Lag;
 use self::retry::Retry;
 use super::build::{Build, store_id};
 use super::handler::Definition;
@@ -78,6 +80,7 @@ pub(super) struct Runner {
     unconfirmed: Vec<Event>,
     prefetched: Vec<Page>,
     detached: Detached,
+    lag: Lag,
     batch_size: usize,
     batches: usize,
     progress: Arc<Mutex<Progress>>,
@@ -110,6 +113,7 @@ impl Runner {
             unconfirmed: Vec::new(),
             prefetched: Vec::new(),
             detached: Detached::default(),
+            lag: Lag::default(),
             batch_size: PROJECTION_BATCH,
             batches: 0,
             progress,

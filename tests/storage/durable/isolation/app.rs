@@ -21,6 +21,9 @@ pub const BAD: u64 = 0;
 /// The tenants of a bulk job have this key or a larger one, and get into the same trouble.
 pub const BULK: u64 = 1_000_000;
 
+/// The time that each item of a flood takes.
+const FLOOD_COST: Duration = Duration::from_millis(50);
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Trouble {
     Slow,
@@ -96,7 +99,7 @@ impl World {
                 Trouble::Slow => pass(2).await,
                 Trouble::Stuck => drop(self.trouble.subscribe().wait_for(Option::is_none).await),
                 Trouble::Failing => return Err("planned"),
-                Trouble::Flooded => {}
+                Trouble::Flooded => tokio::time::sleep(FLOOD_COST).await,
             }
         }
         self.completions

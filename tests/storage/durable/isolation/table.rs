@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use akt::Defaults;
 use akt_tests::support::Warnings;
 use futures_util::StreamExt;
 use tokio::time::{Instant, timeout};
@@ -15,6 +16,9 @@ const TOLERANCE: Duration = Duration::from_millis(900);
 
 /// The most lines that two minutes of one trouble may log. Each type of line has a limit of its own.
 const LOG_LINES: usize = 250;
+
+/// The log must explain a wait of this length.
+const LONG_WAIT: Duration = Duration::from_secs(30);
 
 /// The time that the store takes for each load or write, where it is the bottleneck.
 const COST: Duration = Duration::from_micros(100);
@@ -50,7 +54,7 @@ impl Queue {
             builder(Throttled::new(store, COST))
         } else {
             store.inject(Fault::SlowCommits(Duration::from_millis(10)));
-            builder(store)
+            builder(store).defaults(Defaults::V2)
         };
         let node = match self {
             Self::Projections => node.projection(World::webhooks()),
@@ -65,6 +69,8 @@ impl Queue {
             (Self::Admission, Trouble::Flooded) => 20_000,
             (Self::Sagas | Self::Tasks, Trouble::Flooded) => 1000,
             (_, Trouble::Flooded) => 3000,
+            // More than the type's `LIMIT`.
+            (Self::Tasks, _) => 400,
             _ => 50,
         }
     }
@@ -138,14 +144,19 @@ impl Queue {
         world.completed(self.place(), key, 1).await;
     }
 
-    /// Returns what the log must say about a trouble that makes callers fail or wait.
-    fn expected_in_log(self, trouble: Trouble) -> &'static [&'static str] {
-        match (self, trouble) {
-            (_, Trouble::Flooded) => &[],
-            // Each of these ends within seconds, or has nobody waiting for it.
-            (Self::Admission | Self::Activation | Self::Tasks, Trouble::Slow)
-            | (Self::Projections | Self::Publishers, Trouble::Slow)
-            | (Self::Tasks, Trouble::Stuck) => &[],
+    /// Returns what a line of the log must say, or `None` if the bad tenant's work does not wait for long.
+    fn expected_in_log(self, trouble: Trouble) -> Option<&'static [&'static str]> {
+        Some(match (self, trouble) {
+            // Each of these grains is delayed only once.
+            (Self::Admission, Trouble::Slow | Trouble::Flooded)
+            | (Self::Activation, Trouble::Slow) => return None,
+            (Self::Tasks, Trouble::Slow | Trouble::Stuck | Trouble::Flooded) => {
+                &["Tenant/0", "Export", "its share of the capacity"]
+            }
+            (Self::Projections | Self::Publishers, Trouble::Slow | Trouble::Flooded) => {
+                &["Tenant \"0\"", "far behind"]
+            }
+            (_, Trouble::Flooded) => &["Tenant/0", "handler=\"work\"", "far behind"],
             (Self::Admission, Trouble::Stuck) => &["Tenant/10000", "handler=\"work\""],
             (Self::Admission, Trouble::Failing) => &["Tenant/10000", "planned"],
             (Self::Activation, Trouble::Stuck) => &["Tenant/0", "on(start)"],
@@ -157,12 +168,23 @@ impl Queue {
             }
             (_, Trouble::Failing) => &["Tenant/0", "planned"],
             (_, Trouble::Stuck | Trouble::Slow) => &["Tenant/0", "handler=\"work\""],
+        })
+    }
+
+    /// Returns how many items of the bad tenant, or of the bulk job, have completed.
+    fn completed_items(self, world: &World) -> usize {
+        match self {
+            Self::Admission => world.count(Place::Handler, BULK),
+            Self::Activation => world.count(Place::Handler, BAD),
+            _ => world.count(self.place(), BAD),
         }
     }
 }
 
 struct Observed {
     slowest_bystander: Duration,
+    /// How much of the load had completed after [`LONG_WAIT`].
+    completed_items: usize,
     log: String,
 }
 
@@ -170,11 +192,21 @@ async fn observe(queue: Queue, trouble: Option<Trouble>) -> Observed {
     let world = World::default();
     let node = queue.start(&world).await;
     pass(1).await;
-    let warnings = Warnings::capture();
+    let warnings = Warnings::capture_from(tracing::Level::INFO);
     if let Some(trouble) = trouble {
-        world.trouble.send_replace(Some((queue.place(), trouble)));
+        let place = match (queue, trouble) {
+            // A grain starts only once, so its flood is in its mailbox.
+            (Queue::Activation, Trouble::Flooded) => Place::Handler,
+            _ => queue.place(),
+        };
+        world.trouble.send_replace(Some((place, trouble)));
         queue.load(&node, queue.items(trouble)).await;
     }
+    let observed = world.clone();
+    let completed_items = tokio::spawn(async move {
+        pass(LONG_WAIT.as_secs()).await;
+        queue.completed_items(&observed)
+    });
 
     // The first bystanders meet the start of the trouble, and the others its retries.
     let mut slowest_bystander = Duration::ZERO;
@@ -192,6 +224,7 @@ async fn observe(queue: Queue, trouble: Option<Trouble>) -> Observed {
     node.shutdown().await;
     Observed {
         slowest_bystander,
+        completed_items: completed_items.await.unwrap(),
         log,
     }
 }
@@ -210,6 +243,7 @@ async fn check(queue: Queue) {
     ] {
         let Observed {
             slowest_bystander,
+            completed_items,
             log,
         } = observe(queue, Some(trouble)).await;
         let lines = log.lines().count();
@@ -220,9 +254,13 @@ async fn check(queue: Queue) {
         if slowest_bystander > healthy.slowest_bystander + TOLERANCE {
             faults.push(format!("{trouble:?} delays others"));
         }
-        let expected = queue.expected_in_log(trouble);
-        let says_all = |line: &str| expected.iter().all(|text| line.contains(text));
-        if (!expected.is_empty() && !log.lines().any(says_all)) || lines > LOG_LINES {
+        let is_diagnosed = match queue.expected_in_log(trouble) {
+            Some(texts) => log
+                .lines()
+                .any(|line| texts.iter().all(|text| line.contains(text))),
+            None => completed_items == queue.items(trouble) && log.is_empty(),
+        };
+        if !is_diagnosed || lines > LOG_LINES {
             faults.push(format!("{trouble:?} logs:\n{log}"));
         }
     }
@@ -388,4 +426,23 @@ async fn leaving_node_waits_for_a_slice_that_is_slower_than_a_shutdown_allows() 
     };
     let _ = tokio::join!(node.cluster().leave(), recover);
     assert_eq!(world.count(Place::Projection, BAD), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn reminder_passes_a_backlog_of_many_pages() {
+    const BACKLOG: usize = 20_000;
+    for trouble in [Trouble::Flooded, Trouble::Stuck] {
+        let world = World::default();
+        let node = Queue::Reminders.start(&world).await;
+        world.trouble.send_replace(Some((Place::Handler, trouble)));
+        Queue::Reminders.load(&node, BACKLOG).await;
+        for key in bystanders().take(40) {
+            let began = Instant::now();
+            Queue::Reminders.serve(&node, key).await;
+            assert!(began.elapsed() < secs(1), "{:?}", began.elapsed());
+            pass(1).await;
+        }
+        world.trouble.send_replace(None);
+        world.completed(Place::Handler, BAD, BACKLOG).await;
+    }
 }

@@ -11,6 +11,7 @@ use super::tasks::{check_task, result_exhausted};
 use crate::actor::durable::StepNumber;
 use crate::actor::reply::Handover;
 use crate::actor::{AskFault, InboundCall, ReplySink};
+use crate::base::limits::STORE_PAGE;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
@@ -23,6 +24,10 @@ use crate::persistence::store::Record;
 use crate::persistence::stored_call::{CallFailure, ReplyTo, Requester, Response, StoredCall};
 use crate::wire::differences::observe;
 use crate::wire::{AlignedBuffer, EncodeError, MethodId};
+
+/// A grain is far behind if a stored call has waited for this long, and [`BACKLOG`] more follow it.
+const FAR_BEHIND: Duration = Duration::from_secs(30);
+const BACKLOG: usize = STORE_PAGE / 4;
 
 /// Handles a wakeup from a node whose clock showed `theirs`. Only this node's clock decides what is
 /// due, so if that is a little behind, the entity reads again once it has caught up.
@@ -90,6 +95,7 @@ fn open_due(
     if call.method == crate::persistence::task::METHOD {
         return check_task(entity, record, &call).map(Some);
     }
+    warn_if_far_behind(entity, record, &call);
     if call.result_of.is_some() {
         entity.core().forget_task(&record.name);
     }
@@ -123,6 +129,29 @@ fn open_due(
         // A sender that has got a response decides itself whether to retry.
         (None, ReplyTo::Requester(_)) => Ok(next),
         (None, _) => Err("no handler accepts the call".to_owned()),
+    }
+}
+
+/// The mailbox holds only a page of the stored calls, so its length does not show how long they wait.
+fn warn_if_far_behind(entity: &Entity, record: &Record, call: &StoredCall) {
+    // A few late calls are normal after downtime.
+    if entity.core().waiting_records() < BACKLOG {
+        return;
+    }
+    let due = if record.is_immediate() {
+        call.sent
+    } else {
+        record.due
+    };
+    let Some(due) = due else { return };
+    let waited = Duration::from_millis(entity.now().saturating_sub(due));
+    if waited >= FAR_BEHIND && entity.line_for_failure("late stored call").is_some() {
+        tracing::warn!(
+            entity = ?entity.path(),
+            handler = entity.method_name(call.method).as_str(),
+            seconds = waited.as_secs(),
+            "a grain is far behind with its reminders and durable sends"
+        );
     }
 }
 

@@ -282,6 +282,11 @@ impl Core {
         }
     }
 
+    /// Returns how many of the records that were read are still in the mailbox.
+    pub(crate) fn waiting_records(&self) -> usize {
+        self.inbox.waiting.len()
+    }
+
     pub(crate) fn has_due_records(&self) -> bool {
         !self.inbox.is_idle()
     }
