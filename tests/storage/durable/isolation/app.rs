@@ -1,6 +1,7 @@
 //! An application in which some tenants misbehave wherever their code runs.
 
 use std::collections::BTreeMap;
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use akt::projection::{BrokerMessage, Feed, Payload, Projection, PublishError, Pu
 use akt::saga::{Saga, SagaCtx};
 use akt::wire::KeyBytes;
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use crate::durable::fixtures::*;
 
@@ -99,7 +101,7 @@ impl World {
                 Trouble::Slow => pass(2).await,
                 Trouble::Stuck => drop(self.trouble.subscribe().wait_for(Option::is_none).await),
                 Trouble::Failing => return Err("planned"),
-                Trouble::Flooded => tokio::time::sleep(FLOOD_COST).await,
+                Trouble::Flooded => drop(timeout(FLOOD_COST, pending::<()>()).await),
             }
         }
         self.completions

@@ -134,8 +134,9 @@ fn open_due(
 
 /// The mailbox holds only a page of the stored calls, so its length does not show how long they wait.
 fn warn_if_far_behind(entity: &Entity, record: &Record, call: &StoredCall) {
-    // A few late calls are normal after downtime.
-    if entity.core().waiting_records() < BACKLOG {
+    // A few late calls are normal after downtime. Of a backlog, a sample is enough.
+    let waiting = entity.core().waiting_records();
+    if waiting == 0 || !waiting.is_multiple_of(BACKLOG) {
         return;
     }
     let due = if record.is_immediate() {
