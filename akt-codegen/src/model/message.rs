@@ -35,6 +35,8 @@ pub(crate) struct Message {
     /// `check = Percent::validate`
     pub(crate) check: Option<Path>,
     pub(crate) serde: Vec<SerdeOption>,
+    /// A derive above the attribute is not visible.
+    pub(crate) derives_default: bool,
     pub(crate) shape: Shape,
 }
 
@@ -104,6 +106,10 @@ pub(crate) struct Field {
     /// `#[rename_from = "old"]`
     pub(crate) earlier: Vec<LitStr>,
     pub(crate) default: Option<FieldDefault>,
+    /// The type is written as an `Option`, which needs no `#[default]`.
+    pub(crate) is_option: bool,
+    /// `#[message(codec = skip)]`
+    pub(crate) is_skipped: bool,
     /// `#[redact]`
     pub(crate) is_redacted: bool,
     /// Helper attributes that failed to parse.

@@ -41,7 +41,12 @@ const MESSAGE: Spec = Spec {
     foreign: &[],
 };
 /// The built-in codecs and their runtime types.
-const CODECS: [(&str, &str); 3] = [("json", "Json"), ("cbor", "Cbor"), ("protobuf", "Protobuf")];
+const CODECS: [(&str, &str); 4] = [
+    ("json", "Json"),
+    ("cbor", "Cbor"),
+    ("protobuf", "Protobuf"),
+    ("skip", "SkipCodec"),
+];
 
 pub(crate) fn message(
     args: TokenStream,
@@ -104,6 +109,7 @@ pub(super) fn with_options(
         codec,
         check,
         serde: super::serde::options(item, follows_serde),
+        derives_default: has(&listed(&head, "derive"), "Default"),
         ident: head.ident,
         generics: head.generics,
         shape,
@@ -392,11 +398,12 @@ fn fields(
         } else {
             Writer::Type
         };
+        let is_skipped = codec.as_ref().is_some_and(|path| path.is_ident("skip"));
         let codec = codec.map(|path| codec_type(&path, akt));
         // The codec hides the `Option` from the schema, which would otherwise supply `None`.
         let is_optional =
             (codec.is_some() && is_option(&field.ty)) || is_serde_option(&field.ty, &via);
-        let default = default.or(is_optional.then_some(FieldDefault::OfType));
+        let default = default.or((is_optional || is_skipped).then_some(FieldDefault::OfType));
         let ty = self_type::resolve(&field.ty, self_ty);
         let generics = &owner.generics;
         let scope = Scope {
@@ -422,6 +429,8 @@ fn fields(
             member,
             earlier,
             default,
+            is_option: is_option(&field.ty),
+            is_skipped,
             is_redacted,
             unread,
             described_ty,

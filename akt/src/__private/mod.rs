@@ -62,7 +62,7 @@ pub use crate::wire::{
     HashKey, Json, KeyError, KeyFields, KeyReader, KeyWriter, Leaf, Lends, Lent, MessageCodec,
     Method, MethodId, NamedError, NamedReader, NamedWriter, NotForeign, NotRead, NotSerde, NotTime,
     NotTravelling, Offered, Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter,
-    SerdeProbe, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire,
+    SerdeProbe, SkipCodec, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire,
     assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of, put_coded,
     resolve_coded, serialize_coded, stable_id, stored_part_of, take_coded, text,
 };

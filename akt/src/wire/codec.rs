@@ -58,9 +58,9 @@ pub enum Encoding {
     message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
     note = "add `#[message]` to the type; for a type of uuid, jiff, chrono or rust_decimal, enable akt's feature of that name",
-    note = "for another crate's type, write `#[message(via(Url = text))]` on the field or `#[handler(via(Url = text))]` on the handler; the ways are `text`, `serde`, `list`, `set` and `map`",
+    note = "for another crate's type, write `#[message(via(Url = text))]` on the field or `#[handler(via(Url = text))]` on the handler; the ways are `text`, `serde`, `list`, `set` and `map`, and `#[message(codec = skip)]` leaves a field out",
     note = "for another crate's error in a variant of your own, put `#[message(status = 500)]` or `503` on the variant",
-    note = "types such as `usize`, `Arc` and `SystemTime` are recognized by name, so declare an alias with `via(Id = usize)`, and wrap a type argument in a `#[message]` struct"
+    note = "types such as `usize`, `Arc` and `DateTime<Utc>` are recognized by name, so declare an alias with `via(Id = usize)`; wrap them in a `#[message]` struct if they are a type argument, or a reply in a transaction or saga"
 )]
 pub trait Wire: Sized + Send + 'static {
     /// Describes the type, for its fingerprint.

@@ -28,6 +28,24 @@ impl<T, C> ViaCodec<C> for T {
     type Writer<Own> = CodedField<C, T>;
 }
 
+/// The codec of `#[message(codec = skip)]`, which leaves a field out, so that it is read as its default.
+#[derive(Debug)]
+pub struct SkipCodec;
+
+impl<T: Default> MessageCodec<T> for SkipCodec {
+    // It writes JSON, so that the HTTP API and the operators' tools can show the field.
+    const NAME: &'static str = "json";
+
+    fn encode(_: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        out.extend_from_slice(b"null");
+        Ok(())
+    }
+
+    fn decode(_: &[u8]) -> Result<T, CodecError> {
+        Ok(T::default())
+    }
+}
+
 /// A field of type `T` with the codec `C`. Its schema names only the codec.
 #[derive(Debug)]
 pub struct CodedField<C, T>(pub(super) T, PhantomData<fn() -> C>);

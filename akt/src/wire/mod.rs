@@ -10,6 +10,7 @@ mod borrowed;
 mod check;
 mod codec;
 mod coded;
+mod default_conflict;
 mod direct;
 mod error;
 mod ext;
@@ -46,6 +47,7 @@ pub use codec::{
 };
 pub(crate) use codec::{CodedOrder, Purpose, encode_adapted, encode_adapted_named};
 pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
+pub(crate) use default_conflict::{ConflictCause, DefaultConflict, conflict_annotations};
 pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
 #[cfg(feature = "saga")]
 pub(crate) use fingerprint::has_check;
@@ -93,7 +95,7 @@ pub use self::{
     },
     direct::{Directly, NotTravelling, TravelProbe},
     failure::{ErrorProbe, Failure, NotAnError},
-    field_codec::{CodedField, ViaCodec},
+    field_codec::{CodedField, SkipCodec, ViaCodec},
     id::{assert_protocol_apart, assert_unique_methods},
     keys::{ArchivedEq, ArchivedHash, ArchivedOrd, HashKey, OrdKey},
     named::{

@@ -25,9 +25,9 @@ use crate::wire::{
     message = "`{Self}` cannot be sent between nodes",
     label = "not a wire type",
     note = "add `#[message]` to the type; for a type of uuid, jiff, chrono or rust_decimal, enable akt's feature of that name",
-    note = "for another crate's type, write `#[message(via(Url = text))]` on the field or `#[handler(via(Url = text))]` on the handler; the ways are `text`, `serde`, `list`, `set` and `map`",
+    note = "for another crate's type, write `#[message(via(Url = text))]` on the field or `#[handler(via(Url = text))]` on the handler; the ways are `text`, `serde`, `list`, `set` and `map`, and `#[message(codec = skip)]` leaves a field out",
     note = "for another crate's error in a variant of your own, put `#[message(status = 500)]` or `503` on the variant",
-    note = "types such as `usize`, `Arc` and `SystemTime` are recognized by name, so declare an alias with `via(Id = usize)`, and wrap a type argument in a `#[message]` struct"
+    note = "types such as `usize`, `Arc` and `DateTime<Utc>` are recognized by name, so declare an alias with `via(Id = usize)`; wrap them in a `#[message]` struct if they are a type argument, or a reply in a transaction or saga"
 )]
 pub trait Schema:
     Archive<
@@ -186,6 +186,7 @@ pub(crate) struct Outline {
     /// The HTTP statuses of the variants that declare one.
     pub(crate) statuses: BTreeMap<&'static str, u16>,
     pub(crate) renamed: Vec<Renamed>,
+    pub(crate) default_conflicts: Vec<super::DefaultConflict>,
     pub(crate) serde: SerdeOutline,
 }
 
@@ -390,6 +391,14 @@ impl SchemaWriter {
     pub fn annotate_names(&mut self, parent: &'static str, names: &'static str) {
         if let Some(outline) = &mut self.outline {
             outline.renamed.push(Renamed { parent, names });
+        }
+    }
+
+    super::conflict_annotations!();
+
+    fn add_conflict(&mut self, conflict: super::DefaultConflict) {
+        if let Some(outline) = &mut self.outline {
+            outline.default_conflicts.push(conflict);
         }
     }
 

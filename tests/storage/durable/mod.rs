@@ -71,6 +71,7 @@ mod sqlite_urls;
 mod stash;
 mod state;
 mod stored_collections;
+mod stored_defaults;
 mod stored_schema;
 mod stores;
 mod task_failures;

@@ -13,12 +13,12 @@ use crate::model::serde::SerdeOption;
 pub(super) fn annotations(model: &Message) -> TokenStream {
     let mut statements = annotation("", "", &model.forwarded.doc_text(), false);
     match &model.shape {
-        Shape::Struct(fields) => statements.extend(of_fields("", fields)),
+        Shape::Struct(fields) => statements.extend(of_fields(model, "", fields)),
         Shape::Enum(variants) => {
             for variant in variants {
                 statements.extend(annotation(&variant.name, "", &variant.docs, false));
                 statements.extend(renamed("", &variant.name, &variant.earlier));
-                statements.extend(of_fields(&variant.name, &variant.fields));
+                statements.extend(of_fields(model, &variant.name, &variant.fields));
                 // A failure is no reply, so its response is one of akt's own problems.
                 if let Some(status) = variant.status
                     && !is_failure(variant.status)
@@ -58,10 +58,11 @@ fn serde(model: &Message) -> TokenStream {
     statements
 }
 
-fn of_fields(variant: &str, fields: &[Field]) -> TokenStream {
+fn of_fields(model: &Message, variant: &str, fields: &[Field]) -> TokenStream {
     let of_field = |field: &Field| {
         let mut statements = annotation(variant, &field.name, &field.docs, field.default.is_some());
         statements.extend(renamed(variant, &field.name, &field.earlier));
+        statements.extend(super::default_conflicts::annotations(model, variant, field));
         statements
     };
     fields.iter().map(of_field).collect()

@@ -3,6 +3,7 @@
 mod annotations;
 mod checks;
 pub(crate) mod debug;
+mod default_conflicts;
 mod failure;
 mod keys;
 pub(crate) mod named;

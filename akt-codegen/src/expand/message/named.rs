@@ -374,7 +374,8 @@ pub(crate) fn stored_schema(model: &Message) -> TokenStream {
             .default
             .is_some()
             .then(|| quote!(__schema.annotate_default(#name);));
-        quote!(#conditions __schema.field(#name, #part); #renamed #default)
+        let conflicts = super::default_conflicts::annotations(model, "", field);
+        quote!(#conditions __schema.field(#name, #part); #renamed #default #conflicts)
     });
     let dropped = dropped_fields(model);
     quote!(__schema.version(#version); #(#fields)* #dropped)

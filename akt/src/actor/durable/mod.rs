@@ -95,6 +95,11 @@ pub struct StoredSchema {
     pub(crate) dropped: Vec<&'static str>,
     /// The fields that take a default if a stored state lacks them.
     pub(crate) optional: Vec<&'static str>,
+    #[cfg_attr(
+        not(all(feature = "cluster", feature = "persistence")),
+        allow(dead_code)
+    )]
+    pub(crate) default_conflicts: Vec<crate::wire::DefaultConflict>,
     /// The fingerprint of the event type.
     pub(crate) events: Option<u64>,
     #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
@@ -132,6 +137,12 @@ impl StoredSchema {
     #[doc(hidden)]
     pub fn annotate_default(&mut self, field: &'static str) {
         self.optional.push(field);
+    }
+
+    crate::wire::conflict_annotations!();
+
+    fn add_conflict(&mut self, conflict: crate::wire::DefaultConflict) {
+        self.default_conflicts.push(conflict);
     }
 
     /// Records the state's `drop_fields`.

@@ -95,6 +95,16 @@ impl Differences {
         self.unknown.first().map(Field::name)
     }
 
+    /// Returns `true` if a field with this name took its default.
+    pub(crate) fn is_missing(&self, name: &str) -> bool {
+        self.missing.iter().any(|field| field.name() == name)
+    }
+
+    /// Returns `true` if a field with this name was skipped.
+    pub(crate) fn is_unknown(&self, name: &str) -> bool {
+        self.unknown.iter().any(|field| field.name() == name)
+    }
+
     /// Returns each distinct pair of an unknown and a missing field of one record.
     pub(crate) fn replaced(&self) -> Vec<Replaced> {
         debug_assert!(

@@ -9,6 +9,7 @@
 //! with an error when it is read. A field that was renamed without a declaration would take its default
 //! instead, so that change is refused unless all values were seen, and no running host writes the old field.
 
+mod added;
 mod calls;
 mod entries;
 mod names;
@@ -20,6 +21,7 @@ mod values;
 
 use bytes::Bytes;
 
+use self::added::AddedFields;
 use self::record::SchemaRecord;
 pub(crate) use self::tasks::TaskType;
 pub(crate) use self::values::{Embedded, Finding, ValueCheck};
@@ -160,7 +162,11 @@ impl StoredKind {
         let reads_states = reads_all || change.affects_state;
         let mut problem = self.key_problem(earlier.as_ref(), &current).await?;
         if problem.is_none() {
+            let added = earlier
+                .as_ref()
+                .map(|it| AddedFields::of(self, it, &current));
             let check = ValueCheck {
+                added: added.unwrap_or_default(),
                 reads_states,
                 schema: self.types.schema(),
                 renames: change.renames,

@@ -69,6 +69,13 @@ pub(super) enum Evidence {
     OtherOwner,
 }
 
+/// One owner has lost a field without a declaration, and another has gained one with the same name.
+pub(super) struct MovedField {
+    pub(super) name: String,
+    pub(super) from: String,
+    pub(super) to: String,
+}
+
 /// Returns the owner of a type's fields. A new version converts them explicitly, so it is another.
 pub(super) fn owner_name(name: &str, version: u32) -> String {
     if version > 1 {
@@ -181,6 +188,28 @@ impl FieldNames {
 
     fn fields(&self) -> Vec<Field<'_>> {
         self.0.iter().filter_map(|it| Field::parse(it)).collect()
+    }
+
+    pub(super) fn moved_fields(&self, current: &Self) -> Vec<MovedField> {
+        let before = self.fields();
+        let now = current.fields();
+        let mut moved = Vec::new();
+        for old in before.iter().filter(|it| !it.name.is_empty()) {
+            let mut siblings = now.iter().filter(|it| it.owner == old.owner);
+            if siblings.any(|it| it.names().any(|name| name == old.name)) {
+                continue;
+            }
+            for new in now.iter().filter(|it| it.name == old.name) {
+                if !before.iter().any(|it| it.is_same(new)) {
+                    moved.push(MovedField {
+                        name: old.name.to_owned(),
+                        from: old.owner.to_owned(),
+                        to: new.owner.to_owned(),
+                    });
+                }
+            }
+        }
+        moved
     }
 
     pub(super) fn possible_renames(&self, current: &Self) -> Vec<PossibleRename> {

@@ -6,6 +6,7 @@ use std::pin::pin;
 
 use futures_util::future::BoxFuture;
 
+use super::added::AddedFields;
 use super::entries::unstorable_entry;
 use super::names::{Evidence, PossibleRename};
 use crate::actor::{StoreErrorKind, StoredSchema};
@@ -23,6 +24,9 @@ pub(crate) enum Mismatch {
     Undecodable(String),
     #[error("{0}")]
     Renamed(Replaced),
+    /// An added field takes a default that is wrong.
+    #[error("{0}")]
+    Defaulted(String),
 }
 
 /// Describes the first value that does not fit, if there is one.
@@ -41,6 +45,7 @@ pub(crate) struct ValueCheck {
     pub(super) reads_states: bool,
     pub(super) schema: StoredSchema,
     pub(super) renames: Vec<PossibleRename>,
+    pub(super) added: AddedFields,
     /// The store does not show what has changed, so any field may have been renamed.
     pub(super) suspects_all: bool,
     /// Otherwise, only the first and the last page of a collection are read.
@@ -107,7 +112,7 @@ impl ValueCheck {
         let mismatch = self.judge(value, failure, &differences);
         Ok(mismatch.map(|mismatch| match mismatch {
             Mismatch::Undecodable(detail) => detail,
-            Mismatch::Renamed(fields) => format!("state: {fields}"),
+            Mismatch::Renamed(_) | Mismatch::Defaulted(_) => format!("state: {mismatch}"),
         }))
     }
 
@@ -124,7 +129,7 @@ impl ValueCheck {
         let store = entity.kind.store().await?;
         // A program may drop the support for events that a snapshot covers, since reading one then
         // fails. A renamed field would go unnoticed in a replay or a projection.
-        let mut after = if self.renames.is_empty() && !self.suspects_all {
+        let mut after = if self.renames.is_empty() && self.added.is_empty() && !self.suspects_all {
             covered
         } else {
             0
@@ -184,7 +189,9 @@ impl ValueCheck {
                     .any(|it| it.evidence != Evidence::OtherOwner && it.fields.new == pair.new)
         };
         let found = replaced.iter().find(is_expected);
-        let found = found.or_else(|| replaced.iter().find(is_suspect))?;
-        Some(Mismatch::Renamed(found.clone()))
+        if let Some(found) = found.or_else(|| replaced.iter().find(is_suspect)) {
+            return Some(Mismatch::Renamed(found.clone()));
+        }
+        self.added.problem_in(differences).map(Mismatch::Defaulted)
     }
 }
