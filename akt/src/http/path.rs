@@ -84,6 +84,15 @@ fn parse_key(kind: &Kind, text: &str) -> Result<String, Problem> {
     if text.split('/').any(str::is_empty) {
         return Err(Problem::invalid("key", "the path has an empty segment"));
     }
+    // Once decoded, such a slash would end the field, and the key would name another grain.
+    if let Some((earlier_fields, _)) = text.rsplit_once('/')
+        && (earlier_fields.contains("%2F") || earlier_fields.contains("%2f"))
+    {
+        return Err(Problem::invalid(
+            "key",
+            "only the last field of a key can contain `/`",
+        ));
+    }
     let key = decode(text).and_then(|key| (kind.canonical_key)(&key));
     key.ok_or_else(Problem::invalid_key)
 }

@@ -96,6 +96,15 @@ fn warn_of_ignored(shapes: &Shapes, roots: Vec<&Shape>, direction: Direction) {
         Direction::Input => ("requests", "Deserialize"),
         Direction::Output => ("responses", "Serialize"),
     };
+    if direction == Direction::Input {
+        for item in shapes.unaliased_renames(roots.clone()) {
+            tracing::warn!(
+                item,
+                "serde does not read `#[rename_from]`, so an HTTP request that uses the former name is \
+                 refused, or silently gets a default; add `#[serde(alias = \"…\")]` with the former JSON name"
+            );
+        }
+    }
     for ignored in shapes.ignored_serde(roots, direction) {
         let fix = if ignored.lacks_impl {
             format!(

@@ -21,6 +21,8 @@ fn only_a_compound_key_spans_segments() {
     assert_eq!(server.activations(), 1);
     problem(&get("/Probe/1/a/caller"), 403, "forbidden");
     problem(&get("/Probe/1/caller"), 400, "invalid-input");
+    let refused = problem(&get("/Probe/1/a%2Fb/c/caller"), 400, "invalid-input");
+    assert!(refused.to_string().contains("only the last field"));
     for path in [
         "/Probe/1/a/nothing",
         "/Account/a/b/balance",

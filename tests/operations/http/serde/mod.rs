@@ -2,5 +2,6 @@
 
 mod checks;
 pub mod oracle;
+mod renames;
 mod schema;
 mod shop;

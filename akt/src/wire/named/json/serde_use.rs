@@ -1,10 +1,12 @@
 //! Decides which messages serde converts, and finds the declarations that have no effect otherwise.
 
+use std::collections::BTreeSet;
+
 use super::Direction;
 use super::shape::{Shape, Shapes};
 use crate::wire::schema::Outline;
 use crate::wire::serde_info::SerdeOption;
-use crate::wire::{SerdeCode, WireType};
+use crate::wire::{Member, SerdeCode, WireType};
 
 /// The key of `#[message(serde = …)]`, whose value is `true` or `false`.
 const DECLARED: &str = "akt.follow";
@@ -29,6 +31,21 @@ const ONLY_FOR_OUTPUT: [&str; 5] = [
     "serialize_with",
     "skip_serializing",
     "skip_serializing_if",
+];
+
+/// The options with which a type's own names do not occur in its JSON.
+const READ_AS_OTHER_TYPE: [&str; 3] = ["from", "transparent", "try_from"];
+
+/// The options with which renaming a field or variant in Rust leaves its old JSON readable.
+const INDEPENDENT_OF_NAME: [&str; 8] = [
+    "alias",
+    "flatten",
+    "other",
+    "rename",
+    "rename.deserialize",
+    "skip",
+    "skip_deserializing",
+    "untagged",
 ];
 
 /// What a message declares about serde.
@@ -149,6 +166,20 @@ impl Shapes {
         found
     }
 
+    /// Finds the items in `roots` that have `#[rename_from]`, but whose former name a derived `Deserialize`
+    /// does not accept. Each is named as `Type::item`.
+    pub(crate) fn unaliased_renames(&self, roots: Vec<&Shape>) -> BTreeSet<String> {
+        let mut found = BTreeSet::new();
+        self.walk(roots, &mut |shape| {
+            let Some(ty) = self.serde_type(shape, Direction::Input) else {
+                return true;
+            };
+            found.extend(ty.messages().iter().flat_map(unaliased_renames));
+            false
+        });
+        found
+    }
+
     fn ignored_in(&self, serde: &MessageSerde, direction: Direction) -> Option<IgnoredSerde> {
         let is_selected = match serde.declared.or(self.serde_by_default) {
             Some(false) => return None,
@@ -173,6 +204,38 @@ impl Shapes {
             lacks_impl: is_selected,
         })
     }
+}
+
+fn unaliased_renames(message: &Outline) -> Vec<String> {
+    let options = &message.serde.options;
+    let declares = |variant: &str, field: &str| {
+        let of_item = |option: &&SerdeOption| option.variant == variant && option.field == field;
+        let mut keys = options.iter().filter(of_item).map(|option| option.key);
+        match (variant, field) {
+            ("", "") => keys.any(|key| READ_AS_OTHER_TYPE.contains(&key)),
+            _ => keys.any(|key| INDEPENDENT_OF_NAME.contains(&key)),
+        }
+    };
+    if !is_derived(options, Direction::Input) || declares("", "") {
+        return Vec::new();
+    }
+    let is_enum = matches!(message.members.first(), Some(Member::Variant(_)));
+    let is_untagged = options
+        .iter()
+        .any(|it| it.key == "untagged" && it.variant.is_empty());
+    let mut found = Vec::new();
+    for renamed in &message.renamed {
+        let name = renamed.names.split('|').next().unwrap_or_default();
+        let is_accepted = if is_enum && renamed.parent.is_empty() {
+            is_untagged || declares(name, "")
+        } else {
+            declares(renamed.parent, name)
+        };
+        if !is_accepted {
+            found.push(format!("{}::{name}", message.name));
+        }
+    }
+    found
 }
 
 fn has_effect(option: &SerdeOption, direction: Direction) -> bool {
