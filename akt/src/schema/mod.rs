@@ -243,7 +243,7 @@ fn lines(text: &str) -> Vec<String> {
 }
 
 /// An error from checking or writing a schema lock file.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum LockError {
     /// The schemas do not match the lock file.
@@ -270,6 +270,13 @@ pub enum LockError {
         /// The underlying I/O error.
         source: io::Error,
     },
+}
+
+/// Shows the message, because that is what `unwrap` prints in a test.
+impl std::fmt::Debug for LockError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        std::fmt::Display::fmt(self, f)
+    }
 }
 
 #[cfg(test)]
