@@ -21,7 +21,7 @@ impl Counter {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let system = ActorSystem::new("example")?;
+    let system = ActorSystem::builder("example").defaults(akt::Defaults::V2).start()?;
     let counter: CounterRef = system.spawn(Counter(0)).await?;
     counter.add(1).tell()?; // tell: does not wait for a reply
     assert_eq!(counter.add(2).await?, 3); // ask: waits for the reply
@@ -65,7 +65,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! The [`prelude`] re-exports the most commonly used items.
 //! `docs/getting-started.md` in the repository lists all Cargo features.
 //!
-//! # Layers
+//! # For contributors: layers
 //!
 //! A module imports only from layers below its own; siblings never import each other; paths are
 //! written `crate::module::Item`. The test `tests/tidy` reads this table and enforces it.

@@ -58,9 +58,10 @@ pub fn sales_projection() -> Projection<String, Option<Order>> {
 async fn sales(node: Node) -> Result<Json<BTreeMap<String, i64>>, Problem> {
     let sql = "SELECT show_id, COUNT(*) FROM sales GROUP BY show_id";
     let rows = node.projections().query(sql, ()).await?;
-    let counts = rows.iter().filter_map(|row| {
+    let counts = rows.iter().map(|row| {
         let show = row.first()?.as_str()?;
         Some((show.to_owned(), row.get(1)?.as_i64()?))
     });
-    Ok(Json(counts.collect()))
+    let counts: Option<_> = counts.collect();
+    Ok(Json(counts.expect("the query returns a text and a count")))
 }

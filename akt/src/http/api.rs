@@ -234,6 +234,25 @@ impl Api {
     ///
     /// The future cannot borrow the request, so copy the credentials first. If it exceeds the
     /// [timeout](Self::timeout), the response is 503.
+    ///
+    /// ```
+    /// use akt::actor::Caller;
+    /// use akt::http::{Api, Problem};
+    /// use axum::http::request::Parts;
+    ///
+    /// # async fn user_of(_session: &[u8]) -> std::io::Result<Option<String>> { Ok(None) }
+    /// # fn example(api: Api) -> axum::Router {
+    /// let authenticate = |request: &Parts| {
+    ///     let session = request.headers.get("session").cloned();
+    ///     async move {
+    ///         let session = session.ok_or_else(Problem::unauthenticated)?;
+    ///         let user = user_of(session.as_bytes()).await.map_err(|_| Problem::unavailable())?;
+    ///         user.map(Caller::new).ok_or_else(Problem::unauthenticated)
+    ///     }
+    /// };
+    /// api.authorize_async(authenticate, |call| call.caller().user() == Some(call.key()))
+    /// # }
+    /// ```
     pub fn authorize_async<S, F>(
         self,
         authenticate: impl Fn(&Parts) -> F + Send + Sync + 'static,

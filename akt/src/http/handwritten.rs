@@ -78,6 +78,12 @@ impl Api {
     /// It is like [`route`](Self::route), but neither `authenticate` nor the policy runs, and any site may post to it.
     /// Its calls come from an [anonymous](Caller::anonymous) caller. Once it has checked a password or a
     /// signature, it can use [`Caller::scope`] or [`as_service`].
+    ///
+    /// ```
+    /// # fn example(api: akt::http::Api) -> akt::http::Api {
+    /// api.public_route("/version", axum::routing::get(async || env!("CARGO_PKG_VERSION")))
+    /// # }
+    /// ```
     pub fn public_route(self, path: &str, handler: MethodRouter<ActorSystem>) -> Self {
         self.add_route(path, handler, Audience::Anyone)
     }

@@ -18,6 +18,13 @@ impl NodeBuilder {
 impl Node {
     /// Erases a grain of an encrypted store.
     ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>(node: Node) -> Outcome {
+    /// node.erase::<Account>(7).await?; // Destroys the grain's key.
+    /// # Ok(()) }
+    /// ```
+    ///
     /// # Errors
     /// See [`Grains::erase`](crate::grain::Grains::erase).
     pub async fn erase<G: Grain + Durable>(&self, key: G::Key) -> Result<(), AskFault> {

@@ -1,7 +1,7 @@
 //! The entry points of a program that uses grains. Requires the `cluster` feature.
 //!
 //! A [`Node`] starts an actor system, remoting, membership and grains in one step, and runs alone or
-//! as a member of a cluster. A [`Client`] calls a cluster without joining it.
+//! as a member of a cluster. A [`Client`] calls a cluster without joining it. See [`Node`] for an example.
 
 #[cfg(feature = "admin")]
 mod admin;

@@ -4,6 +4,25 @@
 //! after each `&mut self` handler. Replies and messages are held until the [`Store`] has committed
 //! the change. The manual's persistence chapter describes the guarantees.
 //!
+//! ```
+//! # #[cfg(all(feature = "cluster", feature = "macros"))] {
+//! use akt::prelude::*;
+//!
+//! #[grain(key = u64, name = "bank.Account", durable)]
+//! #[derive(Default)]
+//! struct Account { cents: u64 }
+//!
+//! #[handlers]
+//! impl Account {
+//!     #[handler]
+//!     pub fn deposit(&mut self, cents: u64) -> u64 {
+//!         self.cents += cents;
+//!         self.cents // The caller gets this once the new balance is stored.
+//!     }
+//! }
+//! # }
+//! ```
+//!
 //! | Task | See |
 //! |---|---|
 //! | choose a store | [`StoreSource`] |

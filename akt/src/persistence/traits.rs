@@ -183,6 +183,13 @@ impl<A: Actor> Ctx<A> {
     ///
     /// Reminders and durable sends are not affected. Idempotency keys and their replies remain until
     /// they expire.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # fn example<Account: Actor + Durable>(ctx: &mut Ctx<Account>) {
+    /// ctx.delete_state(); // The next call finds a new account.
+    /// # }
+    /// ```
     pub fn delete_state(&mut self)
     where
         A: Durable,

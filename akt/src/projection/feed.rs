@@ -109,6 +109,19 @@ impl<K: GrainKey> Feed<K, ()> {
     /// Each value is the grain with its stored fields, or `None` after `ctx.delete_state()`. A projection also
     /// gets the states that were saved without `changes`. A query gets such a state once a projection has
     /// backfilled it, or its grain has been activated.
+    ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// use akt::projection::{Feed, Projection};
+    ///
+    /// # fn example<Account: DurableAccount>() {
+    /// let audit = Projection::new("audit", Feed::states::<Account>(), async |change, _system| {
+    ///     let verb = if change.value.is_some() { "changed" } else { "was deleted" };
+    ///     println!("account {} {verb}", change.key);
+    ///     Ok(())
+    /// });
+    /// # }
+    /// ```
     #[must_use]
     pub fn states<G: Grain<Key = K> + Durable + Default>() -> Feed<K, Option<G>> {
         Feed {

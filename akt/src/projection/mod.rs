@@ -3,7 +3,8 @@
 //!
 //! The events of a kind are partitioned into 64 slices by key, and each has a position in its slice.
 //! A [`Projection`] stores how far it has read each slice, and the nodes that run it divide the
-//! slices among them. The manual's projections chapter describes the guarantees.
+//! slices among them. The manual's projections chapter describes the guarantees, and
+//! [`Projection`] has an example.
 //!
 //! | Task | See |
 //! |---|---|

@@ -1,12 +1,11 @@
 //! Sagas, which are workflows that survive crashes and undo their steps when they fail. Requires the `saga` feature.
 //!
-//! A saga is an `async fn` that awaits steps through a [`SagaCtx`]. Implement [`Saga`] to write
-//! one, and use a [`SagaRef`] to start it. The manual's sagas chapter describes the guarantees.
+//! A saga is an `async fn` that awaits steps through a [`SagaCtx`]. Implement [`Saga`], which has an
+//! example, to write one, and use a [`SagaRef`] to start it. The manual's sagas chapter describes the guarantees.
 //!
-//! Each saga is a durable grain whose state is its journal. Whenever a step ends, the grain runs the
-//! function from the start. Recorded steps return their results at once, and the first other step is
-//! begun. So recovery is no different from normal operation. Only an active saga with a long journal
-//! keeps its function running between steps.
+//! akt stores the result of each step, and can run the function again from its start at any time. The steps
+//! that have a stored result then return it at once, so the function must be deterministic, and must do all
+//! I/O inside steps.
 
 mod arguments;
 mod child;

@@ -259,6 +259,21 @@ impl<T: Task> TaskContext<T> {
     /// canceled, whose future is dropped instead. Stored fields that `T` does not have are kept, as they
     /// are in a grain's state.
     ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # use akt::grain::{Task, TaskContext};
+    /// # struct Import { next_page: u32, pages: u32 }
+    /// # async fn import_page(_: u32) -> Outcome { Ok(()) }
+    /// # impl Import {
+    /// # async fn example(mut self, task: TaskContext<Self>) -> Outcome where for<'a> Self: Task {
+    /// while self.next_page < self.pages {
+    ///     import_page(self.next_page).await?;
+    ///     self.next_page += 1;
+    ///     task.checkpoint(&self).await?; // After a crash, the task continues with this page.
+    /// }
+    /// # Ok(()) } }
+    /// ```
+    ///
     /// # Errors
     /// Fails if the value cannot be serialized, or exceeds 256 KiB.
     pub fn checkpoint(&self, task: &T) -> BoxFuture<'_, Result<(), StoreError>> {

@@ -90,6 +90,13 @@ impl StoredEntity {
     ///
     /// If the grain is kept alive, that is turned off first, and stays off if the purge then fails.
     ///
+    /// ```
+    /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
+    /// # async fn example<Account: DurableAccount>(node: Node) -> Outcome {
+    /// node.stored::<Account>().entity(&7)?.purge().await?;
+    /// # Ok(()) }
+    /// ```
+    ///
     /// # Errors
     /// Fails if the store does, if nothing was ever stored for the grain, or if the grain is kept
     /// alive and there is no quorum.
