@@ -114,7 +114,7 @@ fn stored_types(kind: &StoredKind) -> Vec<WireType> {
     let schema = kind.types.schema();
     let mut types: Vec<_> = schema.types.iter().map(|(_, ty)| *ty).collect();
     types.extend(schema.event_type);
-    for (_, task) in &kind.task_types() {
+    for task in kind.task_types().values() {
         types.push(task.wire_type);
     }
     types.extend(kind.types.embedded().iter().flat_map(|it| (it.types)()));
