@@ -19,6 +19,7 @@ use crate::persistence::store::{
     Event, ProjectionChange, SaveOutcome, SliceRange, Statement, positions,
 };
 use crate::projection::BoxError;
+use crate::projection::build::{Build, Generation};
 use crate::projection::page::position;
 use crate::projection::rewind::{Mark, events_at};
 
@@ -44,6 +45,39 @@ impl Runner {
         let timeline = bounded(self.store.projections().timeline()).await;
         self.timeline = timeline.map_err(StoreError::unwritten)?;
         Ok(())
+    }
+
+    /// Returns `true` once after the timeline has changed, since no handler may run until the record is reloaded.
+    pub(super) fn is_on_new_timeline(&mut self) -> bool {
+        let last = std::mem::replace(&mut self.last_timeline, self.timeline);
+        last.is_some() && last != self.timeline
+    }
+
+    /// Returns `true` if the store has gone back to before the setup hook of a build that has already run.
+    pub(super) fn has_lost_setup(&self) -> bool {
+        let options = &self.definition.options;
+        options.root.is_none()
+            && options.setup.is_some()
+            && self.seen_build == Some(self.record.control.generation())
+    }
+
+    /// Gives such a build new idempotency keys. Its handlers may have run since the restore, and the hook is
+    /// about to clear their effects. With the same keys, those events would then be skipped as duplicates.
+    pub(super) async fn renew_generation(&mut self) -> Result<(), BoxError> {
+        let generation = Generation::replacing(self.record.version);
+        let mut control = self.record.control.clone();
+        let reads_states = self.definition.options.reads_states;
+        let build = control
+            .build
+            .unwrap_or(Build::new(generation, reads_states));
+        control.build = Some(Build {
+            generation,
+            ..build
+        });
+        match self.replace(control, Vec::new()).await? {
+            SaveOutcome::Rejected { reason, .. } => Err(reason.into()),
+            SaveOutcome::Committed | SaveOutcome::Conflict => Ok(()),
+        }
     }
 
     /// Fails if the timeline has changed since this step read it.

@@ -29,7 +29,7 @@ use tokio::sync::watch;
 use self::detached::Detached;
 use self::lag::Lag;
 use self::retry::Retry;
-use super::build::{Build, store_id};
+use super::build::{Build, Generation, store_id};
 use super::handler::Definition;
 use super::heads::Heads;
 use super::page::{self, Page, SlicePosition, position};
@@ -60,12 +60,14 @@ pub(super) struct Runner {
     reload_at: Instant,
     /// The store's timeline before this step ran a handler or the setup hook. Its writes require it.
     timeline: Option<u64>,
+    /// The timeline of the last batch. A record that was loaded on another one may have been lost.
+    last_timeline: Option<u64>,
     /// The projection may have been paused since this node's last batch.
     was_suspended: bool,
     /// This runner is of a [part](parts) that may not write to the output now.
     waits_for_root: bool,
-    /// This runner has seen a build that was set up, so any further setup is for a rebuild.
-    has_seen_build: bool,
+    /// The last build that this runner has seen set up. Any further setup is for a rebuild.
+    seen_build: Option<Generation>,
     heads: Heads,
     /// Changes when this node has changed a projection's record, or is shutting down.
     signal: watch::Receiver<()>,
@@ -86,6 +88,13 @@ pub(super) struct Runner {
     progress: Arc<Mutex<Progress>>,
 }
 
+fn set_up_build(record: &Record) -> Option<Generation> {
+    record
+        .control
+        .is_set_up
+        .then(|| record.control.generation())
+}
+
 impl Runner {
     pub(super) fn new(
         registered: Registered,
@@ -99,10 +108,11 @@ impl Runner {
             node: registered.cluster.local_node().to_string(),
             cluster: registered.cluster,
             store: registered.store,
-            has_seen_build: registered.record.control.is_set_up,
+            seen_build: set_up_build(&registered.record),
             record: registered.record,
             reload_at: time::now(),
             timeline: None,
+            last_timeline: None,
             was_suspended: true,
             heads,
             signal,
@@ -150,7 +160,7 @@ impl Runner {
 
     async fn step(&mut self, is_stopping: bool) -> Result<(), BoxError> {
         self.timeline = None;
-        self.has_seen_build |= self.record.control.is_set_up;
+        self.seen_build = set_up_build(&self.record).or(self.seen_build);
         if time::now() >= self.reload_at || self.signal.has_changed().unwrap_or(false) {
             self.reload().await?;
             if !is_stopping {
@@ -172,6 +182,9 @@ impl Runner {
             && self.are_parts_idle().await?
         {
             self.read_timeline().await?;
+            if self.has_lost_setup() {
+                return self.renew_generation().await;
+            }
             return self.set_up().await;
         }
         let offsets = self.record.offsets;
@@ -190,6 +203,10 @@ impl Runner {
             self.notify_resumed().await?;
         }
         self.read_timeline().await?;
+        if self.is_on_new_timeline() {
+            self.reload_at = time::now();
+            return Ok(());
+        }
         self.process(pages).await
     }
 
@@ -293,7 +310,7 @@ impl Runner {
         // A rebuild from a given time has made its own check.
         let is_incomplete = self.record.control.is_incomplete() || self.misses_events().await?;
         let lacks_setup = options.root.is_none() && !options.has_setup();
-        if self.has_seen_build && options.is_exactly_once && lacks_setup {
+        if self.seen_build.is_some() && options.is_exactly_once && lacks_setup {
             tracing::warn!(
                 projection = options.name,
                 "rebuilding a projection that has no setup, so its statements are applied to the \

@@ -1,8 +1,11 @@
 //! Each trouble against each queue that grains share, in virtual time.
 
+use std::collections::BTreeSet;
+use std::future::pending;
 use std::time::Duration;
 
 use akt::Defaults;
+use akt::projection::{Feed, Projection};
 use akt_tests::support::Warnings;
 use futures_util::StreamExt;
 use tokio::time::{Instant, timeout};
@@ -362,6 +365,48 @@ async fn rebuild_waits_for_a_slow_slice_and_handles_its_event_again() {
     pass(30).await;
     assert_eq!(completed_at_setup.all(), ["0", "1"]);
     assert_eq!(world.count(Place::Projection, BAD), 2);
+}
+
+/// A slow slice makes it likely that a backup is taken between a rebuild's start and its setup.
+#[tokio::test(start_paused = true)]
+async fn restore_to_before_a_setup_gives_the_events_new_keys() {
+    for is_restored in [true, false] {
+        let store = MemoryStore::new();
+        let world = World::default();
+        let node = world.host(builder(store.clone())).start().await.unwrap();
+        let log = Log::default();
+        let (keys, setups) = (log.clone(), log.clone());
+        let projection = Projection::new("keys", Feed::events::<Tenant>(), move |event, _| {
+            keys.add(event.idempotency_key());
+            async {
+                pass(2).await;
+                Ok(())
+            }
+        });
+        let projection = projection.setup(move |_| {
+            setups.add("setup");
+            async { Ok(()) }
+        });
+        let projection = projection.start(node.cluster()).await.unwrap();
+        node.grain::<Tenant>(BAD).work().await.unwrap();
+        pass(1).await;
+        let back_up = async {
+            let _ = timeout(Duration::from_millis(500), pending::<()>()).await;
+            store.backup()
+        };
+        let (rebuilt, backup) = tokio::join!(projection.rebuild(), back_up);
+        rebuilt.unwrap();
+        pass(10).await;
+
+        if is_restored {
+            store.restore(&backup);
+        }
+        pass(30).await;
+        let log = log.all();
+        let builds = if is_restored { 3 } else { 2 };
+        let keys: BTreeSet<_> = log.iter().filter(|line| *line != "setup").collect();
+        assert_eq!((log.len(), keys.len()), (2 * builds, builds), "{log:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
