@@ -375,7 +375,8 @@ async fn restore_to_before_a_setup_gives_the_events_new_keys() {
         let world = World::default();
         let node = world.host(builder(store.clone())).start().await.unwrap();
         let log = Log::default();
-        let (keys, setups) = (log.clone(), log.clone());
+        let keys = log.clone();
+        let setups = log.clone();
         let projection = Projection::new("keys", Feed::events::<Tenant>(), move |event, _| {
             keys.add(event.idempotency_key());
             async {
