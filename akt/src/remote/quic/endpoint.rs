@@ -191,8 +191,16 @@ impl QuicEndpoint {
                 end.wait().await;
             }
         });
-        let closed = join_all(closed);
-        let _ = time::within(patience, closed).await;
+        let mut closed = std::pin::pin!(join_all(closed));
+        if time::within(limits::REMOTE_SILENT_CLOSE, &mut closed)
+            .await
+            .is_none()
+        {
+            // A handshake can begin on another thread just as the endpoint closes.
+            let patience = patience.min(self.unfinished.patience());
+            let _ =
+                time::within(patience.saturating_sub(limits::REMOTE_SILENT_CLOSE), closed).await;
+        }
     }
 
     /// Closes all connections without waiting.
