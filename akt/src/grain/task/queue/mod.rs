@@ -228,7 +228,10 @@ impl Queue {
 
     /// Returns the task that is next, if any is allowed to start.
     pub(super) fn peek(&self) -> Option<&Entry> {
-        let key = self.ready_keys().next().filter(|_| self.can_pop())?;
+        if !self.can_pop() {
+            return None;
+        }
+        let key = self.ready_keys().next()?;
         let oldest = self.positions_of(key).next()?;
         self.waiting.get(&oldest).map(Box::as_ref)
     }
