@@ -21,7 +21,7 @@ impl Counter {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let system = ActorSystem::builder("example").defaults(akt::Defaults::V2).start()?;
+    let system = ActorSystem::builder("example").start()?;
     let counter: CounterRef = system.spawn(Counter(0)).await?;
     counter.add(1).tell()?; // tell: does not wait for a reply
     assert_eq!(counter.add(2).await?, 3); // ask: waits for the reply

@@ -17,8 +17,8 @@
 use std::error::Error;
 use std::time::Duration;
 
+use akt::Node;
 use akt::prelude::*;
-use akt::{Defaults, Node};
 
 #[actor]
 struct Inbox(Vec<String>);
@@ -38,7 +38,6 @@ impl Inbox {
 
 async fn join(seed: Option<&Node>) -> Result<Node, Box<dyn Error>> {
     let node = Node::builder("chat")
-        .defaults(Defaults::V2)
         .read_env(false)
         .listen("127.0.0.1:0")
         .seeds(seed.map(|seed| seed.cluster().local_node().addr))

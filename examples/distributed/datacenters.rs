@@ -19,12 +19,12 @@
 use std::error::Error;
 use std::time::Duration;
 
+use akt::Node;
 use akt::actor::SendFault;
 use akt::crdt::{Consistency, GCounter, Key, Replicator};
 use akt::datacenter::{DatacenterConfig, Datacenters, InMemory, Record};
 use akt::grain::GrainKind;
 use akt::prelude::*;
-use akt::{Defaults, Node};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
@@ -57,7 +57,6 @@ async fn start(name: &'static str, region: &str, control_plane: &InMemory) -> Re
         balance: 0,
     });
     let node = Node::builder("bank")
-        .defaults(Defaults::V2)
         .listen("127.0.0.1:0")
         .identity(Identity::development("only for this example")?)
         .datacenter(config.trust(["eu", "us"]))

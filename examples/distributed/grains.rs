@@ -21,8 +21,8 @@ use std::collections::HashMap;
 use std::error::Error;
 use std::sync::Arc;
 
+use akt::Node;
 use akt::prelude::*;
-use akt::{Defaults, Node};
 use tokio::sync::Mutex;
 
 /// An in-memory fake of a database that all nodes can reach.
@@ -82,7 +82,6 @@ async fn start(
 ) -> Result<Node, Box<dyn Error>> {
     let database = database.clone();
     let node = Node::builder("theatre")
-        .defaults(Defaults::V2)
         .node_name(name)
         .listen("127.0.0.1:0")
         .seeds(seed.map(|seed| seed.cluster().local_node().addr))

@@ -23,7 +23,6 @@ use std::io::{BufRead, BufReader, Write, stdin, stdout};
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 
-use akt::Defaults;
 use akt::prelude::*;
 use akt::remote::LookupError;
 use akt::schema::SchemaLock;
@@ -82,9 +81,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
 /// The child process, which hosts the account until its stdin closes.
 async fn bank() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::builder("bank")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("bank").start()?;
     let remote = open(&system).await?;
     system.spawn(Account { balance: 0 }).name("account").await?;
     println!("{}", remote.local_addr());
@@ -105,9 +102,7 @@ async fn customer() -> Result<(), Box<dyn Error>> {
     BufReader::new(bank.stdout.take().ok_or("the bank has no output")?).read_line(&mut addr)?;
     let addr: SocketAddr = addr.trim().parse()?;
 
-    let system = ActorSystem::builder("customer")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("customer").start()?;
     let remote = open(&system).await?;
     let account = remote.lookup::<Account>(addr, "account").await?;
     println!("found the account in another process");

@@ -16,17 +16,16 @@
 use std::error::Error;
 use std::time::Duration;
 
+use akt::Node;
 use akt::crdt::Consistency::Majority;
 use akt::crdt::{Change, Key, ORMap, PNCounter, Replicator};
 use akt::remote::Identity;
-use akt::{Defaults, Node};
 
 /// The quantity of each product.
 type Cart = ORMap<String, PNCounter>;
 
 async fn join(seed: Option<&Node>) -> Result<Node, Box<dyn Error>> {
     let node = Node::builder("shop")
-        .defaults(Defaults::V2)
         .read_env(false)
         .listen("127.0.0.1:0")
         .seeds(seed.map(|seed| seed.cluster().local_node().addr))

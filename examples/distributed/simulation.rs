@@ -16,7 +16,6 @@
 
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::actor::SendFault;
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
@@ -51,9 +50,7 @@ fn add(sim: &mut Simulation, from: usize) {
 
 // The simulation creates a runtime for each node, so `main` is not async.
 fn main() {
-    let mut sim = Simulation::new(SEED, 3, |_, node| {
-        node.defaults(Defaults::V2).grain::<Counter>()
-    });
+    let mut sim = Simulation::new(SEED, 3, |_, node| node.grain::<Counter>());
     sim.start_all();
     add(&mut sim, 0);
     // The control log starts with one voter and then adds the others.

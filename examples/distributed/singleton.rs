@@ -15,9 +15,9 @@
 use std::error::Error;
 use std::net::{SocketAddr, UdpSocket};
 
+use akt::Node;
 use akt::grain::GrainKind;
 use akt::prelude::*;
-use akt::{Defaults, Node};
 use futures_util::future::try_join_all;
 
 const KEY: u64 = 0;
@@ -40,7 +40,6 @@ impl Coordinator {
 async fn start(addr: SocketAddr, seeds: &[SocketAddr]) -> Result<Node, Box<dyn Error>> {
     let kind = GrainKind::<Coordinator>::new(move |_| Coordinator { port: addr.port() });
     let builder = Node::builder("jobs")
-        .defaults(Defaults::V2)
         .listen(addr)
         .seeds(seeds)
         .identity(Identity::development("only for this example")?)

@@ -20,11 +20,11 @@
 //! form a cluster. In Kubernetes, `BANK_POD_SELECTOR` finds the other pods; see `deploy/kubernetes`.
 #![allow(clippy::print_stdout, unreachable_pub, reason = "an example")]
 
+use akt::Node;
 use akt::actor::{SendFault, StoreErrorKind};
 use akt::http::Api;
 use akt::integration::kubernetes::Kubernetes;
 use akt::prelude::*;
-use akt::{Defaults, Node};
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, post};
@@ -127,9 +127,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     tracing_subscriber::fmt()
         .with_writer(std::io::stderr)
         .init();
-    let mut node = Node::builder("bank")
-        .defaults(Defaults::V2)
-        .grain::<Account>();
+    let mut node = Node::builder("bank").grain::<Account>();
     if let Ok(selector) = std::env::var("BANK_POD_SELECTOR") {
         node = node.discovery(Kubernetes::new(selector).port_name("akt"));
     }

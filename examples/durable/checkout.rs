@@ -19,9 +19,9 @@ use std::error::Error;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use akt::Node;
 use akt::prelude::*;
 use akt::saga::{FinalError, Saga, SagaCtx, SagaError, SagaSignal, SignalType, StepError};
-use akt::{Defaults, Node};
 
 #[grain(key = String, name = "checkout.Stock", durable)]
 #[derive(Default)]
@@ -132,9 +132,7 @@ impl Saga for Checkout {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let builder = Node::builder("checkout")
-        .defaults(Defaults::V2)
-        .store("memory:");
+    let builder = Node::builder("checkout").store("memory:");
     let builder = builder.system(|system| system.extension(Provider::default()));
     let node = builder.grain::<Stock>().saga::<Checkout>().start().await?;
     let stock = node.grain::<Stock>("lamp".into());

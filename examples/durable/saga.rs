@@ -21,11 +21,11 @@ use std::error::Error;
 use std::path::Path;
 use std::time::Duration;
 
+use akt::Node;
 use akt::persistence::encryption::{Encryption, MasterKey, SqliteKeyStore};
 use akt::prelude::*;
 use akt::projection::{Feed, Projection, Value};
 use akt::saga::{Saga, SagaCtx, SagaError};
-use akt::{Defaults, Node};
 
 #[message(name = "saga.Change")]
 struct Change(i64);
@@ -103,7 +103,6 @@ async fn start(folder: &Path, master: &MasterKey) -> Result<Node, Box<dyn Error>
     ]);
     let keys = SqliteKeyStore::open(folder.join("keys.db")).await?;
     let builder = Node::builder("saga")
-        .defaults(Defaults::V2)
         .store(format!("sqlite:{}", folder.join("bank.db").display()))
         .encryption(Encryption::new(master.clone(), keys))
         .grain::<Account>()

@@ -14,9 +14,9 @@
 
 use std::error::Error;
 
+use akt::Node;
 use akt::grain::{CallError, TransactionError};
 use akt::prelude::*;
-use akt::{Defaults, Node};
 use futures_util::future::try_join_all;
 
 #[grain(key = String, name = "transactions.Account", durable)]
@@ -63,9 +63,7 @@ async fn transfer_and_audit(
 async fn main() -> Result<(), Box<dyn Error>> {
     let folder = tempfile::tempdir()?;
     let store = format!("sqlite:{}", folder.path().join("bank.db").display());
-    let node = Node::builder("transactions")
-        .defaults(Defaults::V2)
-        .store(store);
+    let node = Node::builder("transactions").store(store);
     let node = node.grain::<Account>().start().await?;
     let all = ["ada", "bob", "cy"].map(|name| node.grain::<Account>(name.into()));
     let [ada, bob, cy] = &all;

@@ -9,7 +9,6 @@ use std::process::{self, ExitCode};
 use std::thread;
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::actor::ActorSpec;
 use akt::admin::{Admin, AdminError};
 use akt::cluster::{Cluster, JoinError, Member, MemberEvent, TooFewMembers};
@@ -222,7 +221,7 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
     else {
         return Err(NodeError::Order("`Join`"));
     };
-    let mut system = ActorSystem::builder("flights").defaults(Defaults::V2);
+    let mut system = ActorSystem::builder("flights");
     if let Some(url) = store.as_deref() {
         system = system.store(StoreSource::from(url).open().await?);
     }

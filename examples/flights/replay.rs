@@ -2,7 +2,6 @@
 
 use std::io;
 
-use akt::Defaults;
 use akt::cluster::Cluster;
 use akt::prelude::*;
 use serde::{Deserialize, Serialize};
@@ -104,7 +103,6 @@ async fn solo(
     progress: &mut Progress,
 ) -> Result<Replayed, ReplayError> {
     let system = ActorSystem::builder("flights")
-        .defaults(Defaults::V2)
         .start()
         .map_err(NodeError::from)?;
     let desk = node::start_grains(&system, &Cluster::solo(&system), SOLO_NUMBER).await?;

@@ -22,7 +22,6 @@
 
 use std::error::Error;
 
-use akt::Defaults;
 use akt::actor::StackFull;
 use akt::prelude::*;
 
@@ -72,9 +71,7 @@ impl Door {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::builder("house")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("house").start()?;
     let door = system.spawn(Door).await?;
     let ada = door.knock("Ada".into()).into_future(); // sent now; handled once the door is open
     println!("a visitor knocks and waits");

@@ -19,7 +19,6 @@
 
 use std::error::Error;
 
-use akt::Defaults;
 use akt::prelude::*;
 
 #[actor]
@@ -83,9 +82,7 @@ impl Office {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::builder("town")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("town").start()?;
     let office = system.spawn(Office).name("office").await?;
     let find = |name: &str| system.find::<Desk>(name).ok_or("no such desk");
     find("office/alice")?.call().await?;

@@ -19,7 +19,6 @@
 use std::error::Error;
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::base::backoff::Backoff;
 use akt::pattern::aggregate::aggregate;
 use akt::pattern::breaker::{Breaker, Verdict};
@@ -176,9 +175,7 @@ async fn aggregating(system: &ActorSystem) -> Outcome {
 
 #[akt::main]
 async fn main() -> Outcome {
-    let system = ActorSystem::builder("patterns")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("patterns").start()?;
     retrying(&system).await?;
     breaking(&system).await?;
     probing(&system).await?;

@@ -21,7 +21,6 @@
 use std::error::Error;
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::actor::PipeError;
 use akt::pattern::breaker::Breaker;
 use akt::prelude::*;
@@ -83,9 +82,7 @@ impl Station {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::builder("weather")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("weather").start()?;
     let breaker = Breaker::builder("forecast")
         .consecutive_failures(2)
         .build()?;

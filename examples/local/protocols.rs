@@ -20,7 +20,6 @@
 
 use std::error::Error;
 
-use akt::Defaults;
 use akt::prelude::*;
 
 /// A notification could not be delivered.
@@ -97,9 +96,7 @@ impl Shop {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::builder("shop")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("shop").start()?;
     let mail = system.spawn(MailMan { letters: 0 }).await?;
     let phone = system.spawn(Phone { charge: 1 }).await?;
     let messengers = vec![mail.narrow(), phone.narrow()];

@@ -19,7 +19,6 @@
 
 use std::error::Error;
 
-use akt::Defaults;
 use akt::prelude::*;
 
 /// Defers its replies until it is open.
@@ -125,9 +124,7 @@ impl Phone {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::builder("street")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("street").start()?;
     let store = system.spawn(Store::default()).await?;
     let shop = Shop {
         store: store.clone(),

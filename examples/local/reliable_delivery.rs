@@ -22,7 +22,6 @@
 
 use std::path::Path;
 
-use akt::Defaults;
 use akt::integration::redb::DeliveryStore;
 use akt::pattern::delivery::{Delivery, Producer};
 use akt::prelude::*;
@@ -77,9 +76,7 @@ async fn orders(
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let file = std::env::temp_dir().join(format!("akt-orders-{}.redb", std::process::id()));
     println!("Monday");
-    let system = ActorSystem::builder("monday")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("monday").start()?;
     let shipping = system.spawn(Shipping { paper: 1, last: 2 }).await?;
     let monday = orders(&system, &shipping, &file).await?;
     for number in 1..=2 {
@@ -92,9 +89,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     system.shutdown().await;
 
     println!("Tuesday");
-    let system = ActorSystem::builder("tuesday")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("tuesday").start()?;
     let shipping = system.spawn(Shipping { paper: 9, last: 9 }).await?;
     let tuesday = orders(&system, &shipping, &file).await?;
     tuesday.send_confirmed(Order { number: 4 }).await?;

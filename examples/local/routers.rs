@@ -24,7 +24,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::pattern::router::{Router, RouterEvent};
 use akt::prelude::*;
 use akt::system::Subscribe;
@@ -177,9 +176,7 @@ async fn replacing(system: &ActorSystem) -> Outcome {
 
 #[akt::main]
 async fn main() -> Outcome {
-    let system = ActorSystem::builder("routers")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("routers").start()?;
     round_robin(&system).await?;
     consistent_hash(&system).await?;
     scatter_gather(&system).await?;

@@ -21,7 +21,6 @@ use std::error::Error;
 use std::io;
 use std::net::SocketAddr;
 
-use akt::Defaults;
 use akt::prelude::*;
 use futures_util::stream::{self, Stream};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -89,9 +88,7 @@ async fn serve(listener: TcpListener) -> io::Result<()> {
 async fn main() -> Result<(), Box<dyn Error>> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let server = listener.local_addr()?;
-    let system = ActorSystem::builder("market")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("market").start()?;
     let ticker = system.spawn_with(move || Ticker { server }).await?;
 
     serve(listener).await?;

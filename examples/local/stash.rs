@@ -20,7 +20,6 @@
 
 use std::error::Error;
 
-use akt::Defaults;
 use akt::prelude::*;
 
 #[actor(stash = 2)]
@@ -55,7 +54,7 @@ impl Kitchen {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::builder("inn").defaults(Defaults::V2).start()?;
+    let system = ActorSystem::builder("inn").start()?;
     let kitchen = system.spawn(Kitchen::default()).await?;
     let order = |guest: &str| kitchen.order(guest.to_owned()).into_future();
     let ann = order("ann");

@@ -21,7 +21,6 @@ use std::collections::BTreeMap;
 use std::io::Cursor;
 use std::path::Path;
 
-use akt::Defaults;
 use akt::prelude::*;
 use akt::stream::codec::LinesCodec;
 use akt::stream::{BoxError, Flow, Source, sink};
@@ -105,9 +104,7 @@ async fn main() -> Result<(), BoxError> {
     )?)?;
     let expected = with_a_loop(&csv);
 
-    let system = ActorSystem::builder("streams")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("streams").start()?;
     let mut hours = Source::framed(Cursor::new(csv), LinesCodec::new_with_max_length(1024))
         .skip(1)
         .via(&parse().named("parse"))

@@ -21,7 +21,6 @@
 use std::error::Error;
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::prelude::*;
 use akt::supervision::{Directive, Failure, Restart};
 
@@ -104,9 +103,7 @@ impl Desk {
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     std::panic::set_hook(Box::new(|_| {})); // silence the intentional panic below
-    let system = ActorSystem::builder("library")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("library").start()?;
     let desk = system.spawn_with(|| Desk { reader: None }).await?;
     let reader = desk.reader().await?.ok_or("the desk has no reader")?;
     reader.read().await?;

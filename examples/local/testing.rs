@@ -17,7 +17,6 @@
 
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::prelude::*;
 use akt::testkit::{self, TestKit};
 
@@ -146,18 +145,15 @@ fn a_sale_is_given_up() -> (String, Duration) {
 /// Counts the seeds, out of 100, for which two cashiers lose an update.
 fn lost_sales() -> usize {
     let loses = |seed: &u64| {
-        TestKit::builder()
-            .defaults(Defaults::V2)
-            .seed(*seed)
-            .run(async |kit| {
-                let till = kit.spawn(Till(0)).await.expect("spawned");
-                let one = kit.spawn(Careless(till.clone())).await.expect("spawned");
-                let two = kit.spawn(Careless(till.clone())).await.expect("spawned");
-                one.sell(1).tell().expect("sent");
-                two.sell(1).tell().expect("sent");
-                kit.settle().await;
-                till.read().await != Ok(2)
-            })
+        TestKit::builder().seed(*seed).run(async |kit| {
+            let till = kit.spawn(Till(0)).await.expect("spawned");
+            let one = kit.spawn(Careless(till.clone())).await.expect("spawned");
+            let two = kit.spawn(Careless(till.clone())).await.expect("spawned");
+            one.sell(1).tell().expect("sent");
+            two.sell(1).tell().expect("sent");
+            kit.settle().await;
+            till.read().await != Ok(2)
+        })
     };
     (0..100).filter(loses).count()
 }

@@ -22,7 +22,6 @@
 use std::error::Error;
 use std::time::{Duration, UNIX_EPOCH};
 
-use akt::Defaults;
 use akt::cron::Cron;
 use akt::prelude::*;
 
@@ -85,9 +84,7 @@ impl Clock {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let system = ActorSystem::builder("home")
-        .defaults(Defaults::V2)
-        .start()?;
+    let system = ActorSystem::builder("home").start()?;
     let clock = system.spawn(Clock::default()).await?;
     clock.boil_an_egg().await?;
 

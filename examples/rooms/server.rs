@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use akt::Node;
 use akt::actor::{CallInfo, Caller};
 use akt::http::{Api, IdempotencyKey, Json, Problem};
 use akt::prelude::*;
-use akt::{Defaults, Node};
 use axum::extract::{Path, State};
 use axum::http::request::Parts;
 use axum::routing::{MethodRouter, get, post};
@@ -19,10 +19,7 @@ const LISTED_ROOMS: usize = 1000;
 const MAX_USER_BYTES: usize = 20;
 
 pub async fn run(address: SocketAddr) -> Result<(), Error> {
-    let node = Node::builder("rooms")
-        .defaults(Defaults::V2)
-        .grain::<Room>()
-        .grain::<Wallet>();
+    let node = Node::builder("rooms").grain::<Room>().grain::<Wallet>();
     let node = node.task::<Answer>().start().await?;
     let api = Api::new(node.system())
         .grain::<Room>()

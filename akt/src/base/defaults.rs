@@ -25,9 +25,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 #[non_exhaustive]
 pub enum Defaults {
     /// The behavior of akt 0.1.4 and earlier.
-    #[default]
     V1,
     /// The safer behavior that akt 0.1.5 introduced.
+    #[default]
     V2,
 }
 

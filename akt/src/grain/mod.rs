@@ -21,7 +21,7 @@
 //! }
 //!
 //! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-//! let node = akt::Node::builder("theater").defaults(akt::Defaults::V2);
+//! let node = akt::Node::builder("theater");
 //! let node = node.grain::<Seat>().start().await?;
 //! assert!(node.grain::<Seat>("3C".to_owned()).book().await?);
 //! # Ok(()) }

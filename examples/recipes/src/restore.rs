@@ -7,7 +7,7 @@ use std::path::Path;
 
 use akt::persistence::backup;
 use akt::prelude::*;
-use akt::{Defaults, Node};
+use akt::Node;
 use anyhow::{Context, ensure};
 
 use crate::Account;
@@ -32,7 +32,6 @@ pub async fn restore(live: &Node, export: &Path, key: String) -> anyhow::Result<
 
     // `AKT_STORE` and `AKT_SEEDS` would connect this node to production.
     let reader = Node::builder("restore")
-        .defaults(Defaults::V2)
         .read_env(false)
         .handle_signals(false);
     let reader = reader

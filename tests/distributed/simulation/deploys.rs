@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use akt::Node;
 use akt::actor::SendFault;
 use akt::grain::TransactionError;
 use akt::node::NodeBuilder;
@@ -13,7 +14,6 @@ use akt::prelude::*;
 use akt::saga::{Saga, SagaCtx};
 use akt::testkit::sim::Simulation;
 use akt::wire::MethodId;
-use akt::{Defaults, Node};
 use akt_tests::support::Warnings;
 
 use crate::simulation::SECOND;
@@ -182,11 +182,9 @@ impl Setting {
     fn apply(self, node: NodeBuilder) -> NodeBuilder {
         match self {
             Self::V1 => node,
-            Self::V2 => node.defaults(Defaults::V2),
+            Self::V2 => node,
             Self::V1ButRefusing => node.system(|system| system.refuse_unknown_arguments(true)),
-            Self::V2ButLenient => node
-                .system(|system| system.refuse_unknown_arguments(false))
-                .defaults(Defaults::V2),
+            Self::V2ButLenient => node.system(|system| system.refuse_unknown_arguments(false)),
             Self::Released => node.remote(|remote| remote.__announce_no_argument_check()),
         }
     }

@@ -517,7 +517,7 @@ fn on_latest_node<F: Future<Output = ()>>(test: impl FnOnce(Node) -> F) {
     virtual_time().wait(async {
         let node = Node::builder("test").read_env(false).handle_signals(false);
         let node = node.system(|system| system.extension(Done::default()));
-        let node = node.defaults(Defaults::V2).grain::<Counter>();
+        let node = node.grain::<Counter>();
         test(node.start().await.unwrap()).await;
     });
 }
@@ -538,7 +538,7 @@ fn stop_overtakes_the_drain_of_children() {
 fn actor_that_keeps_sending_to_itself_does_not_hold_up_the_shutdown() {
     for pause in [Duration::ZERO, STEP] {
         virtual_time().wait(async {
-            let system = ActorSystem::builder("test").defaults(Defaults::V2);
+            let system = ActorSystem::builder("test");
             let system = system.extension(Done::default()).start().unwrap();
             worker(&system).await.spin(pause).await.unwrap();
             let report = system.shutdown().await;
@@ -620,9 +620,7 @@ fn pipe_of_a_start_hook_is_not_accepted_work() {
 
 #[test]
 fn pipe_of_a_child_does_not_hold_up_a_move() {
-    let mut sim = Simulation::new(seed(), 2, |_, node| {
-        node.defaults(Defaults::V2).grain::<Counter>()
-    });
+    let mut sim = Simulation::new(seed(), 2, |_, node| node.grain::<Counter>());
     sim.start_all();
     let report = sim.run_on(0, |node| async move {
         for key in 0..20 {

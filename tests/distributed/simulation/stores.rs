@@ -82,7 +82,7 @@ fn crashed_cluster_restarts_at_its_own_or_at_other_addresses() {
     let warnings = Warnings::capture();
     let mut sim = Simulation::new(seed(), 6, |index, node| {
         let seeds = if index < 3 { 0..3 } else { 3..6 };
-        let node = node.defaults(Defaults::V2).grain::<Meter>();
+        let node = node.grain::<Meter>();
         node.seeds(addresses(seeds))
     });
     let first_start = start(&mut sim, &[0, 1, 2]);
@@ -101,7 +101,7 @@ fn cluster_and_stray(stray_defaults: Defaults) -> Simulation {
         let node = node.grain::<Meter>();
         match index {
             3 => node.defaults(stray_defaults).seeds(Vec::<String>::new()),
-            _ => node.defaults(Defaults::V2),
+            _ => node,
         }
     });
     start(&mut sim, &[0, 1, 2]);
@@ -145,7 +145,7 @@ fn cluster_restarts_while_one_of_its_members_is_cut_off() {
 fn only_seed_restarts_while_its_cluster_runs() {
     let mut sim = Simulation::new(seed(), 3, |index, node| {
         let seeds = if index == 0 { 0..0 } else { 0..1 };
-        let node = node.defaults(Defaults::V2).grain::<Meter>();
+        let node = node.grain::<Meter>();
         node.seeds(addresses(seeds))
     });
     sim.start_all();

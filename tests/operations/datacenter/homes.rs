@@ -78,7 +78,7 @@ async fn changed_home_is_logged_unless_it_shares_the_store() {
         let kind = GrainKind::<Wallet>::default().home(move |key| homes[*key as usize]);
         let node = bare(config(local, &plane()).trust(["eu", "us"]));
         // Kinds with a home may share a store even under the defaults that refuse other clusters.
-        let node = node.defaults(akt::Defaults::V2);
+        let node = node;
         node.store(store.clone()).grain_kind(kind)
     };
     let _us = start(node("us", ["us"; 3])).await;

@@ -147,9 +147,7 @@ impl Cluster {
 
     fn client(&self) -> Client {
         let identity = Identity::development_client(PHRASE, "web").unwrap();
-        let client = Client::builder("shop")
-            .defaults(Defaults::V2)
-            .identity(identity);
+        let client = Client::builder("shop").identity(identity);
         let client = client.contacts([self.host.cluster().local_node().addr]);
         let client = client.remote(|remote| remote.bind("127.0.0.1:0"));
         self.gateway.runtime.wait(client.start()).unwrap()

@@ -127,7 +127,7 @@ async fn handler_overrides_its_kind_and_the_kind_overrides_the_defaults() {
 
 #[tokio::test(start_paused = true)]
 async fn events_are_discarded_without_a_rebuild() {
-    let builder = builder(MemoryStore::new()).defaults(Defaults::V2);
+    let builder = builder(MemoryStore::new());
     let node = builder.grain::<Account>().start().await.unwrap();
     let account = node.grain::<Account>("a".into());
     account.emit(vec![Change::Deposited(5)]).await.unwrap();
@@ -186,7 +186,7 @@ impl Desk {
 }
 
 async fn prepared_desk() -> (Node, DeskRef) {
-    let builder = builder(MemoryStore::new()).defaults(Defaults::V2);
+    let builder = builder(MemoryStore::new());
     let node = builder.grain::<Desk>().start().await.unwrap();
     let desk = node.grain::<Desk>(1);
     desk.prepare().await.unwrap();
@@ -255,7 +255,7 @@ impl Tally {
 
 #[tokio::test(start_paused = true)]
 async fn actor_without_a_factory_survives_a_discard() {
-    let builder = builder(MemoryStore::new()).defaults(Defaults::V2);
+    let builder = builder(MemoryStore::new());
     let node = builder.start().await.unwrap();
     let tally = node.system().spawn(Tally::default()).name("tally");
     let tally = tally.await.unwrap();
@@ -289,7 +289,7 @@ impl Saga for Poll {
 
 #[tokio::test(start_paused = true)]
 async fn key_of_a_signal_is_checked_but_not_that_of_a_sagas_call() {
-    let builder = builder(MemoryStore::new()).defaults(Defaults::V2);
+    let builder = builder(MemoryStore::new());
     let node = builder.grain::<Plain>().saga::<Poll>();
     let node = node.start().await.unwrap();
     let poll = node.saga::<Poll>("a");

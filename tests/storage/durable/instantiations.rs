@@ -56,7 +56,7 @@ struct Plain {
 impl Plain {}
 
 fn v2(store: &MemoryStore) -> NodeBuilder {
-    builder(store.clone()).defaults(Defaults::V2)
+    builder(store.clone())
 }
 
 /// Returns a store in which grain 1 of `Wallet<Smtp>` has a balance of 100.

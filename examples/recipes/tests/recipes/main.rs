@@ -8,13 +8,12 @@ use std::time::Duration;
 
 use akt::node::NodeBuilder;
 use akt::schema::SchemaLock;
-use akt::{Defaults, Node};
+use akt::Node;
 use akt_recipes::Account;
 use akt_recipes::kafka::Position;
 
 fn host(store: &str) -> NodeBuilder {
     let node = Node::builder("bank")
-        .defaults(Defaults::V2)
         .read_env(false)
         .handle_signals(false);
     node.store(store).grain::<Account>()

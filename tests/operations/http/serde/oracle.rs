@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::time::{Duration, SystemTime};
 
-use akt::Defaults;
 use akt::http::Api;
 use akt::prelude::*;
 use akt_tests::support::Wait;
@@ -365,7 +364,7 @@ impl Mirror {
 
 pub fn server() -> Server {
     let runtime = runtime();
-    let node = bare().defaults(Defaults::V2).grain::<Mirror>();
+    let node = bare().grain::<Mirror>();
     let node = runtime.wait(node.start()).unwrap();
     let api = Api::new(node.system()).grain::<Mirror>().client();
     Server::start(&runtime, node.system(), 0, api.public())

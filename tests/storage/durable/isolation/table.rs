@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::future::pending;
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::projection::{Feed, Projection};
 use akt_tests::support::Warnings;
 use futures_util::StreamExt;
@@ -57,7 +56,7 @@ impl Queue {
             builder(Throttled::new(store, COST))
         } else {
             store.inject(Fault::SlowCommits(Duration::from_millis(10)));
-            builder(store).defaults(Defaults::V2)
+            builder(store)
         };
         let node = match self {
             Self::Projections => node.projection(World::webhooks()),
