@@ -12,52 +12,18 @@ pub(crate) fn nearest<'a>(written: &str, known: &[&'a str]) -> Option<&'a str> {
         .map(|(_, name)| name)
 }
 
-/// Returns the edit distance, counting adjacent transpositions (optimal string alignment).
+/// Returns the edit distance without regard to case. Swapping two adjacent characters is one edit.
 fn distance(left: &str, right: &str) -> usize {
-    let left: Vec<char> = left.to_lowercase().chars().collect();
-    let right: Vec<char> = right.to_lowercase().chars().collect();
-    let mut rows: [Vec<usize>; 3] = [Vec::new(), Vec::new(), (0..=right.len()).collect()];
-    for (i, a) in left.iter().enumerate() {
-        rows.rotate_left(1);
-        let [two_up, up, row] = &mut rows;
-        row.clear();
-        row.push(i + 1);
-        let mut previous = None;
-        for (j, b) in right.iter().enumerate() {
-            let at =
-                |cells: &[usize], index: usize| cells.get(index).copied().unwrap_or(usize::MAX - 1);
-            let mut best = (at(up, j) + usize::from(a != b))
-                .min(at(up, j + 1) + 1)
-                .min(at(row, j) + 1);
-            let swapped = i > 0 && j > 0 && previous == Some(a) && left.get(i - 1) == Some(b);
-            if swapped {
-                best = best.min(at(two_up, j - 1) + 1);
-            }
-            row.push(best);
-            previous = Some(b);
-        }
-    }
-    let [_, _, last] = rows;
-    last.last().copied().unwrap_or(left.len())
+    strsim::osa_distance(&left.to_lowercase(), &right.to_lowercase())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{distance, nearest};
+    use super::nearest;
 
     #[test]
-    fn distance_counts_single_edits() {
-        for (left, right, expected) in [
-            ("mailbox", "mailbox", 0),
-            ("mailbx", "mailbox", 1),
-            ("mialbox", "mailbox", 1),
-            ("nmae", "name", 1),
-            ("", "key", 3),
-            ("key", "", 3),
-            ("Handler", "handler", 0),
-        ] {
-            assert_eq!(distance(left, right), expected, "{left} → {right}");
-        }
+    fn swapped_letters_are_one_edit() {
+        assert_eq!(nearest("nmae", &["name", "mailbox"]), Some("name"));
     }
 
     #[test]

@@ -223,7 +223,7 @@ fn grain_spec(model: &Actor) -> TokenStream {
     let (declared, used, clause) = generics::split(&generics::sendable(&reference::handled(model)));
     let idle = match idle.as_ref().and_then(|idle| duration(idle)) {
         Some(idle) => idle,
-        None => quote!(#akt::limits::GRAIN_IDLE),
+        None => quote!(#akt::GRAIN_IDLE),
     };
     // Span the whole item over the key type, so that rustc highlights the key if it is private.
     let tokens = key.to_token_stream();

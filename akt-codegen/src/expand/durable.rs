@@ -104,13 +104,7 @@ fn options(durable: &Durable) -> TokenStream {
         Some(MaxAge::Forever) => Some(quote!(::core::time::Duration::MAX)),
         None => None,
     };
-    let switch = |is_on: Option<bool>| is_on.map(|is_on| quote!(#is_on));
-    let optional = [
-        ("idempotency_ttl", ttl),
-        ("idempotency_max_age", max_age),
-        ("check_arguments", switch(durable.check_arguments)),
-        ("discards_on_error", switch(durable.discards_on_error)),
-    ];
+    let optional = [("idempotency_ttl", ttl), ("idempotency_max_age", max_age)];
     let optional = optional.into_iter().filter_map(|(name, value)| {
         let name = format_ident!("{name}");
         value.map(|value| quote!(__options.#name = ::core::option::Option::Some(#value);))

@@ -47,9 +47,6 @@ pub(crate) struct Durable {
     pub(crate) numbers: Vec<(&'static str, u64)>,
     pub(crate) idempotency_ttl: Option<DurationLit>,
     pub(crate) idempotency_max_age: Option<MaxAge>,
-    /// `None` leaves the choice to the system's defaults.
-    pub(crate) check_arguments: Option<bool>,
-    pub(crate) discards_on_error: Option<bool>,
     pub(crate) has_complete_history: bool,
     pub(crate) transient: Vec<super::message::Field>,
     /// The struct without its transient fields. It is stored as this message would be.

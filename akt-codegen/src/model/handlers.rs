@@ -91,8 +91,8 @@ pub(crate) struct WireOptions {
     pub(crate) http: Option<HttpOptions>,
     /// `via(Url = text)`
     pub(crate) via: Vec<Via>,
-    /// The key and value of `result` or `result = false`.
-    pub(crate) result: Option<(Ident, bool)>,
+    /// The `result` token.
+    pub(crate) result: Option<Ident>,
     /// The first option that affects only remote calls.
     pub(crate) remote_option: Option<Ident>,
 }

@@ -95,20 +95,21 @@ impl Options {
         true
     }
 
-    /// `check_arguments`, or `check_arguments = false`. Returns `None` if the option is absent.
-    pub(crate) fn switch(&mut self, key: &str, diagnostics: &mut Diagnostics) -> Option<bool> {
-        let entry = self.take(key)?;
-        if matches!(entry.value, Value::Flag) {
-            return Some(true);
-        }
-        let literal = entry
+    /// `serde = false`, which turns off a behavior that is otherwise on.
+    pub(crate) fn opt_out(&mut self, key: &str, diagnostics: &mut Diagnostics) -> bool {
+        let Some(entry) = self.take(key) else {
+            return false;
+        };
+        let is_false = entry
             .assigned()
-            .and_then(|value| syn::parse2::<LitBool>(value.clone()).ok());
-        if literal.is_none() {
-            let example = format!("{key} = false");
-            bad_value(&entry, "expects `true` or `false`", &example, diagnostics);
+            .and_then(|value| syn::parse2::<LitBool>(value.clone()).ok())
+            .is_some_and(|literal| !literal.value);
+        if !is_false {
+            let text = format!("option `{key}` is on by default, and accepts only `false`");
+            let help = format!("remove it, or write `{key} = false`");
+            diagnostics.report(&Code::BAD_VALUE, &entry.key, text, help);
         }
-        literal.map(|literal| literal.value)
+        is_false
     }
 
     /// Takes a flag and returns its token.

@@ -23,8 +23,6 @@ const DURABLE: Spec = Spec {
         "idempotency_window",
         "idempotency_ttl",
         "idempotency_max_age",
-        "check_arguments",
-        "discard_on_error",
         "version",
         "from",
         "drop_fields",
@@ -77,8 +75,6 @@ pub(crate) fn durable(
             "forever" => MaxAge::Forever,
             _ => MaxAge::Limited(period(text)),
         });
-    let check_arguments = options.switch("check_arguments", diagnostics);
-    let discards_on_error = options.switch("discard_on_error", diagnostics);
     if !has_events {
         report_without_events(&options, "complete_history", diagnostics);
     }
@@ -113,8 +109,6 @@ pub(crate) fn durable(
         numbers,
         idempotency_ttl,
         idempotency_max_age,
-        check_arguments,
-        discards_on_error,
         has_complete_history,
         transient,
         state,

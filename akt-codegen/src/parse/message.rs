@@ -76,7 +76,7 @@ pub(super) fn with_options(
     let part = options.flag("part", diagnostics);
     let codec = codec(&mut options, &akt, diagnostics);
     let check = check(&mut options, diagnostics);
-    let follows_serde = options.switch("serde", diagnostics);
+    let ignores_serde = options.opt_out("serde", diagnostics);
     let head = Head::read(item, "`#[message]`", diagnostics)?;
     let shape = match syn::parse2::<DeriveInput>(item.clone()) {
         Ok(input) => shape(&input, &akt, diagnostics),
@@ -108,7 +108,7 @@ pub(super) fn with_options(
         part,
         codec,
         check,
-        serde: super::serde::options(item, follows_serde),
+        serde: super::serde::options(item, ignores_serde),
         derives_default: has(&listed(&head, "derive"), "Default"),
         ident: head.ident,
         generics: head.generics,

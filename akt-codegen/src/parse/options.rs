@@ -46,7 +46,6 @@ pub(crate) fn dispatch_options(
 
 pub(crate) fn wire(options: &mut Options, diagnostics: &mut Diagnostics) -> WireOptions {
     let numbered = options.key("id");
-    let result = options.key("result");
     WireOptions {
         remote_option: REMOTE_OPTIONS.iter().find_map(|key| options.key(key)),
         name: options.string("name", "name = \"add\"", diagnostics),
@@ -58,7 +57,7 @@ pub(crate) fn wire(options: &mut Options, diagnostics: &mut Diagnostics) -> Wire
         local: options.marked("local", diagnostics),
         http: http(options, diagnostics),
         via: super::via::of_handler(options, diagnostics),
-        result: result.zip(options.switch("result", diagnostics)),
+        result: options.marked("result", diagnostics),
     }
 }
 
@@ -69,7 +68,7 @@ pub(crate) fn applied(mut handler: Handler, diagnostics: &mut Diagnostics) -> Ha
             parameter.default = Some(parse_quote!(::core::option::Option::None));
         }
     }
-    if let Some((key, true)) = &handler.wire.result {
+    if let Some(key) = &handler.wire.result {
         match &handler.reply {
             Reply::Plain(ty) if handler.answer != ReplyMode::Token => {
                 handler.reply = Reply::Alias(ty.clone());

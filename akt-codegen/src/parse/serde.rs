@@ -12,8 +12,8 @@ use crate::parse::args::split_at_commas;
 /// The options whose value is the type through which serde converts the message.
 const PROXIES: [&str; 3] = ["from", "into", "try_from"];
 
-/// `follows` is the value of `#[message(serde = …)]`.
-pub(super) fn options(item: &TokenStream, follows: Option<bool>) -> Vec<SerdeOption> {
+/// `is_ignored` is set by `#[message(serde = false)]`.
+pub(super) fn options(item: &TokenStream, is_ignored: bool) -> Vec<SerdeOption> {
     let Ok(input) = syn::parse2::<DeriveInput>(item.clone()) else {
         return Vec::new();
     };
@@ -42,7 +42,9 @@ pub(super) fn options(item: &TokenStream, follows: Option<bool>) -> Vec<SerdeOpt
         found.push(container.option("akt.derive.serialize", ""));
         found.push(container.option("akt.derive.deserialize", ""));
     }
-    found.extend(follows.map(|follows| container.option("akt.follow", &follows.to_string())));
+    if is_ignored {
+        found.push(container.option("akt.ignore", ""));
+    }
     found
 }
 

@@ -15,25 +15,24 @@ pub use crate::actor::{
     Accepts, Actor, ActorRef, ActorSpec, AddHandlerAttributeToTheMethod, Answering, BehaviorState,
     Call, CallInfo, CallTheHandlerByItsName, CloneProbe, Codec, ContextOf, Contract, ContractRef,
     Crosses, Ctx, DeclaredRef, DeferProbe, DeferredSend, Durability, ErrorCounter, Facet,
-    ForOtherNodes, HandlerName, Handles, HasHandlers, HasStates, Hides, HookProbe, HookResult,
-    HookSlot, IfAllTravel, Implemented, Implements, InboundCall, MailboxKind, MakesRequests,
-    Manner, ManyArguments, MergeHandlersBlocksIntoOne, Message, MessageContext, MethodInfo, Moment,
-    NarrowRef, NoSchema, NoStates, NotBoxed, NotClone, NotGated, NotMoved, NotSerializable,
-    NotShared, NotShown, Otherwise, Outbound, Overflow, Passivation, PrivateCodec, PrivateMethod,
+    ForOtherNodes, HandlerName, HandlerOptions, Handles, HasHandlers, HasStates, Hides, HookEvent,
+    HookProbe, HookResult, HookSlot, IfAllTravel, Implemented, Implements, InboundCall,
+    MailboxKind, MakesRequests, ManyArguments, MergeHandlersBlocksIntoOne, Message, MessageContext,
+    MethodInfo, NarrowRef, NoSchema, NoStates, NotBoxed, NotClone, NotGated, NotMoved,
+    NotSerializable, NotShared, Outbound, Overflow, Passivation, PrivateCodec, PrivateMethod,
     PrivateProbe, Protocol, Reach, Reentrancy, Reentrant, RejectedCall, RemoteNo, RemoteYes,
-    Remoting, Reply, Requirement, RequiresSerializable, ResultParts, Sends, ShareProbe, ShowProbe,
-    Side, Signal, Slot, SpanProbe, SplitProbe, StartError, Step, Terminated, Ticket,
-    TravelsBetweenNodes, TypedRef, Unsent, WireMethod, WireName, WireProtocol, WithStates,
-    assert_future_fits, assert_orders_by_urgency, capacity, declared_argument, declared_reply,
-    declared_view, decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried,
-    future_bytes, inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried,
-    unwritten,
+    Remoting, Reply, Requirement, RequiresSerializable, ResultParts, Sends, ShareProbe, Side,
+    Signal, Slot, SpanProbe, SplitProbe, StartError, Step, Terminated, Ticket, TypedRef, Unsent,
+    WireMethod, WireName, WireProtocol, WithStates, WrongStatePolicy, assert_future_fits,
+    assert_orders_by_urgency, capacity, declared_argument, declared_reply, declared_view,
+    decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried, future_bytes,
+    inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried, unwritten,
 };
 pub use crate::actor::{DeclaredGrain, GrainProtocol, ListedPart, RequiresListed};
 pub use crate::actor::{FailingReply, FailureProbe, NeverFails, watch_failure};
 #[cfg(feature = "persistence")]
 pub use crate::actor::{StoredSchema, StoredState};
-pub use crate::base::limits;
+pub use crate::base::limits::GRAIN_IDLE;
 pub use crate::base::text::RedactedField;
 #[cfg(feature = "cluster")]
 pub use crate::grain::{Grain, GrainReference, GrainSpec};
@@ -58,13 +57,12 @@ pub use crate::remote::{NarrowReference, Reference};
 pub use crate::system::block_on;
 pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
-    CodedResolver, DecodeError, Directly, FieldWriter, ForeignProbe, GenericField, GrainKey,
-    HashKey, Json, KeyError, KeyFields, KeyReader, KeyWriter, Leaf, Lends, Lent, MessageCodec,
-    Method, MethodId, NamedError, NamedReader, NamedWriter, NotForeign, NotRead, NotSerde, NotTime,
-    NotTravelling, Offered, Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter,
-    SerdeProbe, SkipCodec, StandIn, TimeProbe, TravelProbe, Travels, VariantWriter, ViaCodec, Wire,
-    assert_protocol_apart, assert_unique_methods, describe_coded, part_by, part_of, put_coded,
-    resolve_coded, serialize_coded, stable_id, stored_part_of, take_coded, text,
+    CodedResolver, Directly, ForeignProbe, GenericField, GrainKey, HashKey, Json, KeyError,
+    KeyFields, KeyReader, KeyWriter, Leaf, Lends, Lent, MessageCodec, Method, MethodId, NamedError,
+    NamedReader, NamedWriter, NotForeign, NotRead, NotSerde, NotTime, NotTravelling, Offered,
+    Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter, SerdeProbe, SkipCodec, StandIn,
+    TimeProbe, TravelProbe, ViaCodec, assert_protocol_apart, assert_unique_methods, describe_coded,
+    part_by, part_of, put_coded, resolve_coded, serialize_coded, stored_part_of, take_coded, text,
 };
 pub use crate::wire::{
     Either, ErrorProbe, Failure, NotAnError, Unserializable, ViaList, ViaMap, ViaSerde, ViaText,

@@ -89,9 +89,6 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let answer = to_result(akt, &handler.reply, quote!(__answer));
     let send = match handler.reply {
         Reply::Nothing | Reply::Plain(_) => quote!(#disarm __reply.send(#answer);),
-        _ if handler.dispatch_options.commits_on_error => {
-            quote!(__errors.reply_and_commit(__reply, #answer);)
-        }
         Reply::Sides { .. } | Reply::Alias(_) => quote!(__errors.reply(__reply, #answer);),
     };
     // The handler may store or forward the `Reply`, so the runtime must track who holds it.
@@ -436,7 +433,7 @@ fn events(block: &Block<'_>) -> TokenStream {
         let body = hook_body(block, hook);
         Some((
             quote!(#conditions const #flag: ::core::primitive::bool = true;),
-            quote!(#conditions #akt::Moment::#event => { #body }),
+            quote!(#conditions #akt::HookEvent::#event => { #body }),
         ))
     });
     let (flags, arms): (Vec<_>, Vec<_>) = hooks.unzip();
@@ -447,7 +444,7 @@ fn events(block: &Block<'_>) -> TokenStream {
         #(#flags)*
         fn moment<'__a>(
             &'__a mut self,
-            __moment: #akt::Moment<<Self as #akt::ActorSpec>::State>,
+            __moment: #akt::HookEvent<<Self as #akt::ActorSpec>::State>,
             __ctx: &'__a mut #akt::Ctx<Self>,
             __slot: #akt::HookSlot<'__a>,
         ) -> #akt::Step<'__a> {

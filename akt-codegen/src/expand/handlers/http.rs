@@ -68,8 +68,6 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let is_get = options.is_some_and(|options| options.get.is_some());
     let watch = options.and_then(|options| options.watch.as_ref());
     let watchable = watch.map(|_| quote!(.watchable()));
-    let is_plain = matches!(handler.wire.result, Some((_, false)));
-    let without_result = is_plain.then(|| quote!(.without_result()));
     let aliases = handler.wire.name.iter().chain(&handler.wire.aliases);
 
     let (reply, err) = block.reply_sides(&handler.reply);
@@ -106,7 +104,7 @@ fn method(block: &Block<'_>, handler: &Handler) -> TokenStream {
         #conditions
         {
             #(let _: #checks;)*
-            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #without_result #(.alias(#aliases))* #arguments #serde_code
+            #akt::HttpMethod::#constructor::<#ok, #err>(#method, #docs, #is_get) #watchable #(.alias(#aliases))* #arguments #serde_code
         }
     }
 }

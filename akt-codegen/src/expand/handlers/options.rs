@@ -44,12 +44,12 @@ pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStre
     quote! {
         const MANNERS: ::core::primitive::bool = #any_enabled;
         #timeouts
-        fn manner(&self) -> #akt::Manner {
+        fn manner(&self) -> #akt::HandlerOptions {
             match self {
                 #(#arms)*
                 #inbound
                 #protocol::__Carried(__carried) => #akt::Protocol::manner(&__carried.0),
-                _ => #akt::Manner::PLAIN,
+                _ => #akt::HandlerOptions::PLAIN,
             }
         }
     }
@@ -192,7 +192,7 @@ fn dispatch_options(block: &Block<'_>, handler: &Handler) -> TokenStream {
         // A generic actor's states can be checked only inside the impl.
         let applies = applies(block, handler).filter(|_| block.is_generic());
         let applies = applies.map(|applies| quote!(const { #applies };));
-        quote!(.states({ #applies #bits }, #akt::Otherwise::#otherwise))
+        quote!(.states({ #applies #bits }, #akt::WrongStatePolicy::#otherwise))
     });
     let reentrant = dispatch_options
         .reentrant
@@ -218,7 +218,7 @@ fn dispatch_options(block: &Block<'_>, handler: &Handler) -> TokenStream {
         let millis = Literal::u64_unsuffixed(millis);
         quote!(.timeout(::core::time::Duration::from_millis(#millis)))
     });
-    quote!(#akt::Manner::PLAIN #states #reentrant #blocking #deferred #priority #timeout)
+    quote!(#akt::HandlerOptions::PLAIN #states #reentrant #blocking #deferred #priority #timeout)
 }
 
 /// Generates a bit mask of the states.

@@ -933,7 +933,7 @@ where
     for<'__r> F: ::akt::__private::HasHandlers<'__r, FRef>,
 {
     type Key = u64;
-    const IDLE: ::core::time::Duration = ::akt::__private::limits::GRAIN_IDLE;
+    const IDLE: ::core::time::Duration = ::akt::__private::GRAIN_IDLE;
 }
 struct G;
 /// A reference to a [`G`] actor.

@@ -517,5 +517,5 @@ where
     for<'__r> Job: ::akt::__private::HasHandlers<'__r, JobRef>,
 {
     type Key = u64;
-    const IDLE: ::core::time::Duration = ::akt::__private::limits::GRAIN_IDLE;
+    const IDLE: ::core::time::Duration = ::akt::__private::GRAIN_IDLE;
 }

@@ -401,5 +401,5 @@ where
     for<'__r> Job<T>: ::akt::__private::HasHandlers<'__r, JobRef<T>>,
 {
     type Key = u64;
-    const IDLE: ::core::time::Duration = ::akt::__private::limits::GRAIN_IDLE;
+    const IDLE: ::core::time::Duration = ::akt::__private::GRAIN_IDLE;
 }

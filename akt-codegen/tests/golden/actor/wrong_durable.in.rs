@@ -10,5 +10,5 @@ pub struct Assigned;
 pub struct Both;
 #[actor(durable(snapshot_version = 2, idempotency_ttl = "soon", drop_fields("sum")))]
 pub struct Dropped { #[rename_from = "sum"] balance: u64 }
-#[actor(durable(idempotency_max_age = "never", check_arguments = no, discard_on_error(false)))]
-pub struct Switches;
+#[actor(durable(idempotency_max_age = "never"))]
+pub struct Ageless;

@@ -174,5 +174,5 @@ where
     for<'__r> Account: ::akt::__private::HasHandlers<'__r, AccountRef>,
 {
     type Key = AccountId;
-    const IDLE: ::core::time::Duration = ::akt::__private::limits::GRAIN_IDLE;
+    const IDLE: ::core::time::Duration = ::akt::__private::GRAIN_IDLE;
 }

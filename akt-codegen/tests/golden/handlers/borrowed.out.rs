@@ -198,13 +198,15 @@ const _: () = {
     #[automatically_derived]
     impl ::akt::__private::Protocol for __ReaderProtocol {
         const MANNERS: ::core::primitive::bool = true;
-        fn manner(&self) -> ::akt::__private::Manner {
+        fn manner(&self) -> ::akt::__private::HandlerOptions {
             match self {
-                __ReaderProtocol::Later { .. } => ::akt::__private::Manner::PLAIN.later(),
+                __ReaderProtocol::Later { .. } => {
+                    ::akt::__private::HandlerOptions::PLAIN.later()
+                }
                 __ReaderProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }
-                _ => ::akt::__private::Manner::PLAIN,
+                _ => ::akt::__private::HandlerOptions::PLAIN,
             }
         }
         #[inline]

@@ -171,20 +171,30 @@ const _: () = {
     #[automatically_derived]
     impl ::akt::__private::Protocol for __LedgerProtocol {
         const MANNERS: ::core::primitive::bool = true;
-        fn manner(&self) -> ::akt::__private::Manner {
+        fn manner(&self) -> ::akt::__private::HandlerOptions {
             match self {
-                __LedgerProtocol::Audit { .. } => ::akt::__private::Manner::PLAIN.later(),
-                __LedgerProtocol::Close { .. } => ::akt::__private::Manner::PLAIN.later(),
-                __LedgerProtocol::Flush { .. } => ::akt::__private::Manner::PLAIN.later(),
-                __LedgerProtocol::OnEntry { .. } => {
-                    ::akt::__private::Manner::PLAIN.later()
+                __LedgerProtocol::Audit { .. } => {
+                    ::akt::__private::HandlerOptions::PLAIN.later()
                 }
-                __LedgerProtocol::Boxed { .. } => ::akt::__private::Manner::PLAIN.later(),
-                __LedgerProtocol::Named { .. } => ::akt::__private::Manner::PLAIN.later(),
+                __LedgerProtocol::Close { .. } => {
+                    ::akt::__private::HandlerOptions::PLAIN.later()
+                }
+                __LedgerProtocol::Flush { .. } => {
+                    ::akt::__private::HandlerOptions::PLAIN.later()
+                }
+                __LedgerProtocol::OnEntry { .. } => {
+                    ::akt::__private::HandlerOptions::PLAIN.later()
+                }
+                __LedgerProtocol::Boxed { .. } => {
+                    ::akt::__private::HandlerOptions::PLAIN.later()
+                }
+                __LedgerProtocol::Named { .. } => {
+                    ::akt::__private::HandlerOptions::PLAIN.later()
+                }
                 __LedgerProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }
-                _ => ::akt::__private::Manner::PLAIN,
+                _ => ::akt::__private::HandlerOptions::PLAIN,
             }
         }
         fn method(&self) -> &'static ::core::primitive::str {

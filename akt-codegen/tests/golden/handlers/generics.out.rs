@@ -179,10 +179,10 @@ const _: () = {
         K: Ord + ::core::marker::Send + 'static,
     {
         const MANNERS: ::core::primitive::bool = true;
-        fn manner(&self) -> ::akt::__private::Manner {
+        fn manner(&self) -> ::akt::__private::HandlerOptions {
             match self {
                 __CacheProtocol::DropAll { .. } => {
-                    ::akt::__private::Manner::PLAIN
+                    ::akt::__private::HandlerOptions::PLAIN
                         .priority({
                             const {
                                 ::akt::__private::assert_orders_by_urgency(
@@ -213,7 +213,7 @@ const _: () = {
                 __CacheProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }
-                _ => ::akt::__private::Manner::PLAIN,
+                _ => ::akt::__private::HandlerOptions::PLAIN,
             }
         }
         #[inline]

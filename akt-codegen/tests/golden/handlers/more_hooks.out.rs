@@ -167,14 +167,14 @@ const _: () = {
         const HAS_STATE_CHANGE: ::core::primitive::bool = true;
         fn moment<'__a>(
             &'__a mut self,
-            __moment: ::akt::__private::Moment<
+            __moment: ::akt::__private::HookEvent<
                 <Self as ::akt::__private::ActorSpec>::State,
             >,
             __ctx: &'__a mut ::akt::__private::Ctx<Self>,
             __slot: ::akt::__private::HookSlot<'__a>,
         ) -> ::akt::__private::Step<'__a> {
             match __moment {
-                ::akt::__private::Moment::Restart => {
+                ::akt::__private::HookEvent::Restart => {
                     __slot
                         .done(
                             ::akt::__private::HookResult::into_result(
@@ -182,7 +182,7 @@ const _: () = {
                             ),
                         )
                 }
-                ::akt::__private::Moment::Passivate => {
+                ::akt::__private::HookEvent::Passivate => {
                     let __slot = {
                         use ::akt::__private::NotMoved as _;
                         ::akt::__private::ShareProbe::<Self>::NEW.slot_mut(__slot)
@@ -202,7 +202,7 @@ const _: () = {
                             })
                         })
                 }
-                ::akt::__private::Moment::StateChange(before) => {
+                ::akt::__private::HookEvent::StateChange(before) => {
                     __slot
                         .done(
                             ::akt::__private::HookResult::into_result(

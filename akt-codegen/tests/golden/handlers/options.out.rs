@@ -135,21 +135,21 @@ const _: () = {
     #[automatically_derived]
     impl ::akt::__private::Protocol for __DoorProtocol {
         const MANNERS: ::core::primitive::bool = true;
-        fn manner(&self) -> ::akt::__private::Manner {
+        fn manner(&self) -> ::akt::__private::HandlerOptions {
             match self {
                 __DoorProtocol::Unlock { .. } => {
-                    ::akt::__private::Manner::PLAIN
+                    ::akt::__private::HandlerOptions::PLAIN
                         .states(
                             {
                                 (1
                                     << (<<<rooms::DoorRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::State>::Locked
                                         as ::core::primitive::u32))
                             },
-                            ::akt::__private::Otherwise::Stash,
+                            ::akt::__private::WrongStatePolicy::Stash,
                         )
                 }
                 __DoorProtocol::Lock { .. } => {
-                    ::akt::__private::Manner::PLAIN
+                    ::akt::__private::HandlerOptions::PLAIN
                         .states(
                             {
                                 (1
@@ -159,26 +159,26 @@ const _: () = {
                                         << (<<<rooms::DoorRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::State>::Open
                                             as ::core::primitive::u32))
                             },
-                            ::akt::__private::Otherwise::Reject,
+                            ::akt::__private::WrongStatePolicy::Reject,
                         )
                 }
                 __DoorProtocol::Slam { .. } => {
-                    ::akt::__private::Manner::PLAIN
+                    ::akt::__private::HandlerOptions::PLAIN
                         .states(
                             {
                                 (1
                                     << (<<<rooms::DoorRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::State>::Open
                                         as ::core::primitive::u32))
                             },
-                            ::akt::__private::Otherwise::DeadLetter,
+                            ::akt::__private::WrongStatePolicy::DeadLetter,
                         )
                         .priority({ 3 })
                 }
                 __DoorProtocol::Engrave { .. } => {
-                    ::akt::__private::Manner::PLAIN.blocking()
+                    ::akt::__private::HandlerOptions::PLAIN.blocking()
                 }
                 __DoorProtocol::State { .. } => {
-                    ::akt::__private::Manner::PLAIN.reentrant().priority({ 255 })
+                    ::akt::__private::HandlerOptions::PLAIN.reentrant().priority({ 255 })
                 }
                 __DoorProtocol::__Inbound(__call) => {
                     ::akt::__private::inbound_priority::<
@@ -194,7 +194,7 @@ const _: () = {
                 __DoorProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }
-                _ => ::akt::__private::Manner::PLAIN,
+                _ => ::akt::__private::HandlerOptions::PLAIN,
             }
         }
         const INLINE: ::core::primitive::bool = true;

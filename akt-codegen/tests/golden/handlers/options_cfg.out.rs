@@ -97,28 +97,28 @@ const _: () = {
             ];
             !__TREATED.is_empty()
         };
-        fn manner(&self) -> ::akt::__private::Manner {
+        fn manner(&self) -> ::akt::__private::HandlerOptions {
             match self {
                 #[cfg(feature = "lock")]
                 __DoorProtocol::Unlock { .. } => {
-                    ::akt::__private::Manner::PLAIN
+                    ::akt::__private::HandlerOptions::PLAIN
                         .states(
                             {
                                 (1
                                     << (<<<DoorRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::State>::Locked
                                         as ::core::primitive::u32))
                             },
-                            ::akt::__private::Otherwise::Stash,
+                            ::akt::__private::WrongStatePolicy::Stash,
                         )
                 }
                 #[cfg(feature = "fire")]
                 __DoorProtocol::Alarm { .. } => {
-                    ::akt::__private::Manner::PLAIN.reentrant()
+                    ::akt::__private::HandlerOptions::PLAIN.reentrant()
                 }
                 __DoorProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }
-                _ => ::akt::__private::Manner::PLAIN,
+                _ => ::akt::__private::HandlerOptions::PLAIN,
             }
         }
         #[inline]

@@ -149,16 +149,16 @@ const _: () = {
             &'static ::core::primitive::str,
             ::core::primitive::u32,
         )] = &[("pinned", 250)];
-        fn manner(&self) -> ::akt::__private::Manner {
+        fn manner(&self) -> ::akt::__private::HandlerOptions {
             match self {
                 __DeskProtocol::Pinned { .. } => {
-                    ::akt::__private::Manner::PLAIN
+                    ::akt::__private::HandlerOptions::PLAIN
                         .timeout(::core::time::Duration::from_millis(250))
                 }
                 __DeskProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }
-                _ => ::akt::__private::Manner::PLAIN,
+                _ => ::akt::__private::HandlerOptions::PLAIN,
             }
         }
         #[inline]
