@@ -25,8 +25,7 @@ const STABLE_AFTER = 10_000;
 const PING_AFTER = 3_000;
 const PONG_TIMEOUT = 4_000;
 const TOKEN_RETRY = 7_000;
-const MAX_PONG_TIMEOUT = 320_000;
-const SILENCE_EXPIRY = 600_000;
+const MAX_READY_TIMEOUT = 320_000;
 const UPLOAD_RATE = 4;
 const STALE_AFTER = 2_000;
 const ACK_BYTES = 16_384;
@@ -331,34 +330,6 @@ function whyNoSocket(schema, options) {
         return "the option `websocket` is false";
     return typeof WebSocket === "undefined" ? "this runtime has none; use Node.js 22, or pass --experimental-websocket" : undefined;
 }
-class PongTimeout {
-    lastMessage = 0;
-    connected = 0;
-    measured = 0;
-    measuredAt = 0;
-    extended = 0;
-    get millis() {
-        return Math.min(Math.max(PONG_TIMEOUT, this.measured, this.extended), MAX_PONG_TIMEOUT);
-    }
-    start() {
-        this.connected = Date.now();
-        this.lastMessage = this.connected;
-    }
-    recordMessage() {
-        const now = Date.now();
-        const needed = 2 * Math.min(now - this.lastMessage - PING_AFTER, this.millis);
-        if (needed >= this.measured || now - this.measuredAt > SILENCE_EXPIRY) {
-            this.measured = needed;
-            this.measuredAt = now;
-        }
-        if (now - this.connected > Math.max(this.extended, STABLE_AFTER))
-            this.extended = 0;
-        this.lastMessage = now;
-    }
-    extend() {
-        this.extended = 2 * this.millis;
-    }
-}
 class Socket {
     options;
     attempts = new Map();
@@ -366,7 +337,6 @@ class Socket {
     tokenWait;
     lastId = 0;
     draining = new Set();
-    pongTimeout = new PongTimeout();
     readyTimeout = PING_AFTER + PONG_TIMEOUT;
     server;
     isBehind = false;
@@ -379,8 +349,8 @@ class Socket {
     constructor(options) {
         this.options = options;
     }
-    get hasProtocol() {
-        return this.server?.protocol === PROTOCOL;
+    get isConnected() {
+        return this.server !== undefined;
     }
     send(request, receive) {
         do
@@ -489,11 +459,9 @@ class Socket {
             }
             if (this.socket !== socket)
                 return;
-            if (this.server && !this.hasProtocol)
-                this.pongTimeout.recordMessage();
             this.expectData();
             unacknowledged += typeof data === "string" ? byteLength(data) : data.byteLength;
-            if (unacknowledged >= ACK_BYTES && this.hasProtocol) {
+            if (unacknowledged >= ACK_BYTES) {
                 socket.send(JSON.stringify({ type: "ack", bytes: unacknowledged }));
                 unacknowledged = 0;
             }
@@ -514,22 +482,17 @@ class Socket {
     expectReady() {
         clearTimeout(this.heartbeat);
         this.heartbeat = setTimeout(() => {
-            this.readyTimeout = Math.min(2 * this.readyTimeout, MAX_PONG_TIMEOUT);
+            this.readyTimeout = Math.min(2 * this.readyTimeout, MAX_READY_TIMEOUT);
             this.disconnect(undefined, backoff(1));
         }, this.readyTimeout);
     }
     expectData() {
-        const giveUp = () => {
-            if (this.server && !this.hasProtocol)
-                this.pongTimeout.extend();
-            this.disconnect(undefined, backoff(1));
-        };
+        const giveUp = () => this.disconnect(undefined, backoff(1));
         const ping = () => {
             if (this.server)
                 this.socket?.send(JSON.stringify({ type: "ping" }));
             const uploadEnd = Array.from(this.attempts.values()).reduce((latest, attempt) => Math.max(latest, attempt.uploadEnd), 0);
-            const pongTimeout = this.hasProtocol ? PONG_TIMEOUT : this.pongTimeout.millis;
-            const patience = this.server ? Math.max(pongTimeout, uploadEnd + PING_AFTER - Date.now()) : PONG_TIMEOUT;
+            const patience = this.server ? Math.max(PONG_TIMEOUT, uploadEnd + PING_AFTER - Date.now()) : PONG_TIMEOUT;
             this.heartbeat = setTimeout(() => {
                 if (patience === PONG_TIMEOUT)
                     return giveUp();
@@ -543,7 +506,6 @@ class Socket {
     dispatch(message) {
         if (message.type === "ready") {
             this.server = message;
-            this.pongTimeout.start();
             this.readyTimeout = PING_AFTER + PONG_TIMEOUT;
             this.stable = setTimeout(() => (this.failures = 0), STABLE_AFTER);
             this.attempts.forEach((attempt) => this.write(attempt));
@@ -563,7 +525,7 @@ class Socket {
             if (message.type === "stale" || message.type === "current")
                 attempt.status = message.type;
             if (message.type === "error")
-                message.isOutdated = this.server?.outdated === true || !this.hasProtocol;
+                message.isOutdated = this.server?.outdated === true;
             if (isLast(message))
                 this.attempts.delete(message.id);
             attempt.receive(message);
@@ -778,7 +740,7 @@ class Session {
             receive(message);
         }));
         const socket = this.socket;
-        if (socket?.hasProtocol && (isFromOldSocket || !fitsSocket(request))) {
+        if (socket?.isConnected && (isFromOldSocket || !fitsSocket(request))) {
             const sync = (receive) => socket.send({ ...request, type: "sync", input: undefined, idempotency_key: undefined }, (message) => {
                 if (isLast(message))
                     receive({ type: "result", value: null });

@@ -236,9 +236,7 @@ const PING_AFTER = 3_000;
 const PONG_TIMEOUT = 4_000;
 /** After this long, the token function may be hanging, so it is called again. */
 const TOKEN_RETRY = 7_000;
-const MAX_PONG_TIMEOUT = 320_000;
-/** How long a slow download from an older server extends the pong timeout. */
-const SILENCE_EXPIRY = 600_000;
+const MAX_READY_TIMEOUT = 320_000;
 /** The slowest supported upload, in bytes per millisecond. */
 const UPLOAD_RATE = 4;
 const STALE_AFTER = 2_000;
@@ -559,44 +557,7 @@ interface SocketAttempt extends Attempt {
 
 interface Ready {
   type: "ready";
-  protocol?: number;
   outdated?: boolean;
-}
-
-/** An older server does not split a large message, so on a slow link a pong can be far behind its ping. */
-class PongTimeout {
-  private lastMessage = 0;
-  private connected = 0;
-  /** Twice the longest recent wait that ended in a message. */
-  private measured = 0;
-  private measuredAt = 0;
-  /** Lets the next connection finish a download that may have caused a timeout. */
-  private extended = 0;
-
-  get millis(): number {
-    return Math.min(Math.max(PONG_TIMEOUT, this.measured, this.extended), MAX_PONG_TIMEOUT);
-  }
-
-  start(): void {
-    this.connected = Date.now();
-    this.lastMessage = this.connected;
-  }
-
-  recordMessage(): void {
-    const now = Date.now();
-    // A longer wait means that the device was asleep.
-    const needed = 2 * Math.min(now - this.lastMessage - PING_AFTER, this.millis);
-    if (needed >= this.measured || now - this.measuredAt > SILENCE_EXPIRY) {
-      this.measured = needed;
-      this.measuredAt = now;
-    }
-    if (now - this.connected > Math.max(this.extended, STABLE_AFTER)) this.extended = 0;
-    this.lastMessage = now;
-  }
-
-  extend(): void {
-    this.extended = 2 * this.millis;
-  }
 }
 
 /** A WebSocket that connects, or reconnects, whenever it has a request. */
@@ -609,7 +570,6 @@ class Socket {
   private lastId = 0;
   /** Replaced connections, which the server closes after the replies of their running calls. */
   private readonly draining = new Set<WebSocket | undefined>();
-  private readonly pongTimeout = new PongTimeout();
   private readyTimeout = PING_AFTER + PONG_TIMEOUT;
   private server: Ready | undefined;
   /** Whether a slow transfer holds up all other messages. */
@@ -626,9 +586,8 @@ class Socket {
     this.options = options;
   }
 
-  /** Whether it is connected to a server that accepts `ack` and `sync`. */
-  get hasProtocol(): boolean {
-    return this.server?.protocol === PROTOCOL;
+  get isConnected(): boolean {
+    return this.server !== undefined;
   }
 
   send(request: Outgoing, receive: Receive): Attempt {
@@ -733,10 +692,9 @@ class Socket {
         if (isLast(message)) this.dispatch(message);
       }
       if (this.socket !== socket) return;
-      if (this.server && !this.hasProtocol) this.pongTimeout.recordMessage();
       this.expectData();
       unacknowledged += typeof data === "string" ? byteLength(data) : data.byteLength;
-      if (unacknowledged >= ACK_BYTES && this.hasProtocol) {
+      if (unacknowledged >= ACK_BYTES) {
         socket.send(JSON.stringify({ type: "ack", bytes: unacknowledged }));
         unacknowledged = 0;
       }
@@ -758,24 +716,20 @@ class Socket {
     clearTimeout(this.heartbeat);
     this.heartbeat = setTimeout(() => {
       // The server may need longer to authenticate.
-      this.readyTimeout = Math.min(2 * this.readyTimeout, MAX_PONG_TIMEOUT);
+      this.readyTimeout = Math.min(2 * this.readyTimeout, MAX_READY_TIMEOUT);
       this.disconnect(undefined, backoff(1));
     }, this.readyTimeout);
   }
 
   /** A browser hides ping frames, and may not notice a broken connection for minutes. */
   private expectData(): void {
-    const giveUp = (): void => {
-      if (this.server && !this.hasProtocol) this.pongTimeout.extend();
-      // The wait has served as the backoff.
-      this.disconnect(undefined, backoff(1));
-    };
+    // The wait has served as the backoff.
+    const giveUp = (): void => this.disconnect(undefined, backoff(1));
     const ping = (): void => {
       if (this.server) this.socket?.send(JSON.stringify({ type: "ping" }));
       // The ping may be behind a large request. The page is told at the usual time, but the upload may finish.
       const uploadEnd = Array.from(this.attempts.values()).reduce((latest, attempt) => Math.max(latest, attempt.uploadEnd), 0);
-      const pongTimeout = this.hasProtocol ? PONG_TIMEOUT : this.pongTimeout.millis;
-      const patience = this.server ? Math.max(pongTimeout, uploadEnd + PING_AFTER - Date.now()) : PONG_TIMEOUT;
+      const patience = this.server ? Math.max(PONG_TIMEOUT, uploadEnd + PING_AFTER - Date.now()) : PONG_TIMEOUT;
       this.heartbeat = setTimeout(() => {
         if (patience === PONG_TIMEOUT) return giveUp();
         this.heartbeat = setTimeout(giveUp, patience - PONG_TIMEOUT);
@@ -789,7 +743,6 @@ class Socket {
   private dispatch(message: Ready | { type: "pong" } | { type: "closing" } | (Incoming & { id: number })): void {
     if (message.type === "ready") {
       this.server = message;
-      this.pongTimeout.start();
       this.readyTimeout = PING_AFTER + PONG_TIMEOUT;
       this.stable = setTimeout(() => (this.failures = 0), STABLE_AFTER);
       this.attempts.forEach((attempt) => this.write(attempt));
@@ -803,8 +756,7 @@ class Socket {
       if (!attempt) return;
       attempt.uploadEnd = 0;
       if (message.type === "stale" || message.type === "current") attempt.status = message.type;
-      // An older server does not compare fingerprints.
-      if (message.type === "error") message.isOutdated = this.server?.outdated === true || !this.hasProtocol;
+      if (message.type === "error") message.isOutdated = this.server?.outdated === true;
       if (isLast(message)) this.attempts.delete(message.id);
       attempt.receive(message);
     }
@@ -1059,9 +1011,9 @@ class Session {
       }),
     );
     const socket = this.socket;
-    if (socket?.hasProtocol && (isFromOldSocket || !fitsSocket(request))) {
+    if (socket?.isConnected && (isFromOldSocket || !fitsSocket(request))) {
       // The socket has not seen this call. The call has succeeded, whatever happens to the views.
-      // A failure is not retried, because an older server would close the next connection.
+      // A failure is not retried, because the next connection reads its views anew.
       const sync = (receive: Receive): Attempt =>
         socket.send({ ...request, type: "sync", input: undefined, idempotency_key: undefined }, (message) => {
           if (isLast(message)) receive({ type: "result", value: null });

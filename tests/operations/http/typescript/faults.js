@@ -42,7 +42,7 @@ function setup(t, options = {}, settings = {}) {
     socket.onopen();
     await advance(1);
     socket.hello = socket.sent.shift();
-    socket.reply({ type: "ready", ...ready });
+    socket.reply({ type: "ready", protocol: 2, ...ready });
     return socket;
   };
   const schema = { hasWebSocket: true, messages: [], kinds: [{ name: "Room", property: "Room", routes }], ...settings };
@@ -238,22 +238,11 @@ test("a call that declines its key is not repeated", async (t) => {
   assert.equal(await code, "outcome-unknown");
 });
 
-test("a slow download from an older server gets more time on the next connection", async (t) => {
-  const { room, accept, advance } = setup(t);
-  room.view.watch({}, () => {});
-  const first = await accept();
-  await advance(15_000);
-  assert.equal(first.readyState, 3);
-  const second = await accept();
-  await advance(10_000);
-  assert.equal(second.readyState, 1);
-});
-
 test("a slow download is stale until its last part, and keeps its connection", async (t) => {
   const { room, accept, advance } = setup(t);
   const seen = [];
   room.view.watch({}, (value) => seen.push(value), { onStale: (isStale) => seen.push(isStale) });
-  const socket = await accept({ protocol: 2 });
+  const socket = await accept();
   socket.reply({ type: "item", value: "1" });
   for (const byte of Buffer.from('{"type":"item","id":1,"é":0,"value":"2"')) {
     socket.onmessage({ data: Uint8Array.of(byte).buffer });
@@ -266,15 +255,15 @@ test("a slow download is stale until its last part, and keeps its connection", a
 test("a slow upload keeps its connection", async (t) => {
   const { room, accept, advance } = setup(t);
   room.keyed({ text: "a".repeat(60_000) });
-  const socket = await accept({ protocol: 2 });
+  const socket = await accept();
   await advance(15_000);
   assert.equal(socket.readyState, 1);
 });
 
 for (const [name, ready, failure, errors] of [
-  ["a panic a few times", { protocol: 2 }, problem("internal", 500), 1],
-  ["an incompatible host without limit", { protocol: 2 }, { ...problem("internal", 500), incompatible: true }, 0],
-  ["a route that an older server lacks", {}, problem("not-found", 404), 0],
+  ["a panic a few times", {}, problem("internal", 500), 1],
+  ["an incompatible host without limit", {}, { ...problem("internal", 500), incompatible: true }, 0],
+  ["a route that a server of another version lacks", { outdated: true }, problem("not-found", 404), 0],
 ]) {
   test(`a view retries ${name}`, async (t) => {
     const { room, accept, advance } = setup(t);
@@ -309,14 +298,14 @@ test("a closing socket is replaced while its calls finish", async (t) => {
   const lost = codeOf(room.plain());
   codeOf(room.plain({}, { signal: controller.signal }));
   room.view.watch({}, () => {});
-  const first = await accept({ protocol: 2 });
+  const first = await accept();
   first.reply({ type: "closing" });
   controller.abort();
   assert.deepEqual(first.sent.at(-1), { type: "cancel", id: 3 });
   room.keyed();
   await advance(300);
   assert.equal(sockets.length, 2);
-  const second = await accept({ protocol: 2 });
+  const second = await accept();
   first.reply({ type: "result", value: "1" }, 0);
   first.onclose({ code: 4401 });
   await advance(100);
@@ -325,31 +314,16 @@ test("a closing socket is replaced while its calls finish", async (t) => {
   assert.deepEqual([(await finished).value, await lost, second.readyState], [1n, "outcome-unknown", 1]);
 });
 
-test("lost connections to an older server do not delay the next detection", async (t) => {
+test("a silent connection is replaced after the same time, however often that happens", async (t) => {
   const { room, accept, advance } = setup(t);
   room.view.watch({}, () => {});
   for (let round = 0; round < 3; round++) {
     const socket = await accept();
-    for (let item = 0; item < 15; item++) {
-      await advance(1000);
-      socket.reply({ type: "item", value: "1" });
-    }
-    await advance(7100);
+    await advance(6900);
+    assert.equal(socket.readyState, 1);
+    await advance(200);
     assert.equal(socket.readyState, 3);
   }
-});
-
-test("a pong does not shorten the time for an older server's downloads", async (t) => {
-  const { room, accept, advance } = setup(t);
-  room.view.watch({}, () => {});
-  await accept();
-  const socket = await accept();
-  for (let round = 0; round < 4; round++) {
-    await advance(9000);
-    socket.reply({ type: "item", value: "1" }, 0);
-    socket.reply({ type: "pong" });
-  }
-  assert.equal(socket.readyState, 1);
 });
 
 test("authentication is timed from hello, and gets longer after a timeout", async (t) => {
@@ -405,7 +379,7 @@ test("a token that arrives after the client is closed opens no socket", async (t
 test("a sync is not retried", async (t) => {
   const { room, accept, advance } = setup(t, { fetch: async () => new Response("1") });
   room.view.watch({}, () => {});
-  const first = await accept({ protocol: 2 });
+  const first = await accept();
   const call = room.keyed({ text: "a".repeat(70_000) });
   await advance(500);
   first.reply({ type: "error", problem: problem("not-delivered", 503) });
@@ -419,7 +393,7 @@ test("a sync is not retried", async (t) => {
 test("the time for an upload counts from when it was sent", async (t) => {
   const { room, accept, advance } = setup(t);
   room.keyed({ text: "a".repeat(60_000) });
-  const socket = await accept({ protocol: 2 });
+  const socket = await accept();
   await advance(15_000);
   socket.reply({ type: "pong" });
   await advance(7100);
@@ -451,7 +425,7 @@ for (const [name, cause, expected] of [
     const { api, room, accept } = setup(t);
     let seen;
     room.view.store({}).subscribe(({ value, error, isStale }) => (seen = [value, error?.code, isStale]));
-    const socket = await accept({ protocol: 2, outdated: true });
+    const socket = await accept({ outdated: true });
     socket.reply({ type: "subscribed" });
     socket.reply({ type: "item", value: "1" });
     cause(socket, api);

@@ -17,9 +17,6 @@ use crate::http::serde::oracle;
 use crate::http::socket::fixtures::Board;
 
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../akt/src/http/client");
-/// Has a folder for each release, with its generated client and the program that used it.
-const RELEASED_CLIENTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/compat/clients");
-const CLIENT_FILES: [&str; 2] = ["client.ts", "usage.ts"];
 /// Also has the stricter checks that project templates enable.
 const TSC: &str = "tsc --strict --target es2022 --module es2022 --moduleResolution bundler --skipLibCheck \
     --noUncheckedIndexedAccess --exactOptionalPropertyTypes --noUnusedLocals --noUnusedParameters \
@@ -102,21 +99,6 @@ impl Project {
             "{command}\n{}",
             String::from_utf8_lossy(&printed)
         );
-    }
-
-    /// Runs the compiled `usage.ts`, which needs a server without any data.
-    #[track_caller]
-    fn run_usage(&self, server: &Server) {
-        self.run(&format!(
-            "node --experimental-websocket out/usage.js http://{}/api",
-            server.address
-        ));
-    }
-}
-
-fn copy_client(from: &Path, to: &Path) {
-    for name in CLIENT_FILES {
-        fs::copy(from.join(name), to.join(name)).unwrap();
     }
 }
 
@@ -227,13 +209,10 @@ fn client_passes_tsc_and_makes_calls() {
     project.write("usage.ts", include_str!("usage.ts"));
     project.run(&format!("{TSC} --allowJs --checkJs usage.ts explorer.js"));
     // The explorer's test covers the JavaScript client.
-    project.run_usage(&server);
-
-    if let Some(folder) = std::env::var_os("AKT_GOLDEN_CLIENT") {
-        // This fails if the folder exists, because a released client never changes.
-        fs::create_dir(&folder).unwrap();
-        copy_client(project.0.path(), Path::new(&folder));
-    }
+    project.run(&format!(
+        "node --experimental-websocket out/usage.js http://{}/api",
+        server.address
+    ));
 }
 
 #[test]
@@ -287,23 +266,6 @@ fn components_of_the_manual_follow_a_restart() {
     expect("p.stale", "42");
     let errors = browser.errors();
     assert!(errors.is_empty(), "{errors:?}");
-}
-
-/// A page that was built against a release keeps its client while the servers are upgraded.
-#[test]
-#[ignore = "needs .ci/services"]
-fn released_clients_make_calls() {
-    let folders: Vec<_> = fs::read_dir(RELEASED_CLIENTS).unwrap().collect();
-    assert!(!folders.is_empty());
-    for folder in folders {
-        let folder = folder.unwrap().path();
-        println!("{}", folder.display());
-        let project = Project::new();
-        copy_client(&folder, project.0.path());
-        // The types were checked at the release, and a later compiler may be stricter.
-        project.run(&format!("{TSC} --noCheck usage.ts"));
-        project.run_usage(&server());
-    }
 }
 
 #[test]

@@ -45,6 +45,7 @@ class FakeSocket {
   static world;
   world = FakeSocket.world;
   latency = 5 + 100 * Math.random();
+  /** The server runs an earlier version of the application, which lacks the view. */
   isOld = this.world.faults.has("old-node");
   isLost = this.world.faults.has("silent");
   views = new Map();
@@ -90,11 +91,11 @@ class FakeSocket {
     const refuse = (code, status, incompatible) => this.reply({ type: "error", id, problem: { type: `urn:akt:${code}`, title: code, status, incompatible } });
     if (type === "hello") {
       if (faults.has("expired") || message.authorization !== `Bearer ${this.world.token}`) return this.end(4401);
-      this.protocol = this.isOld ? undefined : message.protocol;
-      this.reply({ type: "ready", protocol: this.protocol });
+      assert.equal(message.protocol, 2);
+      this.reply({ type: "ready", protocol: 2, outdated: this.isOld });
     } else if (type === "ack") {
       this.unacknowledged -= message.bytes;
-      assert(this.protocol && this.unacknowledged >= 0);
+      assert(this.unacknowledged >= 0);
     } else if (type === "ping") this.reply({ type: "pong" });
     else if (type === "cancel") this.views.delete(id);
     else if (faults.has("overloaded")) refuse("overloaded", 503);
@@ -113,10 +114,10 @@ class FakeSocket {
 
   publish() {
     const count = this.world.count;
-    const isStale = this.world.faults.has("unreachable") || (this.protocol === 2 && this.unacknowledged >= 65_536);
+    const isStale = this.world.faults.has("unreachable") || this.unacknowledged >= 65_536;
     for (const [id, view] of this.views) {
       if (!isStale && view.count !== count) {
-        const isPatch = this.protocol && view.count !== undefined && Math.random() < 0.8;
+        const isPatch = view.count !== undefined && Math.random() < 0.8;
         const body = isPatch ? { patch: [{ op: "replace", path: "/count", value: count }] } : { value: { count, text: "é".repeat(1000) } };
         this.reply({ type: "item", id, ...body });
         view.count = count;
