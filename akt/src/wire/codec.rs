@@ -31,7 +31,7 @@ use crate::{
 };
 
 /// The alignment of every message in bytes, which is the largest that rkyv's own types require.
-pub const WIRE_ALIGN: usize = 16;
+pub(crate) const WIRE_ALIGN: usize = 16;
 
 /// The rkyv serializer of messages.
 pub type WireEncoder<'a> = HighSerializer<AlignedBuffer, ArenaHandle<'a>, WireFailure>;
@@ -64,9 +64,10 @@ pub enum Encoding {
 )]
 pub trait Wire: Sized + Send + 'static {
     /// Describes the type, for its fingerprint.
+    #[doc(hidden)]
     fn describe_wire(schema: &mut SchemaWriter);
 
-    /// Pads `out` to a multiple of [`WIRE_ALIGN`] and appends the serialized value.
+    /// Pads `out` to a multiple of 16 bytes and appends the serialized value.
     ///
     /// # Errors
     ///
@@ -78,7 +79,7 @@ pub trait Wire: Sized + Send + 'static {
     /// Validates and deserializes `bytes`, which must hold exactly one value.
     ///
     /// Never panics, and allocates at most a small multiple of the input size. Input that is not
-    /// aligned to [`WIRE_ALIGN`] is copied first.
+    /// aligned to 16 bytes is copied first.
     ///
     /// # Errors
     ///
@@ -475,7 +476,7 @@ pub(crate) enum CodedOrder {
     Kept,
 }
 
-/// A growable, size-limited serialization buffer aligned to [`WIRE_ALIGN`].
+/// A growable, size-limited serialization buffer aligned to 16 bytes.
 ///
 /// Bytes past the limit are counted but not stored, so an oversized message uses no extra memory
 /// and its exact size can be reported.
@@ -510,7 +511,7 @@ impl fmt::Debug for AlignedBuffer {
 }
 
 impl AlignedBuffer {
-    /// Creates an empty buffer limited to [`limits::WIRE_MESSAGE_BYTES`]. Does not allocate.
+    /// Creates an empty buffer limited to 64 MiB. Does not allocate.
     #[must_use]
     pub fn new() -> Self {
         Self::with_limit(limits::WIRE_MESSAGE_BYTES)
@@ -566,7 +567,8 @@ impl AlignedBuffer {
     }
 
     /// Sets the size limit in bytes, leaving the contents unchanged.
-    pub fn set_limit(&mut self, limit: usize) {
+    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
+    pub(crate) fn set_limit(&mut self, limit: usize) {
         self.limit = limit;
     }
 
@@ -578,7 +580,7 @@ impl AlignedBuffer {
 
     /// Returns the contents mutably, for example to fill in a length afterward.
     #[must_use]
-    pub fn as_mut_slice(&mut self) -> &mut [u8] {
+    pub(crate) fn as_mut_slice(&mut self) -> &mut [u8] {
         self.bytes.as_mut_slice()
     }
 
@@ -588,14 +590,14 @@ impl AlignedBuffer {
     }
 
     /// Truncates the buffer to at most `len` bytes.
-    pub fn rewind(&mut self, len: usize) {
+    pub(crate) fn rewind(&mut self, len: usize) {
         self.overflow = 0;
         if len < self.bytes.len() {
             self.bytes.resize(len, 0);
         }
     }
 
-    /// Appends zeros up to the next multiple of [`WIRE_ALIGN`].
+    /// Appends zeros up to the next multiple of 16 bytes.
     pub fn align(&mut self) {
         let len = self.bytes.len().next_multiple_of(WIRE_ALIGN);
         self.bytes.resize(len, 0);
@@ -607,7 +609,8 @@ impl AlignedBuffer {
     }
 
     /// Appends `count` zeros, ignoring the limit.
-    pub fn extend_zeroed(&mut self, count: usize) {
+    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
+    pub(crate) fn extend_zeroed(&mut self, count: usize) {
         self.bytes.resize(self.bytes.len() + count, 0);
     }
 

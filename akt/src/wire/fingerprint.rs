@@ -66,7 +66,7 @@ fn cached(id: TypeId, visit: fn(&mut SchemaWriter)) -> Known {
 /// Folds a fingerprint into the 32 bits that a frame carries.
 #[must_use]
 #[allow(clippy::cast_possible_truncation, reason = "both halves are folded in")]
-pub const fn fold_fingerprint(fingerprint: u64) -> u32 {
+pub(crate) const fn fold_fingerprint(fingerprint: u64) -> u32 {
     (fingerprint ^ (fingerprint >> 32)) as u32
 }
 

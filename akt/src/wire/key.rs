@@ -98,7 +98,7 @@ impl KeyBytes {
     ///
     /// # Errors
     ///
-    /// Returns [`KeyError::TooLong`] if the result exceeds [`limits::GRAIN_KEY_BYTES`].
+    /// Returns [`KeyError::TooLong`] if the result exceeds 1,024 bytes.
     pub fn of<K: GrainKey>(key: &K) -> Result<Self, KeyError> {
         let mut out = KeyWriter {
             out: SmallVec::new(),
@@ -158,9 +158,7 @@ impl AsRef<[u8]> for KeyBytes {
 
 impl fmt::Debug for KeyBytes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("KeyBytes(")?;
-        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))?;
-        f.write_str(")")
+        write!(f, "KeyBytes({})", hex::encode(self.as_ref()))
     }
 }
 
@@ -472,12 +470,9 @@ impl<const N: usize> GrainKey for [u8; N] {
     }
 
     fn parse_key(text: &str) -> Option<Self> {
-        let mut digits = text.chars().map(|digit| digit.to_digit(16));
         let mut key = [0; N];
-        for byte in &mut key {
-            *byte = u8::try_from(digits.next()?? * 16 + digits.next()??).ok()?;
-        }
-        digits.next().is_none().then_some(key)
+        hex::decode_to_slice(text, &mut key).ok()?;
+        Some(key)
     }
 }
 

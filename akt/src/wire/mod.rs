@@ -42,22 +42,19 @@ pub use borrowed::{Lends, Lent};
 pub(crate) use check::check_input;
 #[cfg(feature = "persistence")]
 pub(crate) use codec::check_codecs;
-pub use codec::{
-    AlignedBuffer, Encoding, WIRE_ALIGN, Wire, WireDecoder, WireEncoder, WireValidator,
-};
-pub(crate) use codec::{CodedOrder, Purpose, encode_adapted, encode_adapted_named};
-pub use coded::{Cbor, CodecError, Coded, Json, MessageCodec, Protobuf};
+pub use codec::{AlignedBuffer, Encoding, Wire};
+pub(crate) use codec::{CodedOrder, Purpose, WIRE_ALIGN, encode_adapted, encode_adapted_named};
+pub use coded::{Cbor, CodecError, Json, MessageCodec, Protobuf};
 pub(crate) use default_conflict::{ConflictCause, DefaultConflict, conflict_annotations};
-pub use error::{DecodeError, EncodeError, KeyError, WireFailure};
+pub use error::{DecodeError, EncodeError, KeyError};
+pub use fingerprint::fingerprint;
+pub(crate) use fingerprint::fold_fingerprint;
 #[cfg(feature = "saga")]
 pub(crate) use fingerprint::has_check;
-pub use fingerprint::{fingerprint, fold_fingerprint};
 pub(crate) use id::KindId;
-pub use id::{Method, MethodId, stable_id};
+pub use id::stable_id;
 #[cfg(feature = "cluster")]
 pub(crate) use key::KeyField;
-#[doc(hidden)]
-pub use key::KeyFields;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use key::UNKNOWN_KEY_FIELDS;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
@@ -71,17 +68,16 @@ pub(crate) use named::inspect;
 pub(crate) use named::is_well_formed;
 #[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
 pub(crate) use named::json;
-pub use named::{NamedError, NamedParts, NamedReader, NamedWriter, Part, PartWriter, part_of};
 #[cfg(feature = "persistence")]
 pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
 pub(crate) use redaction::may_show_redacted;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use schema::Member;
+pub use schema::Schema;
 #[cfg_attr(not(feature = "persistence"), allow(unused_imports))]
 pub(crate) use schema::WireType;
-pub use schema::{FieldWriter, RequiresSchema, Schema, SchemaWriter, VariantWriter};
 pub use times::UnixTime;
-pub use view::{Archived, ReadInPlace, View};
+pub use view::{Archived, View};
 
 // Support for generated code.
 #[doc(hidden)]
@@ -89,28 +85,24 @@ pub use self::{
     adapter::cause::Unserializable,
     adapter::via::{ViaList, ViaMap, ViaSerde, ViaText},
     adapter::{Either, ForeignProbe, Leaf, NotForeign, StandIn, generic_field::GenericField},
+    codec::{WireDecoder, WireEncoder, WireValidator},
     coded::{
-        ArchivedCoded, CodedResolver, describe_coded, put_coded, resolve_coded, serialize_coded,
-        take_coded,
+        ArchivedCoded, Coded, CodedResolver, describe_coded, put_coded, resolve_coded,
+        serialize_coded, take_coded,
     },
     direct::{Directly, NotTravelling, TravelProbe},
+    error::WireFailure,
     failure::{ErrorProbe, Failure, NotAnError},
     field_codec::{CodedField, SkipCodec, ViaCodec},
-    id::{assert_protocol_apart, assert_unique_methods},
+    id::{Method, MethodId, assert_protocol_apart, assert_unique_methods},
+    key::KeyFields,
     keys::{ArchivedEq, ArchivedHash, ArchivedOrd, HashKey, OrdKey},
     named::{
-        Arguments, BorrowedDefault, DefaultArgument, FromText, Storable, part_by, stored_part_of,
-        text,
+        Arguments, BorrowedDefault, DefaultArgument, FromText, NamedError, NamedParts, NamedReader,
+        NamedWriter, Part, PartWriter, Storable, part_by, part_of, stored_part_of, text,
     },
+    schema::{FieldWriter, RequiresSchema, SchemaWriter, VariantWriter},
     serde_info::{NotSerde, SerdeCode, SerdeError, SerdeProbe},
     times::{Carries, NotTime, TimeProbe},
-    view::{NotRead, Offered, Offers},
+    view::{NotRead, Offered, Offers, ReadInPlace},
 };
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub use self::Encoding as Form;
-
-// The name in 0.1.0 and 0.1.1. With a renamed re-export, rustc would show it in errors.
-#[doc(hidden)]
-pub type Travels<T> = RequiresSchema<T>;

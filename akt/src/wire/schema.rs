@@ -69,9 +69,11 @@ pub trait Schema:
     }
 
     /// Describes the type.
+    #[doc(hidden)]
     fn describe(schema: &mut SchemaWriter);
 
     /// Serializes the value in the named encoding.
+    #[doc(hidden)]
     fn put(&self, out: &mut NamedWriter<'_>);
 
     /// Deserializes a value in the named encoding.
@@ -79,6 +81,7 @@ pub trait Schema:
     /// # Errors
     ///
     /// Fails if the input is incompatible with this version of the type.
+    #[doc(hidden)]
     fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError>;
 
     /// [`put`](Self::put) for a list of values.

@@ -83,8 +83,8 @@ impl<T: Schema> View<T> {
     /// # Errors
     ///
     /// Returns [`EncodeError::TooLarge`] if the value exceeds
-    /// [`WIRE_MESSAGE_BYTES`](crate::base::limits::WIRE_MESSAGE_BYTES), [`EncodeError::TooDeep`] if
-    /// it exceeds [`WIRE_DEPTH`](crate::base::limits::WIRE_DEPTH), and [`EncodeError::Failed`] if a
+    /// 64 MiB, [`EncodeError::TooDeep`] if
+    /// it is nested more than 64 levels deep, and [`EncodeError::Failed`] if a
     /// custom serializer fails or produces an invalid `T`. Actor references can be serialized and
     /// deserialized only in an actor whose system has a `Remote`.
     pub fn new(value: &T) -> Result<Self, EncodeError> {

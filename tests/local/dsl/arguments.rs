@@ -168,7 +168,7 @@ async fn a_view_that_cannot_be_written_fails_its_ask() -> TestResult {
     let reader = system.spawn(Reader::default()).await?;
     let large = Rows {
         names: vec![],
-        sums: vec![0; akt::base::limits::WIRE_MESSAGE_BYTES / 8 + 1],
+        sums: vec![0; crate::limits::WIRE_MESSAGE_BYTES / 8 + 1],
     };
     let refused = soon(reader.max_delay(&large)).await.unwrap_err();
     let AskError::NotSent(SendFault::Encode(EncodeError::TooLarge { .. })) = refused else {

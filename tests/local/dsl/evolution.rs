@@ -206,7 +206,8 @@ async fn decode_error_names_the_field() -> TestResult {
         count: 2,
         note: None,
     };
-    let refused = soon(new.order(order, "me")).await.unwrap_err();
+    // The host would refuse another value of `by`, which it does not know.
+    let refused = soon(new.order(order, "web")).await.unwrap_err();
     let AskError::Incompatible { method, .. } = &refused else {
         panic!("{refused}")
     };

@@ -2,11 +2,10 @@
 
 use std::path::PathBuf;
 
-use akt::cluster::Cluster;
-use akt::grain::Grains;
 use akt::remote::LookupError;
 use akt::schema::{LockError, SchemaLock};
 use akt::wire::Schema;
+use akt_tests::nodes::member;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -99,34 +98,28 @@ async fn lookup_checks_type_arguments() -> TestResult {
 
 #[tokio::test]
 async fn grains_of_several_types_live_side_by_side() -> TestResult {
-    let here = node().await?;
-    let there = node().await?;
-    let mut nodes = Vec::new();
-    for (name, node) in [("here", &here), ("there", &there)] {
-        let cluster = Cluster::builder().name(name).seeds(vec![here.addr()]);
-        let cluster = cluster.start(&node.remote).await?;
-        let grains = Grains::builder(&cluster)
-            .register::<Shelf<u8>>()
-            .register::<Shelf<String>>()
-            .start()?;
-        nodes.push((cluster, grains));
-    }
-    for (cluster, _) in &nodes {
-        cluster.wait_for_members(2, DEADLINE).await?;
+    let start = |name, seeds| {
+        let node = member(name, seeds).grain::<Shelf<u8>>();
+        node.grain::<Shelf<String>>().start()
+    };
+    let here = start("here", &[]).await?;
+    let seeds = [here.cluster().local_node().addr];
+    let there = start("there", &seeds).await?;
+    for node in [&here, &there] {
+        node.cluster().wait_for_members(2, DEADLINE).await?;
     }
     // Call from both nodes, so that one call is remote.
     for (count, node) in [(1, &here), (2, &there)] {
         for key in 0..20_u8 {
-            let numbers = node.system.grain::<Shelf<u8>>(key.into());
+            let numbers = node.grain::<Shelf<u8>>(key.into());
             assert_eq!(soon(numbers.put(key)).await?, vec![key; count]);
-            let texts = node.system.grain::<Shelf<String>>(key.into());
+            let texts = node.grain::<Shelf<String>>(key.into());
             let text = key.to_string();
             assert_eq!(soon(texts.put(text.clone())).await?, vec![text; count]);
         }
     }
-    let active: usize = nodes.iter().map(|(_, grains)| grains.count()).sum();
-    assert_eq!(active, 40);
-    let kinds = nodes[0].1.count_by_kind();
+    assert_eq!(here.grains().count() + there.grains().count(), 40);
+    let kinds = here.grains().count_by_kind();
     assert!(
         kinds
             .keys()

@@ -143,8 +143,14 @@ mod other {
         }
 
         #[handler]
-        pub fn due(&self, name: &str, #[default(UNIX_EPOCH)] by: SystemTime) -> SystemTime {
+        pub fn due(
+            &self,
+            name: &str,
+            at: SystemTime,
+            #[default(UNIX_EPOCH)] by: SystemTime,
+        ) -> SystemTime {
             assert_eq!(name, "x");
+            assert!(at > by);
             by
         }
 

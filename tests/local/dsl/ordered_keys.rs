@@ -55,7 +55,7 @@ fn check<K: OrderedKey + PartialOrd + Debug>(keys: &[K]) -> String {
         assert_eq!(K::decode_ordered(&mut input).as_ref(), Some(key));
         assert_eq!(input, [0xff]);
         line.push(' ');
-        line.extend(bytes.iter().map(|byte| format!("{byte:02x}")));
+        line.push_str(&hex::encode(&bytes));
     }
     line + "\n"
 }

@@ -493,7 +493,7 @@ async fn a_mock_of_a_protocol_is_called_from_another_node() -> TestResult {
     let here = node().await?;
     let (sender, receiver) = tokio::sync::oneshot::channel();
     let there = std::thread::spawn(move || {
-        let kit = TestKit::builder().real_time().patience(DEADLINE);
+        let kit = TestKit::builder().real_time().expect_timeout(DEADLINE);
         kit.run(async |kit| {
             let remote = Remote::builder().bind("127.0.0.1:0");
             let remote = remote.identity(Identity::development("a phrase for tests").unwrap());

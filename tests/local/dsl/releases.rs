@@ -1,7 +1,7 @@
-//! Wire compatibility with every release.
+//! The encodings of every release stay readable, because stores hold values in them.
 //!
 //! `releases/<version>.txt` has one line per value, with its encoding and bytes. Never edit a
-//! release's lines: deployed nodes depend on that format.
+//! release's lines: stored data has that format.
 //!
 //! `BLESS=1` adds missing lines for the current version.
 
@@ -106,12 +106,10 @@ fn release(file: &Path) -> BTreeMap<(String, String), Vec<u8>> {
     let line = |line: &str| {
         let mut parts = line.split(": ");
         let [name, form, bytes] = [(); 3].map(|()| parts.next().unwrap());
-        let digits: Vec<char> = bytes.chars().collect();
-        let bytes = digits.chunks(2).map(|pair| {
-            let pair: String = pair.iter().collect();
-            u8::from_str_radix(&pair, 16).unwrap()
-        });
-        ((name.to_owned(), form.to_owned()), bytes.collect())
+        (
+            (name.to_owned(), form.to_owned()),
+            hex::decode(bytes).unwrap(),
+        )
     };
     text.lines().map(line).collect()
 }
@@ -130,15 +128,12 @@ fn is_written_as_before(file: &Path) -> String {
             match known.get(&(sample.name.to_owned(), form_name.to_owned())) {
                 Some(known) => assert_eq!(
                     &bytes, known,
-                    "{}, {form_name}: nodes of this release could not read it",
+                    "{}, {form_name}: the stored form has changed",
                     sample.name
                 ),
                 None => {
-                    let _ = write!(missing, "{}: {form_name}: ", sample.name);
-                    bytes.iter().for_each(|byte| {
-                        let _ = write!(missing, "{byte:02x}");
-                    });
-                    missing.push('\n');
+                    let bytes = hex::encode(bytes);
+                    let _ = writeln!(missing, "{}: {form_name}: {bytes}", sample.name);
                 }
             }
         }

@@ -1,8 +1,7 @@
 //! Wire names identify types to other nodes, so they must be unique within a system.
 
 use akt::actor::WireNameTaken;
-use akt::cluster::Cluster;
-use akt::grain::{Grains, GrainsError};
+use akt_tests::nodes::alone;
 
 use super::*;
 
@@ -137,12 +136,8 @@ async fn the_second_protocol_of_a_name_does_not_start() -> TestResult {
 
 #[tokio::test]
 async fn a_grain_and_an_actor_do_not_share_a_name() -> TestResult {
-    let system = ActorSystem::new("shop")?;
-    system.spawn(orders::Worker).name("one").await?;
-    let grains = Grains::builder(&Cluster::single_node(&system)).register::<billing::Job>();
-    let Err(GrainsError::WireNameTaken(error)) = grains.start() else {
-        panic!("the grain has the name of an actor");
-    };
+    let node = alone("shop").grain::<billing::Job>().start().await?;
+    let error = taken(node.system().spawn(orders::Worker).name("one").await);
     assert_eq!(error.name, "akt-tests.Worker");
     Ok(())
 }

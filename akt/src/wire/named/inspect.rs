@@ -1,7 +1,7 @@
 //! Reads and extends values in the named encoding without knowing their types.
 //!
 //! A *note* is a field that akt adds to the outermost struct or variant of a stored value. Its name
-//! is no Rust identifier, so every reader skips it, including those of earlier releases.
+//! is no Rust identifier, so every reader skips it.
 
 use core::fmt::Write;
 use core::time::Duration;

@@ -1,12 +1,14 @@
 //! Records which arguments a call sets, so that a host can tell whether it may skip an unknown one.
 //!
 //! Only the caller knows the default of a new argument, and only the host knows which arguments its
-//! handler has. So the caller appends a note to the argument list, which every release skips, and the
+//! handler has. So the caller appends a note to the argument list, which decoding skips, and the
 //! host compares the note with its own names.
 //!
 //! ```text
-//! note = required:u16 optional:u16 is_strict:u8      one bit for each position in the list
+//! note = required:u16 optional:u16 unused:u8      one bit for each position in the list
 //! ```
+//!
+//! Stored calls have the last byte, which akt 0.1.5 used as a flag. It is written as 0, and never read.
 
 use super::names::{meet, present};
 use super::value::Record;
@@ -65,7 +67,7 @@ impl<'p, 'w, 'a> ArgumentWriter<'p, 'w, 'a> {
         self.position += 1;
     }
 
-    /// A comparison must give the same bytes as in earlier releases.
+    /// A comparison has no note, because its bytes must match those of the stored idempotency keys.
     fn has_note(&self) -> bool {
         let is_read = matches!(self.parts.purpose(), Purpose::Transfer | Purpose::Storage);
         self.arguments.is_of_handler && is_read
@@ -98,7 +100,7 @@ impl<'p, 'w, 'a> ArgumentWriter<'p, 'w, 'a> {
             out.raw(&HEAD);
             out.raw(&self.set.required.to_le_bytes());
             out.raw(&self.set.optional.to_le_bytes());
-            out.raw(&[u8::from(false)]);
+            out.raw(&[0]);
         });
     }
 }
@@ -107,56 +109,34 @@ impl<'p, 'w, 'a> ArgumentWriter<'p, 'w, 'a> {
 pub(crate) struct SetArguments<'a> {
     list: Record<'a>,
     set: Positions,
-    /// The caller wants a refusal, whatever the host's own setting is.
-    pub(crate) is_strict: bool,
-    /// Where `is_strict` is in the encoded list.
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
-    strict_offset: usize,
 }
 
 impl<'a> SetArguments<'a> {
-    /// Returns `None` if the call sets nothing, is malformed, or was encoded before version 0.1.5.
+    /// Returns `None` if the call sets nothing, is malformed, or was stored before akt 0.1.5.
     pub(crate) fn read(encoded: &'a [u8]) -> Option<Self> {
         let list = Record::parse(encoded)?;
         let mut fields = list.fields.iter();
         let note = fields.rfind(|field| field.names == SET_ARGUMENTS)?.value;
         let (required, rest) = note.strip_prefix(&HEAD)?.split_first_chunk()?;
-        let (optional, strict) = rest.split_first_chunk()?;
+        let (optional, _unused) = rest.split_first_chunk()?;
         Some(Self {
             list,
             set: Positions {
                 required: u16::from_le_bytes(*required),
                 optional: u16::from_le_bytes(*optional),
             },
-            is_strict: *strict.first()? != 0,
-            strict_offset: strict.as_ptr().addr() - encoded.as_ptr().addr(),
         })
-    }
-
-    /// Makes every host that reads the note refuse the call if it lacks one of the arguments.
-    #[cfg(feature = "remote")]
-    pub(crate) fn make_strict(encoded: &mut [u8]) {
-        let offset = SetArguments::read(encoded).map(|set| set.strict_offset);
-        if let Some(flag) = offset.and_then(|offset| encoded.get_mut(offset)) {
-            *flag = u8::from(true);
-        }
     }
 
     /// Returns the name of an argument that is set, and that is not one of `known`.
     pub(crate) fn first_unknown(&self, known: &Arguments) -> Option<&'a str> {
-        let mut set = self.names(self.set.required | self.set.optional);
+        let mut set = self.names();
         let unknown = set.find(|names| !known.names.iter().any(|known| meet(known, names)));
         unknown.map(shown)
     }
 
-    /// Returns the name of an argument that has a default, and another value. Only such an argument can
-    /// have been added by a compatible release.
-    #[cfg(feature = "remote")]
-    pub(crate) fn first_optional(&self) -> Option<&'a str> {
-        self.names(self.set.optional).next().map(shown)
-    }
-
-    fn names(&self, positions: u16) -> impl Iterator<Item = &'a str> {
+    fn names(&self) -> impl Iterator<Item = &'a str> {
+        let positions = self.set.required | self.set.optional;
         let fields = (0..u16::BITS).zip(&self.list.fields);
         let set = fields.filter(move |(position, _)| positions & (1 << position) != 0);
         set.map(|(_, field)| field.names)

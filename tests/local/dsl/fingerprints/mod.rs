@@ -1,5 +1,5 @@
-//! Pins the wire fingerprint of each kind of type in `contracts.txt`. If one changes, nodes fall
-//! back to the named encoding with all earlier versions.
+//! Pins the wire fingerprint of each kind of type in `contracts.txt`. If one changes, nodes that were
+//! built before and after the change fall back to the named encoding.
 //!
 //! `AKT_LOCK=write` updates the file.
 

@@ -23,7 +23,6 @@ mod serde_use;
 mod shape;
 mod text;
 
-use core::fmt::Write;
 use core::time::Duration;
 
 pub(crate) use converter::Converter;
@@ -71,7 +70,7 @@ impl Direction {
     }
 }
 
-/// Selects one of the two released mappings.
+/// Selects one of the two mappings.
 ///
 /// | | `Http` | `Operator` |
 /// |---|---|---|
@@ -90,20 +89,4 @@ enum Form {
     /// Any stored value can be shown, even one that no longer fits its type. See
     /// `docs/operations.md`.
     Operator,
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
-}
-
-pub(crate) fn unhex(text: &str) -> Option<Vec<u8>> {
-    let (pairs, []) = text.as_bytes().as_chunks::<2>() else {
-        return None;
-    };
-    let digit = |byte: u8| char::from(byte).to_digit(16);
-    let byte = |&[high, low]: &[u8; 2]| u8::try_from(digit(high)? * 16 + digit(low)?).ok();
-    pairs.iter().map(byte).collect()
 }

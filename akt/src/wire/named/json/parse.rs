@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::shape::{Body, Field, Fields, Integer, Names, Shape, Shapes, Variant};
 use super::text::{Entry, Items, Json, Object};
-use super::{Direction, END_OF_TIME, Form, HEX, SAFE_INTEGER, SOME, UTF8, unhex};
+use super::{Direction, END_OF_TIME, Form, HEX, SAFE_INTEGER, SOME, UTF8};
 use crate::wire::SerdeError;
 use crate::wire::named::value::write_count;
 use crate::wire::named::{DEPTH, Tag};
@@ -415,7 +415,7 @@ impl<'a> Parser<'a> {
         self.out.extend(version.to_le_bytes());
     }
 
-    /// Includes the former names, because a node of an earlier release may read these bytes.
+    /// Includes the former names, because a node that runs an earlier version of the type may read these bytes.
     fn name(&mut self, Names(names): &Names) {
         let length = u16::try_from(names.len()).unwrap_or(u16::MAX);
         self.out.extend(length.to_le_bytes());
@@ -574,7 +574,7 @@ fn looks_like_bytes(value: Json<'_>) -> bool {
 fn marked_bytes(value: Json<'_>) -> Result<Vec<u8>, InputError> {
     let bytes = only_entry(value).and_then(|entry| match &*entry.name {
         UTF8 => Some(entry.value.string()?.into_owned().into_bytes()),
-        HEX => unhex(&entry.value.string()?),
+        HEX => hex::decode(entry.value.string()?.as_bytes()).ok(),
         _ => None,
     });
     bytes.ok_or_else(|| InputError::expected(r#"{"utf8": "…"} or {"hex": "…"}"#))
@@ -609,7 +609,10 @@ fn only<'a>(value: Json<'a>, key: &str) -> Option<Json<'a>> {
 
 fn uuid(text: &str) -> Option<Vec<u8>> {
     let is_hyphenated = text.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
-    unhex(&text.replace('-', "")).filter(|_| is_hyphenated)
+    if !is_hyphenated {
+        return None;
+    }
+    hex::decode(text.replace('-', "")).ok()
 }
 
 fn decimal(text: &str, max_digits: usize) -> Option<u64> {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::rendered::{Rendered, has_inexact_integer};
 use super::shape::{Body, Field, Shape, Shapes, Variant, is_tuple};
-use super::{END_OF_TIME, Form, HEX, HIDDEN, SAFE_INTEGER, SOME, UTF8, hex};
+use super::{END_OF_TIME, Form, HEX, HIDDEN, SAFE_INTEGER, SOME, UTF8};
 use crate::base::text::Sanitized;
 use crate::wire::named::names::{REDACTED, present};
 use crate::wire::named::value::{Cursor, Record};
@@ -227,7 +227,7 @@ impl<'a> Renderer<'a> {
             }
             (Form::Operator, _) => Some(match str::from_utf8(bytes) {
                 Ok(text) if !text.contains('\0') => json!({ UTF8: text }),
-                _ => json!({ HEX: hex(bytes) }),
+                _ => json!({ HEX: hex::encode(bytes) }),
             }),
         };
         value.map(Rendered::Value)
@@ -351,7 +351,7 @@ fn time(form: Form, since: Duration) -> Option<String> {
 }
 
 fn uuid(bytes: &[u8]) -> Option<Value> {
-    let groups = [0..4, 4..6, 6..8, 8..10, 10..16].map(|group| bytes.get(group).map(hex));
+    let groups = [0..4, 4..6, 6..8, 8..10, 10..16].map(|group| bytes.get(group).map(hex::encode));
     let groups: Vec<_> = groups.into_iter().collect::<Option<_>>()?;
     Some(groups.join("-").into())
 }

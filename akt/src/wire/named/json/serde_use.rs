@@ -8,8 +8,8 @@ use crate::wire::schema::Outline;
 use crate::wire::serde_info::SerdeOption;
 use crate::wire::{Member, SerdeCode, WireType};
 
-/// The key of `#[message(serde = …)]`, whose value is `true` or `false`.
-const DECLARED: &str = "akt.follow";
+/// The key of `#[message(serde = false)]`.
+const OPT_OUT: &str = "akt.ignore";
 
 /// The options that change neither the JSON nor which values are accepted.
 const INERT: [&str; 4] = ["borrow", "bound", "crate", "expecting"];
@@ -54,19 +54,36 @@ pub(super) struct MessageSerde {
     ty: WireType,
     code: SerdeCode,
     options: Vec<SerdeOption>,
-    declared: Option<bool>,
+    has_opted_out: bool,
 }
 
 impl MessageSerde {
     pub(super) fn new(ty: WireType, outline: &Outline) -> Self {
         let options = outline.serde.options.clone();
-        let declared = options.iter().find(|option| option.key == DECLARED);
         Self {
             ty,
             code: outline.serde.code,
-            declared: declared.map(|option| option.value == "true"),
+            has_opted_out: options.iter().any(|option| option.key == OPT_OUT),
             options,
         }
+    }
+
+    /// Returns the declarations that have no effect if akt has not found the impl for this direction.
+    fn ignored(&self, direction: Direction) -> Option<IgnoredSerde> {
+        if self.has_opted_out {
+            return None;
+        }
+        let options = self.options.iter();
+        let options = options.filter(|option| has_effect(option, direction));
+        let mut declarations: Vec<_> = options.map(describe).collect();
+        if is_derived(&self.options, direction) {
+            let name = direction.choose("Deserialize", "Serialize");
+            declarations.push(format!("`derive({name})`"));
+        }
+        (!declarations.is_empty()).then_some(IgnoredSerde {
+            rust_name: self.code.rust_name,
+            declarations,
+        })
     }
 }
 
@@ -83,13 +100,11 @@ fn has_impl(code: SerdeCode, direction: Direction) -> bool {
     }
 }
 
-/// A message that is converted without its serde code, although that would give another result.
+/// A message that declares something for serde, but whose impl akt has not found.
 pub(crate) struct IgnoredSerde {
     pub(crate) rust_name: &'static str,
     /// Such as ``"`skip_serializing` on `password`"``.
     pub(crate) declarations: Vec<String>,
-    /// Whether serde is selected, but akt has not found the impl.
-    pub(crate) lacks_impl: bool,
 }
 
 impl Shapes {
@@ -116,10 +131,7 @@ impl Shapes {
     pub(super) fn serde_code(&self, shape: &Shape) -> SerdeCode {
         // Operators must see what is stored.
         match self.message_serde(shape) {
-            Some(serde)
-                if self.form == super::Form::Http
-                    && serde.declared.or(self.serde_by_default) == Some(true) =>
-            {
+            Some(serde) if self.form == super::Form::Http && !serde.has_opted_out => {
                 self.known_code(serde)
             }
             _ => SerdeCode::default(),
@@ -160,7 +172,7 @@ impl Shapes {
                 return false;
             }
             let serde = self.message_serde(shape);
-            found.extend(serde.and_then(|serde| self.ignored_in(serde, direction)));
+            found.extend(serde.and_then(|serde| serde.ignored(direction)));
             true
         });
         found
@@ -178,31 +190,6 @@ impl Shapes {
             false
         });
         found
-    }
-
-    fn ignored_in(&self, serde: &MessageSerde, direction: Direction) -> Option<IgnoredSerde> {
-        let is_selected = match serde.declared.or(self.serde_by_default) {
-            Some(false) => return None,
-            choice => choice.is_some(),
-        };
-        let options = serde.options.iter();
-        let options = options.filter(|option| has_effect(option, direction));
-        let mut declarations: Vec<_> = options.map(describe).collect();
-
-        let name = direction.choose("Deserialize", "Serialize");
-        if is_derived(&serde.options, direction) {
-            // A plain derive matters only to a program that expects serde's JSON.
-            if is_selected {
-                declarations.push(format!("`derive({name})`"));
-            }
-        } else if has_impl(self.known_code(serde), direction) {
-            declarations.push(format!("`impl {name}`"));
-        }
-        (!declarations.is_empty()).then_some(IgnoredSerde {
-            rust_name: serde.code.rust_name,
-            declarations,
-            lacks_impl: is_selected,
-        })
     }
 }
 

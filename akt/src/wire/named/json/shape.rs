@@ -184,9 +184,6 @@ impl Field {
 #[derive(Debug, Default)]
 pub(crate) struct Shapes {
     pub(super) form: Form,
-    /// Whether types that have not chosen for themselves use their serde impls. With `None`, they do
-    /// not, but nobody has chosen that.
-    pub(crate) serde_by_default: Option<bool>,
     /// The impls of generic messages by Rust name, which only code that names the arguments can find.
     pub(super) generic_code: BTreeMap<&'static str, SerdeCode>,
     messages: Vec<Message>,
