@@ -18,7 +18,7 @@ use super::route::{self, Access, Authenticate};
 use super::serve::IdleTimeout;
 use super::socket::{self, View};
 use super::versions::Versions;
-use super::{HttpHandlers, Problem, client, events, grain, openapi, serde_choice};
+use super::{HttpHandlers, Problem, client, events, grain, openapi};
 use crate::actor::{CallInfo, Caller, WireProtocol};
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_IDLE_TIMEOUT_MAX, HTTP_TIMEOUT};
 use crate::grain::Grain;
@@ -46,10 +46,8 @@ pub struct Api {
     pub(super) has_query_keys: bool,
     pub(super) has_websocket: bool,
     pub(super) reauthenticate_after: Duration,
-    /// `None` if neither the program nor its defaults have chosen.
-    pub(super) socket_middleware: Option<bool>,
-    /// `None` until the program has chosen.
-    pub(super) rechecks_streams: Option<bool>,
+    /// Whether the middleware also checks the messages of a socket.
+    pub(super) socket_middleware: bool,
     pub(super) origins: Origins,
     pub(super) client_files: client::Files,
     pub(super) body_limit: usize,
@@ -64,19 +62,15 @@ pub struct Api {
 impl Api {
     /// Creates an API without routes, for the system of a node or a client.
     pub fn new(system: &ActorSystem) -> Self {
-        let switches = system.switches();
-        let mut shapes = Shapes::default();
-        shapes.serde_by_default = serde_choice::of_defaults(system);
         Self {
             system: system.clone(),
-            shapes,
+            shapes: Shapes::default(),
             kinds: BTreeMap::new(),
             handwritten: Vec::new(),
             has_query_keys: false,
             has_websocket: false,
             reauthenticate_after: socket::REAUTHENTICATE_AFTER,
-            socket_middleware: switches.applies_middleware_to_sockets.then_some(true),
-            rechecks_streams: None,
+            socket_middleware: true,
             origins: Origins::default(),
             client_files: client::Files::default(),
             body_limit: HTTP_BODY_BYTES,
@@ -84,7 +78,7 @@ impl Api {
             title: system.name().to_owned(),
             version: "1".to_owned(),
             #[cfg(feature = "saga")]
-            saga_lookup: super::saga::Lookup::new(switches.serves_only_existing_sagas),
+            saga_lookup: super::saga::Lookup::default(),
             security_scheme: json!({ "type": "http", "scheme": "bearer" }),
         }
     }
@@ -97,9 +91,7 @@ impl Api {
     /// `POST` must be uncompressed, and may start with a byte order mark. An argument in its query is an error,
     /// unless the body has the same value.
     pub fn grain<G: Grain + HttpHandlers>(mut self) -> Self {
-        let resolves_aliases = self.system.switches().serves_aliased_results;
-        for mut method in G::__http_methods() {
-            method.resolve_alias(G::Protocol::name().text, resolves_aliases);
+        for method in G::__http_methods() {
             let operation = grain::operation::<G>(&mut self, &method);
             self.add::<G::Key>(G::Protocol::name().text, method.method.name, operation);
             let kind = self.grain_kind::<G>();
@@ -138,7 +130,7 @@ impl Api {
         self
     }
 
-    /// Sets the maximum size of a request's body. Defaults to [1 MiB](HTTP_BODY_BYTES).
+    /// Sets the maximum size of a request's body. Defaults to 1 MiB.
     pub fn body_limit(mut self, bytes: usize) -> Self {
         self.body_limit = bytes;
         self
@@ -162,7 +154,7 @@ impl Api {
         self
     }
 
-    /// Sets how long to wait for a body, and for a reply. Defaults to [8 seconds](HTTP_TIMEOUT). A
+    /// Sets how long to wait for a body, and for a reply. Defaults to 8 seconds. A
     /// handler's own `timeout` replaces it.
     ///
     /// A call that has waited for 100 ms is skipped if its HTTP or WebSocket client has left.

@@ -125,7 +125,6 @@ fn send<G: Grain>(
                 method: method.id,
                 key: key.text.clone().into(),
                 body: key_alias::attach(&arguments, &key.notes),
-                checks_arguments: true,
             };
             G::Protocol::from_inbound(Box::new(envelope.into_call(sink)))
         }

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::error::Error;
 
-use super::method::{HttpError, HttpMethod, decode};
+use super::method::{HttpError, HttpMethod, ReadReply, decode};
 use super::operation::{Answer, encode};
 use super::problem::Problem;
 use super::response::HandlerError;
@@ -88,27 +88,14 @@ fn split_result(ty: WireType, encoded: &AlignedBuffer) -> Result<Answer, Problem
 }
 
 impl HttpMethod {
-    /// If the handler returns an alias of `Result`, serves its two sides as a reply and an error. With
-    /// `is_enabled = false`, it warns instead.
-    pub(super) fn resolve_alias(&mut self, kind: &str, is_enabled: bool) {
-        let Some(read) = self.read_aliased else {
-            return;
-        };
+    /// Serves the two sides of a `Result` that the macro has not recognized as a reply and an error. `read`
+    /// separates them.
+    pub(super) fn resolve_alias(&mut self, read: ReadReply) {
         let outline = self.output.outline();
-        let ([ok, error], None) = (outline.parts.as_slice(), self.error) else {
-            return;
-        };
-        if is_enabled {
+        if let ([ok, error], None) = (outline.parts.as_slice(), self.error) {
             self.output = *ok;
             self.error = Some(*error);
             self.read = read;
-        } else {
-            tracing::warn!(
-                kind,
-                method = self.method.name,
-                "a handler returns an alias of `Result`, so its route responds to an `Err` with 200; \
-                 write `#[handler(result)]` or select `Defaults::V2`, or write `result = false` to keep this"
-            );
         }
     }
 }

@@ -23,7 +23,7 @@ use super::extract::Admitted;
 use super::overload::Client;
 use super::problem::{Class, Problem};
 use super::route::{FINGERPRINT, Service};
-use super::{Api, measures, request, serde_choice};
+use super::{Api, measures, request};
 use crate::actor::{CallInfo, Caller, MessageContext};
 use crate::base::panic::discard;
 use crate::base::time;
@@ -192,7 +192,7 @@ impl Guard {
         });
         let mut request = Request::from_parts(parts, Body::from(body));
         DefaultBodyLimit::max(api.body_limit).apply(&mut request);
-        let route = serde_choice::scope(api.shapes.serde_by_default, next.run(request));
+        let route = next.run(request);
         let handled = AssertUnwindSafe(context.clone().scope(route)).catch_unwind();
         let handled = time::within(timeout, handled).await;
         let response = handled

@@ -95,8 +95,6 @@ pub struct HttpMethod {
     pub(super) read: ReadReply,
     /// The serde impls of the generic types in its signature.
     pub(super) serde_code: Vec<SerdeCode>,
-    /// Set if the reply is a `Result` that the macro has not recognized. It reads the two sides.
-    pub(super) read_aliased: Option<ReadReply>,
 }
 
 #[derive(Debug)]
@@ -125,7 +123,7 @@ impl HttpMethod {
         };
         let mut described = Self::with_reader::<T, E>(method, docs, is_get, read);
         if T::IS_RESULT {
-            described.read_aliased = Some(read_aliased::<T>);
+            described.resolve_alias(read_aliased::<T>);
         }
         described
     }
@@ -168,15 +166,7 @@ impl HttpMethod {
             error: E::wire_type(),
             read,
             serde_code: Vec::new(),
-            read_aliased: None,
         }
-    }
-
-    /// Serves an alias of `Result` as an ordinary value, for `result = false`.
-    #[must_use]
-    pub fn without_result(mut self) -> Self {
-        self.read_aliased = None;
-        self
     }
 
     /// Lets clients watch the handler.

@@ -1,41 +1,34 @@
-//! Applies the application's middleware to a WebSocket, or warns that the socket bypasses it.
+//! Applies the application's middleware to a WebSocket.
 //!
 //! A middleware sees only the handshake. To ask it again, a socket sends a probe through the router
 //! that `serve` runs: a copy of the handshake, which the API returns instead of handling it.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Request};
 use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONNECTION, UPGRADE};
 use axum::http::request::Parts;
-use axum::http::{Method, StatusCode, Uri};
+use axum::http::{Method, StatusCode};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
-use parking_lot::Mutex;
 
 use super::Api;
 use super::operation::path_segment;
 use super::path::{KEY_PARAMETER, KEY_PLACEHOLDER};
 use super::problem::Problem;
-use super::route::{FINGERPRINT, Service};
+use super::route::Service;
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
 use crate::system::ActorSystem;
 
-const ADVICE: &str = "a WebSocket passes through middleware only when it opens; set \
-                      `Api::socket_middleware` to `true` if the middleware restricts access, or else to `false`";
-
 impl Api {
     /// Sets whether the middleware around this API also checks the messages of its
-    /// [WebSocket](Self::websocket). With `false`, it sees only the handshake.
-    ///
-    /// The default is `true` under [`Defaults::V2`](crate::Defaults::V2). Under `V1` it is `false`, and akt logs a
-    /// warning if a middleware adds an extension to the handshake, or refuses a request under [`serve`](super::serve).
+    /// [WebSocket](Self::websocket). Defaults to `true`. With `false`, it sees only the handshake.
     ///
     /// With `true`, the socket sends these requests through the router, with the headers of its
     /// handshake and without a body. The API responds with 204, and runs no handler.
@@ -49,14 +42,10 @@ impl Api {
     /// After 408, 429 or 5xx, the client retries. A route outside of the API with the same path would
     /// handle the request. This needs `serve`; under another server, the handshake gets 500.
     pub fn socket_middleware(mut self, applies: bool) -> Self {
-        self.socket_middleware = Some(applies);
+        self.socket_middleware = applies;
         self
     }
 }
-
-/// The APIs of a system that have a socket, and have not set `socket_middleware`.
-#[derive(Default)]
-struct Undecided(Mutex<Vec<Weak<Service>>>);
 
 /// Marks a probe, and as an extension of a system, that its sockets send them.
 #[derive(Clone)]
@@ -68,23 +57,12 @@ struct Handshake {
     request: Parts,
 }
 
-pub(super) fn apply<S: Clone + Send + Sync + 'static>(
-    router: Router<S>,
-    service: &Arc<Service>,
-) -> Router<S> {
-    let api = &service.api;
-    if !api.has_websocket {
+pub(super) fn apply<S: Clone + Send + Sync + 'static>(router: Router<S>, api: &Api) -> Router<S> {
+    if !api.has_websocket || !api.socket_middleware {
         return router;
     }
-    if api.socket_middleware == Some(true) {
-        api.system.insert_extension(Arc::new(Probe));
-        return router.route_layer(from_fn(return_probe));
-    }
-    if api.socket_middleware.is_none() {
-        let undecided = api.system.extension_or(Undecided::default);
-        undecided.0.lock().push(Arc::downgrade(service));
-    }
-    router
+    api.system.insert_extension(Arc::new(Probe));
+    router.route_layer(from_fn(return_probe))
 }
 
 async fn return_probe(request: Request, next: Next) -> Response {
@@ -120,10 +98,10 @@ pub(super) fn record_handshake(
 impl Handshake {
     /// Returns `None` unless `api` applies its middleware to sockets.
     fn of<'a>(api: &Api, opened: &'a Parts) -> Option<&'a Arc<Self>> {
-        opened
-            .extensions
-            .get()
-            .filter(|_| api.socket_middleware == Some(true))
+        if !api.socket_middleware {
+            return None;
+        }
+        opened.extensions.get()
     }
 
     /// Returns the request as the middleware has passed it on.
@@ -193,63 +171,13 @@ pub(super) async fn check_call(api: &Api, opened: &Parts, call: &CallInfo) -> Re
     handshake.probe(api, opened, request).await.map(drop)
 }
 
-/// Refuses a socket that could not send its probes, and reports one that may outlive a session.
+/// Refuses a socket that could not send its probes.
 pub(super) fn check_handshake(api: &Api, opened: &Parts) -> Result<(), Problem> {
-    if api.socket_middleware == Some(true) && Handshake::of(api, opened).is_none() {
+    if api.socket_middleware && Handshake::of(api, opened).is_none() {
         return Err(Problem::internal(
             "a socket can pass through middleware only under `akt::http::serve`; use that server, or set \
              `Api::socket_middleware(false)` if no middleware restricts access",
         ));
     }
-    if api.socket_middleware.is_none() {
-        // Extensions cannot be listed, but they print the names of their types.
-        let names = format!("{:?}", opened.extensions);
-        let is_foreign = |name: &&str| {
-            name.contains("::")
-                && !["axum::", "hyper::", "akt::http::", "akt::server::"]
-                    .iter()
-                    .any(|own| name.contains(own))
-        };
-        if let Some(extension) = names.trim_matches(['{', '}']).split(", ").find(is_foreign)
-            && api.system.is_first_warning("socket extension", "")
-        {
-            tracing::warn!(
-                extension,
-                "a socket may outlive a middleware's session: {ADVICE}"
-            );
-        }
-    }
     Ok(())
-}
-
-/// Reports a middleware that has refused a request for something that a socket also serves.
-pub(super) fn check_refusal(system: &ActorSystem, uri: &Uri, response: &Response) {
-    let status = response.status().as_u16();
-    if !matches!(status, 302 | 303 | 401 | 403) || response.headers().contains_key(&FINGERPRINT) {
-        return;
-    }
-    let Some(undecided) = system.extension::<Undecided>() else {
-        return;
-    };
-    let path = uri.path();
-    let last = path.rsplit('/').next().unwrap_or_default();
-    let is_route = |service: Arc<Service>| {
-        service.api.kinds.values().any(|kind| {
-            path.contains(&format!("/{}/", path_segment(kind.name))) && kind.method(last).is_some()
-        })
-    };
-    // The API itself responds to a handshake from another origin with 403.
-    let is_bypassed = (last == "socket" && status != 403)
-        || undecided
-            .0
-            .lock()
-            .iter()
-            .filter_map(Weak::upgrade)
-            .any(is_route);
-    if is_bypassed && system.is_first_warning("socket bypass", "") {
-        tracing::warn!(
-            ?path,
-            "a socket can bypass the middleware that refused this request: {ADVICE}"
-        );
-    }
 }

@@ -57,7 +57,7 @@ mod response;
 mod route;
 #[cfg(feature = "saga")]
 mod saga;
-mod serde_choice;
+mod serde_warnings;
 mod serve;
 mod socket;
 mod unique_fields;

@@ -11,7 +11,7 @@ use super::query;
 
 /// Has a hyphen, so that it is not the name of an argument.
 pub(super) const KEY_PARAMETER: &str = "akt-key";
-/// Replaces a key that is in the query. It has two segments, because 0.1.2 takes any single one for a key.
+/// Replaces a key that is in the query. It has two segments, because any single one could be a key.
 pub(super) const KEY_PLACEHOLDER: &str = "-/-/";
 
 /// The path `/kind/key/operation`, without the prefix of a nesting router.

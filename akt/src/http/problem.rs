@@ -169,8 +169,7 @@ impl Problem {
     /// Reports what the type's own reader has refused. It names the fields as ``"`a`: `b`: why"``.
     ///
     /// The path is parsed because it passes through `DecodeError::Version` and
-    /// `AskError::Incompatible`. Both are released with only that text, and a new field would break
-    /// the code that creates or matches them.
+    /// `AskError::Incompatible`. Both carry only that text.
     pub(super) fn unreadable(mut reason: &str) -> Self {
         let mut path = Vec::new();
         while let Some((name, rest)) = reason

@@ -13,7 +13,7 @@ use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::{HTTP_IDEMPOTENCY_KEY_BYTES, HTTP_JSON_DEPTH};
 use crate::persistence::key_alias::{HTTP_KEY_PREFIX, KeyNotes};
-use crate::wire::json::{Fields, Json, Object, hex};
+use crate::wire::json::{Fields, Json, Object};
 
 pub(super) const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
 pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";
@@ -181,7 +181,7 @@ pub(super) fn idempotency_key(
 /// Hashes a request's JSON, without its white space.
 pub(super) fn body_hash(body: Json<'_>) -> String {
     let digest = ring::digest::digest(&SHA256, body.to_string().as_bytes());
-    hex(digest.as_ref())
+    hex::encode(digest)
 }
 
 /// Hashes a key with the user, so that nobody gets another's reply.

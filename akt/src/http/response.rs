@@ -9,16 +9,14 @@ use super::handler_error::encode_error;
 use super::operation::encode;
 use super::problem::Problem;
 use super::route::json_response;
-use super::serde_choice::RouteShape;
+use super::serde_warnings::RouteShape;
 use crate::grain::CallError;
 use crate::wire::json::{Direction, Shape};
 use crate::wire::{AlignedBuffer, Schema, WireType};
 
 /// A request's body or a response, in the JSON of a generated route. `T` needs no serde derive.
 ///
-/// It [follows serde](super::Api::follow_serde) as its API does. Outside of an API, that depends on the
-/// defaults of the system that [serves](super::serve) it, or else on whether any system of the process
-/// has [`Defaults::V2`](crate::Defaults::V2).
+/// A type that implements serde's traits is converted by them, unless it has `#[message(serde = false)]`.
 ///
 /// As an extractor, it refuses the same input as a generated route, with the same [`Problem`]. It has the limits
 /// of its [`Api`](super::Api), or their defaults in a route outside of one.

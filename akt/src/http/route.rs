@@ -106,7 +106,7 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
     };
     let router = router.route("/openapi.json", any(describe));
     let router = origins.apply(capacity::limit(router, Arc::clone(&service)));
-    middleware::apply(router, &service)
+    middleware::apply(router, &service.api)
 }
 
 /// What an authorized request is addressed to.

@@ -24,21 +24,19 @@ use crate::saga::{
 use crate::wire::json::{Fields, Shape};
 use crate::wire::{Schema, WireType, stable_id};
 
-/// Whether sagas must exist. The routes share it, so the order of the builder's calls does not matter.
-#[derive(Clone)]
-pub(super) struct Lookup(Arc<AtomicBool>);
+/// Whether a saga may be missing. The routes share it, so the order of the builder's calls does not matter.
+#[derive(Clone, Default)]
+pub(super) struct Lookup {
+    allows_missing: Arc<AtomicBool>,
+}
 
 impl Lookup {
-    pub(super) fn new(must_exist: bool) -> Self {
-        Self(Arc::new(AtomicBool::new(must_exist)))
-    }
-
     fn saga<S: Saga>(&self, invocation: &Invocation) -> SagaRef<S> {
         let saga = invocation.saga();
-        if self.0.load(Ordering::Relaxed) {
-            saga.existing()
-        } else {
+        if self.allows_missing.load(Ordering::Relaxed) {
             saga
+        } else {
+            saga.existing()
         }
     }
 }
@@ -57,34 +55,29 @@ fn warn_of_weak_keys(api: &Api, kind: &str) {
         tracing::warn!(
             kind,
             "HTTP clients could choose two IDs that get the same idempotency keys in `ctx.step`; \
-             set `Saga::SHA256_KEYS`"
+             remove `Saga::XXH3_KEYS`"
         );
     }
 }
 
 impl Api {
-    /// Responds with 404 to a signal or a request for a result, unless the saga
-    /// [exists](SagaRef::existing). This is the default under [`Defaults::V2`](crate::Defaults::V2).
-    pub fn existing_sagas_only(self) -> Self {
-        self.saga_lookup.0.store(true, Ordering::Relaxed);
-        self
-    }
-
-    /// Accepts a signal or a request for a result before the saga has started. This is the default under
-    /// [`Defaults::V1`](crate::Defaults::V1).
+    /// Accepts a signal or a request for a result before the saga has started. Otherwise, the response is 404
+    /// unless the saga [exists](SagaRef::existing).
     ///
     /// The signal is stored until a saga with its ID receives it, so the policy should restrict the IDs.
     pub fn allow_missing_sagas(self) -> Self {
-        self.saga_lookup.0.store(false, Ordering::Relaxed);
+        self.saga_lookup
+            .allows_missing
+            .store(true, Ordering::Relaxed);
         self
     }
 
     /// Serves sagas of a kind at `/{kind}/{id}/start`, `status` and `result`. A policy sees those
     /// three names as the method.
     ///
-    /// Clients choose the IDs, so this logs a warning unless the saga has [SHA-256 keys](Saga::SHA256_KEYS).
+    /// Clients choose the IDs, so this logs a warning if the saga has [XXH3 keys](Saga::XXH3_KEYS).
     pub fn saga<S: Saga>(mut self) -> Self {
-        if KeyHash::selected::<S>(&self.system) == KeyHash::Xxh3 {
+        if KeyHash::selected::<S>() == KeyHash::Xxh3 {
             warn_of_weak_keys(&self, S::NAME);
         }
         let start = Operation {
@@ -181,9 +174,8 @@ async fn status<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
         .context
         .enter(|| saga.status().timeout(timeout).into_future());
     let mut status = ask.await?;
-    if let SagaStatus::Suspended(reason) = &mut status
-        && invocation.system.switches().hides_suspension_reasons
-    {
+    // The reason can quote an internal error.
+    if let SagaStatus::Suspended(reason) = &mut status {
         "it waits for an operator".clone_into(reason);
     }
     encode(&status).map(Answer::Value)
@@ -208,7 +200,7 @@ async fn signal<S: Saga, T: SagaSignal>(
                         alias: key.notes.alias.map(scoped),
                         ..key.notes
                     });
-                    call.check_arguments().timeout(timeout)
+                    call.timeout(timeout)
                 }
                 None => call.timeout(timeout).into_future(),
             })

@@ -11,7 +11,7 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
 use axum::http::header::CONNECTION;
-use axum::http::{HeaderValue, Method, StatusCode};
+use axum::http::{HeaderValue, StatusCode};
 use futures_util::FutureExt;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -24,8 +24,8 @@ use tokio::task::JoinSet;
 
 use super::capacity::{self, Activity, CONNECTIONS, OpenConnections, Socket};
 use super::measures::Open;
+use super::middleware;
 use super::overload::Pacer;
-use super::{middleware, serde_choice};
 use crate::base::limits::{HTTP_CONNECTIONS, HTTP_DRAIN, HTTP_IDLE_GRACE, HTTP_IDLE_TIMEOUT};
 use crate::base::time;
 use crate::server::unread::{self, UnreadBody};
@@ -46,11 +46,11 @@ pub(super) struct IdleTimeout(pub(super) Duration);
 /// Serves `app` over HTTP/1.1 until `system` has shut down, and returns the report of the shutdown.
 ///
 /// When shutdown begins, the listener closes and event streams end. The system then waits up to
-/// [9 seconds](HTTP_DRAIN) for the requests in progress, before it hands off any grain. This also covers
+/// 9 seconds for the requests in progress, before it hands off any grain. This also covers
 /// your own routes, which can extract `ConnectInfo<SocketAddr>`.
 ///
 /// On Unix, this raises the process's soft limit on open files. A connection that would leave too few
-/// for the rest of the node, or exceed [`HTTP_CONNECTIONS`], replaces an idle one or gets 503.
+/// for the rest of the node, or exceed 16,384 connections, replaces an idle one or gets 503.
 ///
 /// The body of a refused request is read and discarded, so that a proxy gets the response. That ends after 5
 /// seconds, or 1 second without input.
@@ -185,18 +185,13 @@ async fn connection(
         let unread = UnreadBody::watch(&mut request);
         request.extensions_mut().insert(ConnectInfo(peer));
         middleware::record_handshake(&system, &app, &mut request);
-        // The API itself may refuse a CORS preflight.
-        let uri = (request.method() != Method::OPTIONS).then(|| request.uri().clone());
         let system = system.clone();
-        let response = serde_choice::scope(serde_choice::of_defaults(&system), app.call(request));
+        let response = app.call(request);
         async move {
             let mut response = unread.drain(response.await?).await;
             // Only now, because hyper does not see a hang-up behind an unread body.
             if response.status() == StatusCode::SERVICE_UNAVAILABLE {
                 Pacer::of(&system).refusal().await;
-            }
-            if let Some(uri) = uri {
-                middleware::check_refusal(&system, &uri, &response);
             }
             capacity::disable_proxy_buffering(&mut response);
             // The client then sends nothing more, so closing the connection loses no request.

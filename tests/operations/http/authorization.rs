@@ -347,9 +347,15 @@ async fn policy_checks_clients_and_not_members() {
         Ok(1)
     );
 
-    node.spawn::<Teller>(()).name("teller").await.unwrap();
+    node.spawn_global::<Teller>(())
+        .name("teller")
+        .await
+        .unwrap();
     let by_name = client.lookup_global::<Teller>("teller").await.unwrap();
-    for teller in [by_name, client.lookup::<Teller>("teller").await.unwrap()] {
+    for teller in [
+        by_name,
+        client.lookup_on_members::<Teller>("teller").await.unwrap(),
+    ] {
         assert_eq!(teller.caller().await.unwrap(), "-/-/web");
         assert_eq!(teller.secret().await, denied());
     }

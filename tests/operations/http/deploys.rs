@@ -5,7 +5,7 @@ use akt::actor::{Caller, MessageContext, SendFault};
 use akt::http::Api;
 use akt::node::NodeBuilder;
 use akt::prelude::*;
-use akt::{Client, Defaults, Node};
+use akt::{Client, Node};
 use akt_tests::support::Wait;
 use serde_json::json;
 
@@ -122,12 +122,12 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn start(defaults: Defaults, host: NodeBuilder) -> Self {
+    fn start(host: NodeBuilder) -> Self {
         let runtime = runtime();
         let host = runtime
             .wait(member(host.grain::<hosted::Card>(), None).start())
             .unwrap();
-        let member = member(bare().defaults(defaults), Some(&host));
+        let member = member(bare(), Some(&host));
         let member = runtime.wait(member.start()).unwrap();
         let api = Api::new(member.system())
             .grain::<served::Card>()
@@ -156,50 +156,47 @@ impl Cluster {
 
 #[test]
 fn unknown_argument_is_unavailable() {
-    let released = bare().remote(|remote| remote.__announce_no_argument_check());
-    for host in [bare(), released] {
-        let cluster = Cluster::start(Defaults::V2, host);
-        let gateway = &cluster.gateway;
-        for headers in KEYED {
-            let charge = |input| gateway.post_with("/Card/1/charge", headers, input);
-            problem(
-                &charge(json!({ "amount": 5, "dry_run": true })),
-                503,
-                "not-delivered",
-            );
-            reply(charge(json!({ "amount": 1, "dry_run": false })));
-        }
-        assert_eq!(
-            reply(gateway.post("/Card/1/charge", json!({ "amount": 1 }))),
-            "3"
-        );
+    let cluster = Cluster::start(bare());
+    let gateway = &cluster.gateway;
+    for headers in KEYED {
+        let charge = |input| gateway.post_with("/Card/1/charge", headers, input);
         problem(
-            &gateway.get("/Card/1/total?currency=EUR"),
+            &charge(json!({ "amount": 5, "dry_run": true })),
             503,
             "not-delivered",
         );
-
-        let client = cluster.client();
-        gateway.runtime.wait(async {
-            let card = client.grain::<served::Card>(1);
-            let plain = card.charge(5, true).await;
-            let keyed = card.charge(5, true).idempotency_key("c").await;
-            for result in [plain, keyed] {
-                let is_refused = matches!(
-                    result,
-                    Err(AskError::NotSent(SendFault::UnknownArgument(_)))
-                );
-                assert!(is_refused, "{result:?}");
-            }
-            assert_eq!(card.charge(1, false).await, Ok(4));
-        });
+        reply(charge(json!({ "amount": 1, "dry_run": false })));
     }
+    assert_eq!(
+        reply(gateway.post("/Card/1/charge", json!({ "amount": 1 }))),
+        "3"
+    );
+    problem(
+        &gateway.get("/Card/1/total?currency=EUR"),
+        503,
+        "not-delivered",
+    );
+
+    let client = cluster.client();
+    gateway.runtime.wait(async {
+        let card = client.grain::<served::Card>(1);
+        let plain = card.charge(5, true).await;
+        let keyed = card.charge(5, true).idempotency_key("c").await;
+        for result in [plain, keyed] {
+            let is_refused = matches!(
+                result,
+                Err(AskError::NotSent(SendFault::UnknownArgument(_)))
+            );
+            assert!(is_refused, "{result:?}");
+        }
+        assert_eq!(card.charge(1, false).await, Ok(4));
+    });
 }
 
 #[test]
 fn new_handler_is_unavailable() {
     let host = bare().remote(|remote| remote.authorize_call(|call| call.method() != "charge"));
-    let cluster = Cluster::start(Defaults::V1, host);
+    let cluster = Cluster::start(host);
     for headers in KEYED {
         let response = cluster
             .gateway
@@ -219,7 +216,7 @@ fn new_handler_is_unavailable() {
 
 #[test]
 fn host_refuses_a_route_to_its_private_handler() {
-    let cluster = Cluster::start(Defaults::V1, bare());
+    let cluster = Cluster::start(bare());
     let gateway = &cluster.gateway;
     reply(gateway.post("/Card/1/charge", json!({ "amount": 7 })));
 

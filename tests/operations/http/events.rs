@@ -108,8 +108,9 @@ fn hook_decides_on_any_node() {
         let stranger = server.begin("GET", "/Room/a/events", &["Authorization: Bearer bob"], "");
         problem(&stranger.response(), 403, "forbidden");
     }
+    // A stream watches its grain, and for a watcher, a panic in the hook is a refusal.
     let faulty = servers[1].begin("GET", "/Room/faulty/events", &[ADA], "");
-    assert!(faulty.response().status >= 500);
+    problem(&faulty.response(), 403, "forbidden");
 }
 
 #[test]

@@ -5,7 +5,6 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
-use akt::Defaults::{self, V1, V2};
 use akt::http::{Api, Problem};
 use akt::prelude::*;
 use akt_tests::support::{Wait, Warnings};
@@ -79,11 +78,6 @@ impl Shop {
         outcome(&case)
     }
 
-    #[handler(http, result = false)]
-    pub fn plain(&self, case: String) -> ShopResult<u8> {
-        outcome(&case)
-    }
-
     #[handler(http)]
     pub fn untyped(&self, case: String) -> anyhow::Result<u8> {
         Ok(outcome(&case)?)
@@ -105,51 +99,32 @@ impl Shop {
     }
 }
 
-/// Also returns the warnings of building the API.
-fn start(defaults: Defaults) -> (Server, String) {
+fn start() -> Server {
     let runtime = runtime();
-    let node = bare().grain::<Shop>().defaults(defaults);
-    let node = runtime.wait(node.start()).unwrap();
-    let warnings = Warnings::capture();
+    let node = runtime.wait(bare().grain::<Shop>().start()).unwrap();
     let api = Api::new(node.system()).grain::<Shop>().public();
-    let warnings = warnings.take();
-    (Server::start(&runtime, node.system(), 0, api), warnings)
+    Server::start(&runtime, node.system(), 0, api)
 }
 
 #[test]
-fn alias_is_a_result_or_is_reported() {
-    for (defaults, results) in [(V1, vec!["declared"]), (V2, vec!["declared", "aliased"])] {
-        let (server, warnings) = start(defaults);
-        let document = server.get("/openapi.json").json();
-        for route in ["aliased", "declared", "plain"] {
-            let call = |case| server.post(&format!("/Shop/1/{route}"), json!({ "case": case }));
-            let responses =
-                &document["paths"][format!("/Shop/{{key}}/{route}")]["post"]["responses"];
-            assert_eq!(responses["402"].is_object(), results.contains(&route));
-            if results.contains(&route) {
-                assert_eq!(reply(call("7")), json!(7));
-                assert_eq!(
-                    problem(&call("funds"), 402, "handler-error")["error"],
-                    "NoFunds"
-                );
-            } else {
-                assert_eq!(reply(call("7")), json!({ "Ok": 7 }));
-                assert_eq!(reply(call("funds")), json!({ "Err": "NoFunds" }));
-            }
-            let is_reported = defaults == V1 && route == "aliased";
-            assert_eq!(
-                warnings.contains(&format!("\"{route}\"")),
-                is_reported,
-                "{warnings}"
-            );
-            assert!(!call("io").body.contains(SECRET));
-        }
+fn alias_is_served_as_a_result() {
+    let server = start();
+    let document = server.get("/openapi.json").json();
+    for route in ["aliased", "declared"] {
+        let call = |case| server.post(&format!("/Shop/1/{route}"), json!({ "case": case }));
+        let responses = &document["paths"][format!("/Shop/{{key}}/{route}")]["post"]["responses"];
+        assert!(responses["402"].is_object(), "{route}");
+        assert_eq!(reply(call("7")), json!(7));
+        assert_eq!(
+            problem(&call("funds"), 402, "handler-error")["error"],
+            "NoFunds"
+        );
     }
 }
 
 #[test]
 fn causes_are_not_sent() {
-    let (server, _) = start(V2);
+    let server = start();
     let cases = [
         ("down", 503, "unavailable"),
         ("not a number", 500, "internal"),
@@ -189,7 +164,7 @@ fn failure_inside_another_error_is_not_sent() {
 
 #[test]
 fn key_is_free_after_a_retryable_error() {
-    let (server, _) = start(V1);
+    let server = start();
     let call = |case| {
         server.post_with(
             "/Shop/1/declared",
@@ -205,7 +180,7 @@ fn key_is_free_after_a_retryable_error() {
 
 #[test]
 fn foreign_types_have_the_json_of_serde() {
-    let (server, _) = start(V1);
+    let server = start();
     let (sizes, counts, range, text): Extras = (
         vec![Some(Size::Small), None],
         [(Size::Small, 1)].into(),

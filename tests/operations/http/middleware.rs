@@ -5,10 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::actor::Caller;
 use akt::http::Api;
-use akt_tests::support::Warnings;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::request::Parts;
@@ -22,8 +20,6 @@ use crate::http::client::begin;
 use crate::http::fixtures::{Account, api, host};
 use crate::http::socket::fixtures::{Page, Site, assert_error, call, subscribe};
 
-const OUTLIVES: &str = "may outlive a middleware's session";
-const BYPASS: &str = "can bypass the middleware";
 const VALID: u16 = 0;
 /// The middleware passes requests on without a session.
 const EXPIRED: u16 = 1;
@@ -65,11 +61,7 @@ struct Guarded {
 
 impl Guarded {
     async fn start(finish: fn(Api) -> Router) -> Self {
-        Self::with_defaults(Defaults::V1, finish).await
-    }
-
-    async fn with_defaults(defaults: Defaults, finish: fn(Api) -> Router) -> Self {
-        let node = host().defaults(defaults).start().await.unwrap();
+        let node = host().start().await.unwrap();
         let api = api(node.system()).events::<Account>().websocket();
         let state = Arc::default();
         let app = Router::new()
@@ -93,43 +85,8 @@ fn deposit() -> Value {
 }
 
 #[tokio::test]
-async fn bypassed_middleware_is_reported_once() {
-    let warnings = Warnings::capture();
-    let site = Guarded::start(with_sessions).await;
-    site.assert_forbidden("GET /api/Account/secret/balance")
-        .await;
-    site.assert_forbidden("GET /other/events").await;
-    assert!(!warnings.take().contains(BYPASS));
-    for _ in 0..2 {
-        site.assert_forbidden("POST /api/Account/a/deposit").await;
-        let mut page = Page::connect(site.address, "bob").await;
-        assert_eq!(page.ask(deposit()).await["type"], "result");
-    }
-    let logged = warnings.take();
-    for text in [OUTLIVES, BYPASS, "middleware::Session"] {
-        assert_eq!(logged.matches(text).count(), 1, "{text}: {logged}");
-    }
-}
-
-#[tokio::test]
-async fn nothing_is_reported_after_a_choice_or_without_a_session() {
-    let warnings = Warnings::capture();
-    let site = Guarded::start(|api| with_sessions(api.socket_middleware(false))).await;
-    site.assert_forbidden("POST /api/Account/a/deposit").await;
-    Page::connect(site.address, "bob").await;
-    let site = Guarded::start(Api::public).await;
-    site.state.store(EXPIRED, Ordering::SeqCst);
-    Page::connect(site.address, "bob").await;
-    let logged = warnings.take();
-    assert!(!logged.contains("socket_middleware"), "{logged}");
-}
-
-#[tokio::test]
 async fn middleware_restricts_calls_and_subscriptions() {
-    let apis: [fn(Api) -> Router; 2] = [
-        |api| with_sessions(api.socket_middleware(true)),
-        |api| api.socket_middleware(true).keys_in_query().public(),
-    ];
+    let apis: [fn(Api) -> Router; 2] = [with_sessions, |api| api.keys_in_query().public()];
     for finish in apis {
         let site = Guarded::start(finish).await;
         let mut bob = Page::connect(site.address, "bob").await;
@@ -149,26 +106,16 @@ async fn middleware_restricts_calls_and_subscriptions() {
 }
 
 #[tokio::test]
-async fn current_defaults_apply_the_middleware_unless_the_api_declines() {
-    let warnings = Warnings::capture();
-    let site = Guarded::with_defaults(Defaults::V2, with_sessions).await;
+async fn socket_passes_the_middleware_only_once_if_the_api_declines() {
+    let site = Guarded::start(|api| with_sessions(api.socket_middleware(false))).await;
     site.assert_forbidden("POST /api/Account/a/deposit").await;
     let mut bob = Page::connect(site.address, "bob").await;
-    assert_error(&bob.ask(deposit()).await, "forbidden");
-    let mut ada = Page::connect(site.address, "ada").await;
-    assert_eq!(ada.ask(deposit()).await["value"], "1");
-
-    let declining = |api: Api| with_sessions(api.socket_middleware(false));
-    let site = Guarded::with_defaults(Defaults::V2, declining).await;
-    let mut bob = Page::connect(site.address, "bob").await;
     assert_eq!(bob.ask(deposit()).await["value"], "1");
-    let logged = warnings.take();
-    assert!(!logged.contains("socket_middleware"), "{logged}");
 }
 
 #[tokio::test]
 async fn unauthenticated_call_closes_the_socket() {
-    let site = Guarded::start(|api| with_sessions(api.socket_middleware(true))).await;
+    let site = Guarded::start(with_sessions).await;
     let mut page = Page::connect(site.address, "guest").await;
     assert_error(&page.ask(deposit()).await, "not-delivered");
     assert_eq!(page.receive().await["close"], 4401);
@@ -176,7 +123,7 @@ async fn unauthenticated_call_closes_the_socket() {
 
 #[tokio::test]
 async fn socket_ends_with_the_session_of_a_middleware() {
-    let site = Guarded::start(|api| with_sessions(api.socket_middleware(true))).await;
+    let site = Guarded::start(with_sessions).await;
     for (state, code) in [
         (EXPIRED, 4401),
         (401, 4401),
@@ -199,7 +146,7 @@ async fn socket_ends_with_the_session_of_a_middleware() {
 
 #[tokio::test]
 async fn socket_ends_when_the_path_of_a_subscription_is_revoked() {
-    let site = Guarded::start(|api| with_sessions(api.socket_middleware(true))).await;
+    let site = Guarded::start(with_sessions).await;
     let mut page = Page::connect(site.address, "ada").await;
     assert_eq!(page.ask(deposit()).await["value"], "1");
     let mut reply = page.ask(subscribe(2, "Account a events", json!({}))).await;

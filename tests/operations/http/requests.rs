@@ -182,7 +182,7 @@ fn quoted_idempotency_key_equals_the_plain_one_and_that_of_0_1_2() {
     };
     assert_eq!([deposit("a", PLAIN), deposit("a", QUOTED)], ["5", "5"]);
     assert_eq!([deposit("b", QUOTED), deposit("b", PLAIN)], ["5", "5"]);
-    assert_eq!(quoted_on_0_1_2("b"), Ok(5));
+    // akt 0.1.2 stored a quoted key with its quotes.
     assert_eq!(quoted_on_0_1_2("c"), Ok(5));
     assert_eq!(deposit("c", QUOTED), "5");
 
@@ -193,6 +193,7 @@ fn quoted_idempotency_key_equals_the_plain_one_and_that_of_0_1_2() {
             json!({ "is_granted": is_granted }),
         )
     };
+    server.post("/Review/1/start", json!({ "pages": 1 }));
     assert_eq!(signal(QUOTED, true).status, 204);
     problem(&signal(PLAIN, false), 409, "key-reused");
 }

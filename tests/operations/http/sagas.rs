@@ -6,7 +6,8 @@ use akt::http::Api;
 use akt::prelude::*;
 use akt::saga::{Saga, SagaCtx, SagaError};
 use akt::testkit::TestKit;
-use akt_tests::support::Wait;
+use akt_tests::nodes::until;
+use akt_tests::support::{Wait, Warnings};
 use serde_json::json;
 
 use crate::admin::http::eventually;
@@ -55,23 +56,55 @@ fn saga_is_started_signaled_and_awaited() {
 #[test]
 fn result_that_does_not_exist_yet_is_pending() {
     let server = Server::single(|api| api.timeout(Duration::from_millis(50)).public());
+    server.post("/Review/1/start", json!({ "pages": 1 }));
     assert_eq!(server.get("/Review/1/result").status, 202);
 }
 
 #[test]
-fn missing_saga_is_not_found_if_sagas_must_exist() {
-    let server = Server::single(|api| api.existing_sagas_only().public());
-    let approve = || {
-        server.post(
-            "/Review/1/signals/approval",
-            json!({ "is_granted": true, "notes": {} }),
-        )
-    };
-    assert_eq!(server.get("/Review/1/result").status, 404);
-    assert_eq!(approve().status, 404);
+fn missing_saga_is_not_found() {
+    let server = Server::public();
+    let approve = || server.post("/Review/1/signals/approval", json!({ "is_granted": true }));
+    problem(&server.get("/Review/1/result"), 404, "not-found");
+    problem(&approve(), 404, "not-found");
     server.post("/Review/1/start", json!({ "pages": 3 }));
     assert_eq!(approve().status, 204);
     assert_eq!(reply(server.get("/Review/1/result")), "3");
+}
+
+#[test]
+fn missing_saga_is_signaled_and_awaited_if_the_api_allows_it() {
+    let server = Server::single(|api| api.allow_missing_sagas().public());
+    let result = server.begin("GET", "/Review/1/result", &["Akt-Timeout: 50"], "");
+    assert_eq!(result.response().status, 202);
+    let approved = server.post("/Review/1/signals/approval", json!({ "is_granted": true }));
+    assert_eq!(approved.status, 204);
+    server.post("/Review/1/start", json!({ "pages": 3 }));
+    assert_eq!(reply(server.get("/Review/1/result")), "3");
+}
+
+#[message]
+struct Doomed;
+
+impl Saga for Doomed {
+    const NAME: &'static str = "Doomed";
+    type Output = ();
+    type Error = String;
+
+    async fn run(self, _: &mut SagaCtx) -> Result<(), String> {
+        panic!("db.internal is down");
+    }
+}
+
+#[test]
+fn status_hides_why_a_saga_is_suspended() {
+    let runtime = runtime();
+    let node = runtime.wait(bare().saga::<Doomed>().start()).unwrap();
+    let api = Api::new(node.system()).saga::<Doomed>().public();
+    let server = Server::start(&runtime, node.system(), 0, api);
+    server.post("/Doomed/1/start", json!({}));
+    let status = || server.get("/Doomed/1/status").body;
+    until("the saga is suspended", || status().contains("Suspended"));
+    assert!(!status().contains("db.internal"));
 }
 
 #[test]
@@ -92,6 +125,7 @@ struct Print(String);
 
 impl Saga for Print {
     const NAME: &'static str = "Print";
+    const XXH3_KEYS: bool = true;
     type Output = ();
     type Error = String;
 
@@ -110,7 +144,10 @@ fn oversized_input_or_signal_is_refused_on_any_node() {
     let signal = json!({ "is_granted": true, "notes": { &text: 1 } });
     for node in [&host, &gateway] {
         let api = Api::new(node.system()).saga::<Print>();
-        let api = api.signal::<Print, Approval>().public();
+        let api = api
+            .signal::<Print, Approval>()
+            .allow_missing_sagas()
+            .public();
         let server = Server::start(&runtime, node.system(), 0, api);
         eventually(|| server.get("/Print/1/status"), |it| it.status == 200);
         for (route, body) in [("start", &json!(text)), ("signals/approval", &signal)] {
@@ -126,11 +163,11 @@ fn oversized_input_or_signal_is_refused_on_any_node() {
 }
 
 #[tokio::test]
-async fn saga_without_sha256_keys_is_reported_once() {
-    let warnings = akt_tests::support::Warnings::capture();
+async fn saga_with_xxh3_keys_is_reported_once() {
+    let warnings = Warnings::capture();
     let node = bare().saga::<Print>().start().await.unwrap();
     for _ in 0..2 {
-        drop(Api::new(node.system()).saga::<Print>());
+        drop(Api::new(node.system()).saga::<Print>().saga::<Review>());
     }
-    assert_eq!(warnings.take().matches("SHA256_KEYS").count(), 1);
+    assert_eq!(warnings.take().matches("XXH3_KEYS").count(), 1);
 }

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use akt::projection::Feed;
 use akt_tests::nodes::until;
@@ -14,6 +15,9 @@ use futures_util::StreamExt;
 
 use crate::http::client::reply;
 use crate::http::fixtures::{Account, Server, api, bare, host, member, runtime};
+
+/// How long a shutdown waits for the requests in progress.
+const DRAIN_LIMIT: Duration = Duration::from_secs(9);
 
 #[test]
 fn requests_finish_before_the_node_leaves() {
@@ -80,8 +84,5 @@ fn live_query_in_a_hand_written_route_ends() {
     let report = runtime.wait(node.shutdown());
     assert_eq!(events.next(), None);
     // Otherwise the server would have waited for its whole timeout, and then cut the connections.
-    assert!(
-        report.phases[0].took < akt::base::limits::HTTP_DRAIN,
-        "{report}"
-    );
+    assert!(report.phases[0].took < DRAIN_LIMIT, "{report}");
 }

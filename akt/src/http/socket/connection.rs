@@ -275,7 +275,7 @@ impl Connection {
         if let Some(handshake) = &self.identity.request {
             middleware::check_call(&self.service.api, handshake, &request.route.call).await?;
         }
-        let is_guarded = !is_call && self.service.api.socket_middleware == Some(true);
+        let is_guarded = !is_call && self.service.api.socket_middleware;
         let guarded = is_guarded.then(|| Box::new(CallInfo::clone(&request.route.call)));
         let started = match command {
             Command::Subscribe => request.subscribe(protocol)?,

@@ -10,31 +10,16 @@ use super::dispatch::Route;
 use super::stream::{watch_access, while_allowed};
 use crate::actor::CallInfo;
 use crate::grain::live::Subscription;
-use crate::http::Api;
 use crate::http::operation::{Answer, EVENTS, Invocation, Item, Kind};
 use crate::http::problem::{Class, Problem};
 use crate::http::route::Service;
 
-impl Api {
-    /// Sets whether the policy and the grain's `#[on(call)]` hook are asked again while server-sent events
-    /// are open, so that a caller who loses access gets no more of them.
-    ///
-    /// This is the default under [`Defaults::V2`](crate::Defaults::V2), and in any API with a
-    /// [WebSocket](Self::websocket). Such a stream watches its grain, so its caller is one of the grain's
-    /// viewers. With `false`, access is checked only when the stream opens.
-    pub fn recheck_streams(mut self, rechecks: bool) -> Self {
-        self.rechecks_streams = Some(rechecks);
-        self
-    }
-}
-
 impl Service {
+    /// Returns `true` if a stream of this kind watches its grain, so that it ends when its caller loses access.
     pub(in crate::http) fn rechecks_streams(&self, kind: &Kind) -> bool {
-        // Without a policy or a hook, watching the grain would only keep it active.
-        let has_checks = !self.is_public() || kind.has_call_hook;
-        let is_selected = self.api.system.switches().rechecks_event_streams && has_checks;
-        let by_default = self.api.has_websocket || is_selected;
-        self.api.rechecks_streams.unwrap_or(by_default)
+        // Without a policy or a hook, watching the grain would only keep it active. With a socket, the
+        // caller must still be a viewer, whichever transport it uses.
+        !self.is_public() || kind.has_call_hook || self.api.has_websocket
     }
 }
 

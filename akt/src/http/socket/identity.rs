@@ -40,8 +40,7 @@ impl Identity {
         let caller = authenticate(service, &request).await?;
         Ok(Self {
             caller,
-            request: (!service.is_public() || service.api.socket_middleware == Some(true))
-                .then_some(request),
+            request: (!service.is_public() || service.api.socket_middleware).then_some(request),
             verified: time::now(),
         })
     }

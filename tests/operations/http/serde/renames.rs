@@ -1,6 +1,5 @@
 //! serde does not read akt's attributes, so the API names the renames that old requests would miss.
 
-use akt::Defaults::{V1, V2};
 use akt::http::Api;
 use akt::prelude::*;
 use akt_tests::support::Warnings;
@@ -65,23 +64,16 @@ impl Catalog {
 #[tokio::test]
 async fn api_warns_of_each_former_name_that_serde_would_not_read() {
     let warnings = Warnings::capture();
-    for (defaults, expected) in [
-        (
-            V2,
-            &["Category::Electric", "Category::watts", "Offer::currency"][..],
-        ),
-        (V1, &[]),
-    ] {
-        let node = bare().defaults(defaults).start().await.unwrap();
-        let _router: Router = Api::new(node.system()).grain::<Catalog>().public();
-        let log = warnings.take();
-        let lines: Vec<_> = log
-            .lines()
-            .filter(|it| it.contains("rename_from"))
-            .collect();
-        assert_eq!(lines.len(), expected.len(), "{log}");
-        for (line, item) in lines.iter().zip(expected) {
-            assert!(line.contains(item), "{log}");
-        }
+    let node = bare().start().await.unwrap();
+    let _router: Router = Api::new(node.system()).grain::<Catalog>().public();
+    let log = warnings.take();
+    let lines: Vec<_> = log
+        .lines()
+        .filter(|it| it.contains("rename_from"))
+        .collect();
+    let expected = ["Category::Electric", "Category::watts", "Offer::currency"];
+    assert_eq!(lines.len(), expected.len(), "{log}");
+    for (line, item) in lines.iter().zip(expected) {
+        assert!(line.contains(item), "{log}");
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use akt::Defaults::{self, V1, V2};
 use akt::http::{Api, Json, Problem};
 use akt::node::NodeBuilder;
 use akt::prelude::*;
@@ -53,10 +52,6 @@ fn next_number() -> u64 {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     NEXT.fetch_add(1, Ordering::Relaxed)
 }
-
-#[message(serde)]
-#[derive(Serialize)]
-struct Always(u64);
 
 #[message(serde = false)]
 #[derive(Serialize)]
@@ -112,8 +107,8 @@ impl Roster {
     }
 
     #[handler(http(get))]
-    pub fn chosen(&self) -> (Always, Never, Id) {
-        (Always(1), Never { id: 2 }, Id(3))
+    pub fn chosen(&self) -> (Never, Id) {
+        (Never { id: 2 }, Id(3))
     }
 
     #[handler(http(get))]
@@ -147,21 +142,34 @@ impl Roster {
     }
 }
 
+/// The alias hides the type argument, without which akt cannot find the impls of `Page`.
+type Users = Page<User>;
+
+#[grain(key = u8, name = "Archive")]
+#[derive(Default)]
+struct Archive;
+
+#[handlers]
+impl Archive {
+    #[handler(http(get))]
+    pub fn users(&self) -> Users {
+        Page { items: Vec::new() }
+    }
+}
+
 async fn echo(user: Json<User>) -> Result<Json<User>, Problem> {
     Ok(user)
 }
 
-type Setting = fn(Api) -> Api;
-
-fn node(defaults: Defaults) -> NodeBuilder {
-    bare().defaults(defaults).grain::<Roster>()
+fn node() -> NodeBuilder {
+    bare().grain::<Roster>()
 }
 
-fn start(node: NodeBuilder, setting: Setting) -> Server {
+fn start(node: NodeBuilder) -> Server {
     let runtime = runtime();
     let node = runtime.wait(node.start()).unwrap();
     let api = Api::new(node.system()).grain::<Roster>().events::<Roster>();
-    let api = setting(api.public_route("/echo", post(echo))).public();
+    let api = api.public_route("/echo", post(echo)).public();
     let outside = Router::new().route("/outside", post(echo));
     Server::start(&runtime, node.system(), 0, api.merge(outside))
 }
@@ -174,12 +182,12 @@ fn user() -> Value {
 fn hidden_field_is_stored_and_never_served() {
     let folder = tempfile::tempdir().unwrap();
     let store = format!("sqlite:{}", folder.path().join("users.db").display());
-    let server = start(node(V2).store(store.as_str()), |api| api);
+    let server = start(node().store(store.as_str()));
     let registered = server.post("/Roster/1/register", json!({ "user": user() }));
     assert_eq!(registered.status, 204, "{registered:?}");
     server.stop();
 
-    let server = start(node(V2).store(store.as_str()), |api| api);
+    let server = start(node().store(store.as_str()));
     let served = r#"{"userId":7,"role":""}"#;
     let page = server.get("/Roster/1/page");
     assert_eq!(page.body, format!(r#"{{"Items":[{served}]}}"#));
@@ -196,7 +204,7 @@ fn hidden_field_is_stored_and_never_served() {
 
 #[test]
 fn refused_value_names_its_field_and_errors_keep_their_status() {
-    let server = start(node(V2), |api| api);
+    let server = start(node());
     let refused = server.post("/Roster/1/withdraw", json!({ "amounts": [1, -500] }));
     let refused = problem(&refused, 400, "invalid-input");
     assert_eq!(refused["field"], "amounts[1]");
@@ -216,7 +224,7 @@ fn refused_value_names_its_field_and_errors_keep_their_status() {
 
 #[test]
 fn retry_is_compared_by_its_json() {
-    let server = start(node(V2), |api| api);
+    let server = start(node());
     let submit = |title: &str| {
         let body = json!({ "draft": { "title": title } });
         server.post_with("/Roster/1/submit", &["Idempotency-Key: 1"], body)
@@ -226,36 +234,24 @@ fn retry_is_compared_by_its_json() {
 }
 
 #[tokio::test]
-async fn response_outside_of_a_request_follows_the_defaults_of_the_process() {
-    let _node = node(V2).start().await.unwrap();
+async fn response_outside_of_a_request_follows_serde() {
     let body = Json(User::default()).into_response().into_body();
     let body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
     assert_eq!(body, r#"{"userId":0,"role":""}"#);
 }
 
 #[test]
-fn type_overrides_the_api_which_overrides_the_defaults() {
-    let cases: [(_, Setting, _); 4] = [
-        (V1, |api| api, false),
-        (V1, |api| api.follow_serde(true), true),
-        (V2, |api| api, true),
-        (V2, |api| api.follow_serde(false), false),
-    ];
-    for (defaults, setting, follows) in cases {
-        let server = start(node(defaults), setting);
-        let id = if follows { json!(3) } else { json!("3") };
-        assert_eq!(
-            reply(server.get("/Roster/1/chosen")),
-            json!([1, { "id": "2" }, id])
-        );
-        let status = if follows { 200 } else { 400 };
-        assert_eq!(server.post("/echo", user()).status, status);
-    }
+fn type_can_decline_its_serde_impls() {
+    let server = start(node());
+    assert_eq!(
+        reply(server.get("/Roster/1/chosen")),
+        json!([{ "id": "2" }, 3])
+    );
 }
 
 #[test]
 fn queries_and_keys_have_the_plain_form() {
-    let server = start(node(V2), |api| api);
+    let server = start(node());
     let found = server.get("/Roster/1/find?id=5&levels=high&levels=verylow&hex=10");
     assert_eq!(found.body, r#"[5,["high","verylow"],"10"]"#);
     assert_eq!(server.get("/Roster/1/find?id=5").body, "[5,[],null]");
@@ -275,7 +271,7 @@ fn queries_and_keys_have_the_plain_form() {
 #[test]
 fn json_codec_accepts_the_plain_form_and_is_exact() {
     const HUGE: &str = "25000000000000000001";
-    let server = start(node(V1), |api| api);
+    let server = start(node());
     let expected = |sku: &str| format!(r#"["{sku}",{HUGE}]"#);
     for (given, sku) in [("ab", "ab"), ("12", "12"), ("%22ab%22", "ab"), ("null", "")] {
         let response = server.get(&format!("/Roster/1/coded?huge={HUGE}&sku={given}"));
@@ -289,30 +285,21 @@ fn json_codec_accepts_the_plain_form_and_is_exact() {
 }
 
 #[tokio::test]
-async fn api_warns_of_each_ignored_declaration_unless_that_was_chosen() {
+async fn api_warns_of_each_declaration_whose_impl_it_cannot_find() {
+    let node = node().start().await.unwrap();
     let warnings = Warnings::capture();
-    let warned = async |defaults, setting: Setting| {
-        let node = node(defaults).start().await.unwrap();
-        warnings.take();
-        let _router: Router = setting(Api::new(node.system()).grain::<Roster>()).public();
-        warnings.take()
-    };
+    let _router: Router = Api::new(node.system()).grain::<Roster>().public();
+    assert_eq!(warnings.take(), "");
 
-    let log = warned(V1, |api| api).await;
+    let _router: Router = Api::new(node.system()).grain::<Archive>().public();
+    let log = warnings.take();
     for expected in [
-        "`rename_all`, `skip_deserializing` on `role`\"",
-        "`rename_all`, `skip_serializing` on `password_hash`\"",
-        "`try_from`\"",
-        "`impl Deserialize`",
-        "`Defaults::V2`",
+        "::Page<",
+        "`rename_all`, `derive(Serialize)`",
+        "implement `Serialize`",
     ] {
         assert!(log.contains(expected), "{expected} is not in {log}");
     }
-    for unaffected in ["::Id\"", "::Never\"", "::Always\""] {
-        assert!(!log.contains(unaffected), "{log}");
-    }
-    assert_eq!(warned(V1, |api| api.follow_serde(false)).await, "");
-    assert_eq!(warned(V2, |api| api).await, "");
 }
 
 #[actor(durable, name = "Keeper")]

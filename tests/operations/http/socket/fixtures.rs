@@ -172,7 +172,9 @@ impl Site {
             .grain::<Board>()
             .events::<Board>()
             .grain::<Worker>();
-        let app = finish(api.broadcasts::<Board, Shout>().websocket());
+        // Only `akt::http::serve` can pass a socket's messages through middleware.
+        let api = api.websocket().socket_middleware(false);
+        let app = finish(api.broadcasts::<Board, Shout>());
         let (connections, accepted) = mpsc::unbounded_channel();
         tokio::spawn(axum::serve(Connections(accepted), app).into_future());
         Self { node, connections }

@@ -1,0 +1,74 @@
+//! Warns of the serde declarations and renames that have no effect on the JSON of a route.
+
+use std::collections::BTreeSet;
+
+use parking_lot::Mutex;
+
+use super::Api;
+use crate::wire::WireType;
+use crate::wire::json::{Direction, Shape, Shapes};
+
+impl Api {
+    pub(super) fn warn_of_ignored_serde(&self) {
+        let mut inputs = Vec::new();
+        let mut outputs = Vec::new();
+        for kind in self.kinds.values() {
+            for operation in kind.operations.values() {
+                inputs.extend(operation.input.shapes());
+                outputs.push(operation.output.shape());
+                outputs.extend(&operation.error);
+            }
+            outputs.extend(kind.broadcasts.values().map(|broadcast| &broadcast.item));
+        }
+        warn_of_ignored(&self.shapes, inputs, Direction::Input);
+        warn_of_ignored(&self.shapes, outputs, Direction::Output);
+    }
+}
+
+/// The shape of a value in a hand-written route.
+pub(super) struct RouteShape {
+    pub(super) shapes: Shapes,
+    pub(super) root: Shape,
+}
+
+impl RouteShape {
+    /// Fails with the name of a part that has no JSON form.
+    pub(super) fn of(ty: WireType, direction: Direction) -> Result<Self, &'static str> {
+        /// An API does not know the types of its hand-written routes at startup, so each is reviewed when it is
+        /// first used. This has a few entries for each type in the program.
+        static REVIEWED: Mutex<BTreeSet<(&str, Direction)>> = Mutex::new(BTreeSet::new());
+
+        let mut shapes = Shapes::default();
+        let root = shapes.add(ty)?;
+        let is_first_use = REVIEWED.lock().insert((ty.rust_name, direction));
+        if is_first_use {
+            warn_of_ignored(&shapes, vec![&root], direction);
+        }
+        Ok(Self { shapes, root })
+    }
+}
+
+fn warn_of_ignored(shapes: &Shapes, roots: Vec<&Shape>, direction: Direction) {
+    let (place, needed) = match direction {
+        Direction::Input => ("requests", "Deserialize"),
+        Direction::Output => ("responses", "Serialize"),
+    };
+    if direction == Direction::Input {
+        for item in shapes.unaliased_renames(roots.clone()) {
+            tracing::warn!(
+                item,
+                "serde does not read `#[rename_from]`, so an HTTP request that uses the former name is \
+                 refused, or silently gets a default; add `#[serde(alias = \"…\")]` with the former JSON name"
+            );
+        }
+    }
+    for ignored in shapes.ignored_serde(roots, direction) {
+        tracing::warn!(
+            r#type = ignored.rust_name,
+            ignored = ignored.declarations.join(", "),
+            "HTTP {place} ignore what this type declares for serde; implement `{needed}` for it; if it is \
+             generic, write it out in the handler's signature, or give its parameters serde bounds. \
+             To keep akt's JSON, write `#[message(serde = false)]`"
+        );
+    }
+}
