@@ -11,9 +11,6 @@ mod getting_started {}
 #[doc = include_str!("../../docs/coming-from-rust-actors.md")]
 mod coming_from_rust_actors {}
 
-#[doc = include_str!("../../docs/defaults.md")]
-mod defaults {}
-
 #[doc = include_str!("../../docs/messaging.md")]
 mod messaging {}
 
@@ -76,6 +73,9 @@ mod admin {}
 
 #[doc = include_str!("../../docs/capacity.md")]
 mod capacity {}
+
+#[doc = include_str!("../../docs/limits.md")]
+mod limits {}
 
 #[doc = include_str!("../../docs/persistence.md")]
 mod persistence {}

@@ -5,84 +5,83 @@ use std::time::Duration;
 /// Interval between gossip rounds. Set by `ClusterBuilder::gossip_interval`.
 ///
 /// Three nodes converge in three rounds. A round costs a few hundred bytes per peer.
-pub const GOSSIP_INTERVAL: Duration = Duration::from_millis(200);
+pub(crate) const GOSSIP_INTERVAL: Duration = Duration::from_millis(200);
 
 /// How long a member may be silent before it is suspected. Set by `ClusterBuilder::suspect_after`.
 ///
 /// This tolerates two seconds of CPU starvation.
-pub const SUSPECT_AFTER: Duration = Duration::from_secs(3);
+pub(crate) const SUSPECT_AFTER: Duration = Duration::from_secs(3);
 
 /// How long a member may be silent before it is marked down. Set by `ClusterBuilder::down_after`.
 ///
 /// Slow nodes get up to 3 s more, so a killed process is detected within ten seconds.
-pub const DOWN_AFTER: Duration = Duration::from_secs(6);
+pub(crate) const DOWN_AFTER: Duration = Duration::from_secs(6);
 
 /// How long gossip retains a dead node's state, so that it is not mistaken for a new node.
-pub const DEAD_NODE_GRACE: Duration = Duration::from_secs(300);
+pub(crate) const DEAD_NODE_GRACE: Duration = Duration::from_secs(300);
 
-/// How long `ClusterBuilder::start` waits for a seed. Set by `ClusterBuilder::join_deadline`.
+/// How long a starting node waits for a seed. Set by `NodeBuilder::join_timeout`.
 ///
 /// Long enough for the nodes of a deployment that start at the same time.
-pub const JOIN_DEADLINE: Duration = Duration::from_secs(30);
+pub(crate) const JOIN_DEADLINE: Duration = Duration::from_secs(30);
 
 /// How long a leaving node waits for the others to take it out of their views.
-pub const LEAVE_DEADLINE: Duration = Duration::from_secs(3);
+pub(crate) const LEAVE_DEADLINE: Duration = Duration::from_secs(3);
 
 /// Maximum size of a gossiped value, in bytes. Every node stores every value.
-pub const GOSSIP_VALUE_BYTES_MAX: usize = 8 * 1024;
+pub(crate) const GOSSIP_VALUE_BYTES_MAX: usize = 8 * 1024;
 
 /// Maximum decompressed size of a gossip message, in bytes. Without a limit, 64 KiB could expand to
 /// gigabytes. A full exchange among a thousand nodes needs a fifth of this.
-pub const GOSSIP_UNPACKED_BYTES: usize = 1024 * 1024;
+pub(crate) const GOSSIP_UNPACKED_BYTES: usize = 1024 * 1024;
 
 /// Maximum size of the gossip digest, in bytes: about 800 nodes with short names. A larger one
 /// would leave too little space for updates. Further nodes are ignored until others are removed.
-pub const GOSSIP_DIGEST_BYTES: usize = 48_000;
+pub(crate) const GOSSIP_DIGEST_BYTES: usize = 48_000;
 
 /// Maximum total size of the gossip state on each node, in bytes. Updates beyond it are ignored.
-pub const GOSSIP_STATE_BYTES: usize = 16 * 1024 * 1024;
+pub(crate) const GOSSIP_STATE_BYTES: usize = 16 * 1024 * 1024;
 
 /// Maximum length of a node name, in bytes. Every gossip digest includes it.
-pub const NODE_NAME_BYTES_MAX: usize = 64;
+pub(crate) const NODE_NAME_BYTES_MAX: usize = 64;
 
 /// Maximum length of a node's application version, in bytes.
-pub const APP_VERSION_BYTES_MAX: usize = 128;
+pub(crate) const APP_VERSION_BYTES_MAX: usize = 128;
 
 /// Number of member events buffered per subscriber. On overflow, the oldest are counted as lost.
-pub const EVENT_BUFFER: usize = 1024;
+pub(crate) const EVENT_BUFFER: usize = 1024;
 
 /// The number of shards of each strict grain kind.
-pub const SHARDS: u64 = 1 << 14;
+pub(crate) const SHARDS: u64 = 1 << 14;
 
 /// How long a node's lease lasts after it has sent a renewal. Shortened by `ClusterBuilder::lease`.
 ///
-/// It is also the maximum, because a leader of version 0.1.1 expires every lease after this time.
-pub const LEASE_TTL: Duration = Duration::from_secs(5);
+/// It is also the maximum.
+pub(crate) const LEASE_TTL: Duration = Duration::from_secs(5);
 
 /// The shortest lease. It leaves time to renew with a leader that has the default heartbeat interval.
-pub const LEASE_TTL_MIN: Duration = Duration::from_secs(1);
+pub(crate) const LEASE_TTL_MIN: Duration = Duration::from_secs(1);
 
 /// The interval between renewals of the default lease. A shorter lease is renewed more often.
-pub const LEASE_RENEWAL: Duration = Duration::from_secs(1);
+pub(crate) const LEASE_RENEWAL: Duration = Duration::from_secs(1);
 
 /// How long an operation waits for the control log's leader.
-pub const CONTROL_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const CONTROL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of cluster-wide names, and of cluster-wide schedules.
-pub const CONTROL_ENTRIES: usize = 16_384;
+pub(crate) const CONTROL_ENTRIES: usize = 16_384;
 
 /// The maximum size of one actor's spawn arguments or one scheduled call.
-pub const CONTROL_ENTRY_BYTES: usize = 64 * 1024;
+pub(crate) const CONTROL_ENTRY_BYTES: usize = 64 * 1024;
 
 /// The maximum size of all names, spawn arguments and scheduled calls together.
-pub const CONTROL_BYTES: usize = 8 * 1024 * 1024;
+pub(crate) const CONTROL_BYTES: usize = 8 * 1024 * 1024;
 
 /// The most keys on a page of a cluster's actors or active grains.
-#[cfg(feature = "cluster")]
 pub(crate) const LIST_PAGE: usize = 10_000;
 
 /// The maximum size of a node's roles and metadata.
-pub const NODE_METADATA_BYTES: usize = 4096;
+pub(crate) const NODE_METADATA_BYTES: usize = 4096;
 
 /// The maximum number of addresses that discovery can report.
-pub const DISCOVERY_ADDRESSES: usize = 4096;
+pub(crate) const DISCOVERY_ADDRESSES: usize = 4096;

@@ -3,48 +3,46 @@
 use std::time::Duration;
 
 /// Maximum size of the body of a request to the HTTP API. Set with `Api::body_limit`.
-pub const HTTP_BODY_BYTES: usize = 1 << 20;
+pub(crate) const HTTP_BODY_BYTES: usize = 1 << 20;
 
 /// Maximum nesting of arrays and objects in a request to the HTTP API.
-pub const HTTP_JSON_DEPTH: usize = 32;
+pub(crate) const HTTP_JSON_DEPTH: usize = 32;
 
 /// Maximum length of an `Idempotency-Key` header.
-pub const HTTP_IDEMPOTENCY_KEY_BYTES: usize = 255;
+pub(crate) const HTTP_IDEMPOTENCY_KEY_BYTES: usize = 255;
 
 /// How long the HTTP API waits for a request's body, and then for the reply. Set with `Api::timeout`.
 ///
 /// It is shorter than [`HTTP_DRAIN`], so that a shutdown does not cut a call off.
-pub const HTTP_TIMEOUT: Duration = Duration::from_secs(8);
+pub(crate) const HTTP_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How long a call must have waited before it is skipped because its HTTP or WebSocket client has left.
 pub(crate) const HTTP_MIN_PATIENCE: Duration = Duration::from_millis(100);
 
 /// How often an idle event stream sends a comment, so that proxies keep it open.
-pub const HTTP_KEEP_ALIVE: Duration = Duration::from_secs(15);
+pub(crate) const HTTP_KEEP_ALIVE: Duration = Duration::from_secs(15);
 
 /// How long a browser waits before it reopens an event stream.
-pub const HTTP_RECONNECT_DELAY: Duration = Duration::from_millis(500);
+pub(crate) const HTTP_RECONNECT_DELAY: Duration = Duration::from_millis(500);
 
 /// Maximum number of connections of `http::serve`. Another one replaces an idle one, or gets 503.
-pub const HTTP_CONNECTIONS: usize = 16_384;
+pub(crate) const HTTP_CONNECTIONS: usize = 16_384;
 
 /// How long `http::serve` waits for the head of a connection's next request. This exceeds the usual
 /// idle timeout of a load balancer, 60 seconds, so that the balancer closes first.
-pub const HTTP_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
+pub(crate) const HTTP_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
 /// The longest idle timeout that can be set. hyper adds it to an instant, which must not overflow.
-#[cfg(feature = "http")]
 pub(crate) const HTTP_IDLE_TIMEOUT_MAX: Duration = Duration::from_hours(24);
 
 /// How long an idle connection stays open after shutdown has begun. A request that is already on its
 /// way gets a response that closes the connection, instead of a reset.
-pub const HTTP_IDLE_GRACE: Duration = Duration::from_millis(500);
+pub(crate) const HTTP_IDLE_GRACE: Duration = Duration::from_millis(500);
 
 /// How long a shutdown waits for HTTP requests, unless the shutdown timeout is shorter.
-pub const HTTP_DRAIN: Duration = Duration::from_secs(9);
+pub(crate) const HTTP_DRAIN: Duration = Duration::from_secs(9);
 
 /// The limits of a WebSocket.
-#[cfg(feature = "http")]
 pub(crate) mod socket {
     use std::ops::RangeInclusive;
     use std::time::Duration;

@@ -1,6 +1,23 @@
 //! Defaults and limits, with their units and rationale.
 //!
-//! Each configurable value names the option that overrides it.
+//! Each configurable value names the option that overrides it. Public documentation cannot link here and
+//! states the values instead. So when you change one, search the doc comments and `docs/limits.md` for it.
+
+#![cfg_attr(
+    not(all(
+        feature = "full",
+        feature = "admin",
+        feature = "http",
+        feature = "opentelemetry",
+        feature = "sqlite"
+    )),
+    allow(
+        dead_code,
+        unused_imports,
+        unreachable_pub,
+        reason = "most limits belong to optional features"
+    )
+)]
 
 mod actors;
 mod cluster;
@@ -20,44 +37,23 @@ mod tasks;
 mod telemetry;
 mod testkit;
 
-use std::time::Duration;
+pub(crate) use actors::*;
+pub(crate) use cluster::*;
+pub(crate) use delivery::*;
+pub(crate) use durable::*;
+pub(crate) use grains::*;
+pub(crate) use http::*;
+pub(crate) use patterns::*;
+pub(crate) use projections::*;
+pub(crate) use remote::*;
+pub(crate) use sagas::*;
+pub(crate) use services::*;
+pub(crate) use store::*;
+pub(crate) use streams::*;
+pub(crate) use system::*;
+pub(crate) use tasks::*;
+pub(crate) use telemetry::*;
+pub(crate) use testkit::*;
 
-pub use actors::*;
-pub use cluster::*;
-pub use delivery::*;
-pub use durable::*;
-pub use grains::*;
-pub use http::*;
-pub use patterns::*;
-pub use projections::*;
-pub use remote::*;
-pub use sagas::*;
-pub use services::*;
-pub use store::*;
-pub use streams::*;
-pub use system::*;
-pub use tasks::*;
-pub use telemetry::*;
-pub use testkit::*;
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub const CIRCLE_ACTORS: usize = DEADLOCK_SEARCH_MAX;
-#[doc(hidden)]
-pub const CRON_LOOK: Duration = CRON_POLL_INTERVAL;
-#[doc(hidden)]
-pub const ROUTER_LOOK: Duration = ROUTER_POLL_INTERVAL;
-#[doc(hidden)]
-pub const PASSIVATION_LOOK: Duration = PASSIVATION_POLL_INTERVAL;
-#[doc(hidden)]
-pub const REMOTE_SETTLED: Duration = REMOTE_STABLE_AFTER;
-#[doc(hidden)]
-pub const ROUTER_SETTLED: Duration = ROUTER_STABLE_AFTER;
-#[doc(hidden)]
-pub const GRAIN_FRUITLESS: u32 = GRAIN_ACTIVATION_ATTEMPTS;
-#[doc(hidden)]
-pub const THROTTLE_GRAIN: Duration = THROTTLE_TIMER_SLACK;
-#[doc(hidden)]
-pub const ROUTER_HELD: usize = ROUTER_PENDING_ASKS;
-#[doc(hidden)]
-pub const TEST_PATIENCE: Duration = TEST_EXPECT_TIMEOUT;
+// `persistence::store` re-exports these for the authors of stores.
+pub use store::{STORE_BATCH_BYTES, STORE_TIMEOUT};

@@ -3,108 +3,108 @@
 use std::time::Duration;
 
 /// Size of the batches and chunks that pub/sub and the replicator send, in bytes.
-pub const SERVICE_BATCH_BYTES: usize = 256 << 10;
+pub(crate) const SERVICE_BATCH_BYTES: usize = 256 << 10;
 
 /// How long pub/sub and the replicator wait after a failed request to a member.
-pub const SERVICE_RETRY: Duration = Duration::from_millis(100);
+pub(crate) const SERVICE_RETRY: Duration = Duration::from_millis(100);
 
 /// How long pub/sub and the replicator wait at startup for the state of the other members. The
 /// replicator waits as long again for other datacenters.
-pub const SERVICE_START_TIMEOUT: Duration = Duration::from_secs(30);
+pub(crate) const SERVICE_START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How long pub/sub and the replicator each wait at shutdown for their queues to drain.
-pub const SERVICE_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const SERVICE_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How often each node reads the control plane. Set by `DatacenterConfig::refresh_interval`.
-pub const DATACENTER_REFRESH: Duration = Duration::from_secs(2);
+pub(crate) const DATACENTER_REFRESH: Duration = Duration::from_secs(2);
 
 /// How long a node waits for the control plane or for another datacenter's endpoint to reply.
-pub const DATACENTER_TIMEOUT: Duration = Duration::from_secs(3);
+pub(crate) const DATACENTER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Maximum number of datacenters in a control plane.
-pub const DATACENTERS: usize = 256;
+pub(crate) const DATACENTERS: usize = 256;
 
 /// Maximum number of endpoints in a datacenter's record.
-pub const DATACENTER_ENDPOINTS: usize = 16;
+pub(crate) const DATACENTER_ENDPOINTS: usize = 16;
 
 /// Maximum length of a datacenter's name, in bytes.
-pub const DATACENTER_NAME_BYTES: usize = 63;
+pub(crate) const DATACENTER_NAME_BYTES: usize = 63;
 
 /// Maximum size of a datacenter's record, in bytes.
-pub const DATACENTER_RECORD_BYTES: usize = 16 << 10;
+pub(crate) const DATACENTER_RECORD_BYTES: usize = 16 << 10;
 
 /// Maximum number of pub/sub batches that a node has in flight to one other datacenter.
-pub const DATACENTER_BATCHES: usize = 32;
+pub(crate) const DATACENTER_BATCHES: usize = 32;
 
 /// How long `PubSub::sync` and an acknowledged publish wait. It exceeds the default time to mark a
 /// member down. Set by `PubSubBuilder::timeout`.
-pub const PUBSUB_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const PUBSUB_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Bytes queued for one node at which further messages to it are dropped. Set by
 /// `PubSubBuilder::queue_limit`.
-pub const PUBSUB_QUEUE_BYTES: usize = 32 << 20;
+pub(crate) const PUBSUB_QUEUE_BYTES: usize = 32 << 20;
 
 /// Maximum serialized size of a published message, in bytes.
-pub const PUBSUB_MESSAGE_BYTES: usize = 8 << 20;
+pub(crate) const PUBSUB_MESSAGE_BYTES: usize = 8 << 20;
 
 /// Maximum number of distinct topics, patterns and groups that a node tracks for other nodes.
-pub const PUBSUB_INTERESTS: usize = 1 << 20;
+pub(crate) const PUBSUB_INTERESTS: usize = 1 << 20;
 
 /// Number of recent message IDs that a node remembers. Set by `PubSubBuilder::dedup_window`.
-pub const PUBSUB_DEDUP_WINDOW: usize = 65_536;
+pub(crate) const PUBSUB_DEDUP_WINDOW: usize = 65_536;
 
 /// How long a replicated read or write waits. Set by `ReplicatorBuilder::timeout`.
-pub const CRDT_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const CRDT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often a replica compares digests with a random peer. Set by
 /// `ReplicatorBuilder::anti_entropy_interval`.
-pub const CRDT_ANTI_ENTROPY_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const CRDT_ANTI_ENTROPY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often changed data is saved. Set by `ReplicatorBuilder::snapshot_interval`.
-pub const CRDT_SNAPSHOT_INTERVAL: Duration = Duration::from_secs(10);
+pub(crate) const CRDT_SNAPSHOT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long a replica that is down counts toward consistency levels. Set by
 /// `ReplicatorBuilder::forget_after`.
-pub const CRDT_FORGET_AFTER: Duration = Duration::from_secs(60 * 60);
+pub(crate) const CRDT_FORGET_AFTER: Duration = Duration::from_secs(60 * 60);
 
 /// Age at which a writer's metadata may be pruned. Updates made during a partition that lasts more
 /// than half as long can be lost. Set by `ReplicatorBuilder::prune_after`.
-pub const CRDT_PRUNE_AFTER: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+pub(crate) const CRDT_PRUNE_AFTER: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 /// Number of a key's most recent writers that are never pruned.
-pub const CRDT_RECENT_WRITERS: usize = 16;
+pub(crate) const CRDT_RECENT_WRITERS: usize = 16;
 
 /// Maximum number of keys that a replica prunes at a time.
-pub const CRDT_CONCURRENT_PRUNES: usize = 64;
+pub(crate) const CRDT_CONCURRENT_PRUNES: usize = 64;
 
 /// Number of keys at which a replica stops creating more, and of deleted keys that it remembers by
 /// name. Set by `ReplicatorBuilder::max_keys`.
-pub const CRDT_KEYS: usize = 1 << 20;
+pub(crate) const CRDT_KEYS: usize = 1 << 20;
 
 /// How long a key counts as diverged after a replica last refused to exchange it with another
 /// datacenter.
-pub const CRDT_DIVERGED_FOR: Duration = Duration::from_mins(5);
+pub(crate) const CRDT_DIVERGED_FOR: Duration = Duration::from_mins(5);
 
 /// Maximum length of a replicated key's name, in bytes.
-pub const CRDT_KEY_BYTES: usize = 1024;
+pub(crate) const CRDT_KEY_BYTES: usize = 1024;
 
 /// Maximum size to which an update can grow a replicated value, in bytes.
-pub const CRDT_VALUE_BYTES: usize = 32 << 20;
+pub(crate) const CRDT_VALUE_BYTES: usize = 32 << 20;
 
 /// Maximum size of one transfer between replicas, in bytes. It exceeds [`CRDT_VALUE_BYTES`] because
 /// concurrent updates add up.
-pub const CRDT_TRANSFER_BYTES: usize = 1 << 30;
+pub(crate) const CRDT_TRANSFER_BYTES: usize = 1 << 30;
 
 /// Bytes queued for one replica at which further messages are dropped and left to anti-entropy.
-pub const CRDT_QUEUE_BYTES: usize = 32 << 20;
+pub(crate) const CRDT_QUEUE_BYTES: usize = 32 << 20;
 
 /// How long a client of the replicas keeps a key after its last use. Set by
 /// `ReplicatorBuilder::cache_for`.
-pub const CRDT_CACHE_FOR: Duration = Duration::from_secs(60);
+pub(crate) const CRDT_CACHE_FOR: Duration = Duration::from_secs(60);
 
 /// Number of evicted keys that a client remembers having written. Beyond it, the client becomes a
 /// new writer.
-pub const CRDT_CLIENT_WRITTEN_KEYS: usize = 65_536;
+pub(crate) const CRDT_CLIENT_WRITTEN_KEYS: usize = 65_536;
 
 /// Maximum number of reads and writes that wait for other replicas.
-pub const CRDT_PENDING_REQUESTS: usize = 65_536;
+pub(crate) const CRDT_PENDING_REQUESTS: usize = 65_536;
